@@ -203,6 +203,8 @@ plugin_routing:
       redirect: custodes.security_dr.internal._vault_configuration_info
     _vault_cronjob:
       redirect: custodes.security_dr.internal._vault_cronjob
+    _vault_key_shares:
+      redirect: custodes.security_dr.internal._vault_key_shares
     _vault_kit_login:
       redirect: custodes.security_dr.internal._vault_kit_login
     _vault_kit_record:
@@ -424,6 +426,8 @@ plugin_routing:
       redirect: custodes.security_dr.internal._vault_certificates
     _vault_cronjob:
       redirect: custodes.security_dr.internal._vault_cronjob
+    _vault_key_shares:
+      redirect: custodes.security_dr.internal._vault_key_shares
     _vault_kit_login:
       redirect: custodes.security_dr.internal._vault_kit_login
     _vault_kit_servers:

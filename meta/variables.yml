@@ -145,8 +145,7 @@ playbooks:
         backup and the recovery find it. vault_escrow_host connects to these stores.
       vault_escrow_host: >-
         Inventory host with Vault and bubblewrap installed, which reaches the KMS and the stores. Defaults to the controller. If the controller has no sandbox
-        and all stores are buckets, it defaults to a host with the agent. Without namespaces, the host must not reach any system that Vault manages, because a
-        restored copy of Vault revokes expired leases.
+        and all stores are buckets, it defaults to a host with the agent.
       vault_escrow_must_not_reach: >-
         List of host:port addresses, such as the databases that Vault manages. The playbook fails if vault_escrow_host can reach any of them.
       vault_kubernetes: NAMESPACE/STATEFULSET, if Vault runs in Kubernetes. Without vault_escrow_host, the program and the seal then come from a pod.
@@ -268,7 +267,7 @@ playbooks:
       vault_secrets_snapshot: latest, previous, a name, a time, a URL or a path. Defaults to the newest snapshot before vault_secrets_since, or to latest.
       vault_secrets_since: Leave out the changes before this time, such as 2026-11-24T14:00:00Z.
       vault_secrets_only_missing: Set to true to restore only deleted objects.
-      vault_secrets_allow_other_cluster: Set to true to accept a snapshot of another cluster.
+      vault_secrets_allow_other_cluster: Set to true to accept a snapshot of another cluster, or of a copy with another name.
       vault_secrets_max_requests_per_second: "Limit for the live cluster, and for the restored node. Default: 500."
       vault_secrets_host: Host on which the restored node runs. Defaults to the controller, or without a sandbox there, to a host with the agent.
       vault_secrets_directory: "Directory on that host for the comparison, the record and the encrypted copies. Default: ~/vault-secrets-recovery."
@@ -301,7 +300,7 @@ playbooks:
       vault_lost_window_exclude_actors: Do not repeat the withdrawals of these display names, entity IDs, roles, addresses or networks.
       vault_lost_window_options: "Further options of the module vault_lost_window_review: protect, overlap, look_back_days, max_requests_per_second."
       vault_lost_window_directory: "Directory for the record and its page. Default: ./vault-lost-window."
-      vault_lost_window_confirm: Answer to the question, for a run without a terminal.
+      vault_lost_window_confirm: The number of planned objects and the name of the cluster, for a run without a terminal.
   rotate_root_ca:
     roles: [ca_rotation]
   schedule_dr_drill:

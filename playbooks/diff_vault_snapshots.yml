@@ -27,9 +27,7 @@
 
     - name: Choose the place of the sandbox
       ansible.builtin.import_tasks: tasks/choose_sandbox.yml
-      when:
-        - vault_diff_depth | default(hostvars['localhost'].vault_diff_depth) | default('') == 'objects'
-        - hostvars['localhost'].vault_secrets_node.isolation_ensured_by | default('') is falsy
+      when: vault_diff_depth | default(hostvars['localhost'].vault_diff_depth) | default('') == 'objects'
 
 - name: Compare two Vault snapshots
   hosts: localhost
@@ -66,3 +64,6 @@
         msg: >-
           {{ __vault_diff.differences | to_nice_json if vault_diff_json | default(false) | bool
           else ['From ' ~ __vault_diff.snapshots | join(' to ') ~ ':'] + __vault_diff.table }}
+
+- name: Report the open points and the notes
+  ansible.builtin.import_playbook: plays/_end_job.yml

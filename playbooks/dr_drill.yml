@@ -71,7 +71,6 @@
       ansible.builtin.import_tasks: tasks/choose_sandbox.yml
       vars:
         __choose_sandbox_is_optional: true
-      when: hostvars['localhost'].vault_secrets_node.isolation_ensured_by | default('') is falsy
 
 - name: Run the disaster recovery drill
   hosts: localhost

@@ -24,8 +24,6 @@
     - name: Choose the place of the sandbox
       ansible.builtin.import_tasks: tasks/choose_sandbox.yml
       vars:
-        # Without any sandbox, the module runs on the controller with a warning.
-        __choose_sandbox_is_optional: true
         __vault_escrow_stores: "{{ vault_escrow_stores | default(hostvars['localhost'].vault_escrow_stores) | default([]) }}"
       when:
         - vault_escrow_host is undefined and hostvars['localhost'].vault_escrow_host is undefined
@@ -52,15 +50,6 @@
         - __vault_sandbox.host is defined and not ansible_check_mode
         - hostvars[__vault_sandbox.host].__vault_sandbox_equipment.problem | default('') is truthy
 
-    - name: Ask for the recovery key shares
-      custodes.security_dr.secret_prompt:
-        prompt: Enter the recovery key shares of the source cluster, separated by spaces, or paste the output of operator init
-      no_log: true
-      register: __vault_escrow_prompt
-      when:
-        - vault_escrow_key_shares | default(vault_key_shares) | default([], true) | length == 0
-        - not ansible_check_mode
-
 - name: Create the escrow snapshot
   # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
   hosts: "{{ vault_escrow_host | default(hostvars['localhost'].vault_escrow_host) | default('localhost') | custodes.security_dr._hosts }}"
@@ -68,7 +57,6 @@
   gather_facts: false
   vars:
     __vault_escrow_snapshot: "{{ hostvars['localhost'].__vault_escrow_snapshot }}"
-    __vault_escrow_entered_shares: "{{ hostvars['localhost'].__vault_escrow_prompt.user_input | default('') | custodes.security_dr.key_shares('the answer') }}"
     __vault_escrow_remote: "{{ not lookup('custodes.security_dr._is_controller') }}"
     __vault_escrow_paths:
       vault_binary: "{{ vault_escrow_binary | default('bao' if __vault_escrow_snapshot.manifest.product | default('') == 'OpenBao' else 'vault') }}"
@@ -116,7 +104,7 @@
           diff: false
           when: __vault_escrow_remote and __vault_escrow_snapshot.manifest is truthy
 
-        - name: Check the snapshot, the stores and the sandbox
+        - name: Check the sandbox before the key holders enter their shares
           custodes.security_dr.vault_escrow_snapshot: &escrow_options
             snapshot: "{{ __vault_escrow_source }}"
             sha256: "{{ __vault_escrow_snapshot.sha256 }}"
@@ -133,24 +121,18 @@
             key_shares: []
           check_mode: true
           changed_when: false
-          # The next run of the module reports an error, and still uses the stores that work.
-          failed_when: false
+          # The next run of the module reports any other error, and still uses the stores that work.
+          failed_when: __vault_escrow_check.error_type | default('') == 'RestoredNodeError'
           register: __vault_escrow_check
           when: __vault_sandbox.host is undefined
-
-        - name: Warn that the restored copy gets no sandbox
-          ansible.builtin.debug:
-            msg: "WARNING: {{ __vault_escrow_check.isolation_warning }}"
-          when: __vault_escrow_check.isolation_warning | default('') | length > 0
 
         - name: Create, verify and store the escrow snapshot
           custodes.security_dr._vault_sandboxed:
             module: vault_escrow_snapshot
             options: *escrow_options
             defaults:
-              key_shares: >-
-                {{ vault_escrow_key_shares | default(vault_key_shares) | default([]) | custodes.security_dr.key_shares('vault_escrow_key_shares')
-                | default(__vault_escrow_entered_shares, true) }}
+              key_shares: "{{ vault_escrow_key_shares | default(vault_key_shares) | default([]) | custodes.security_dr.key_shares('vault_escrow_key_shares') }}"
+            key_threshold: "{{ __vault_escrow_snapshot.passport.threshold }}"
           delegate_to: "{{ __vault_sandbox.host | default(inventory_hostname) }}"
           become: "{{ true if __vault_sandbox.host is defined else omit }}"
           register: __vault_escrow_result

@@ -31,7 +31,6 @@
 
     - name: Choose the place of the sandbox
       ansible.builtin.import_tasks: tasks/choose_sandbox.yml
-      when: hostvars['localhost'].vault_secrets_node.isolation_ensured_by | default('') is falsy
 
     - name: Read the configuration without its secrets
       custodes.security_dr._vault_configuration_info:

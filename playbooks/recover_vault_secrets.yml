@@ -36,7 +36,6 @@
       when:
         - vault_secrets_to is undefined
         - vault_secrets_host is undefined and hostvars['localhost'].vault_secrets_host is undefined
-        - hostvars['localhost'].vault_secrets_node.isolation_ensured_by | default('') is falsy
 
 - name: Restore single objects from a snapshot
   # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
@@ -62,17 +61,9 @@
       | custodes.security_dr.with_token(__vault_token.user_input | default(none)) }}
     __vault_secrets_options: >-
       {{ {'key_shares': vault_key_shares | default([]) | custodes.security_dr.key_shares('vault_key_shares')
-      or __vault_secrets_shares.user_input | default('') | custodes.security_dr.key_shares('the answer')}
+      or __vault_secrets_shares.key_shares | default([])}
       | combine(__vault_secrets_live, __vault_secrets_node) }}
-    __vault_secrets_confirmation: "{{ vault_secrets_confirm | default(__vault_secrets_prompt.user_input) | default('') | string }}"
-    __vault_secrets_grants: >-
-      {{ vault_secrets_confirm_grants | default(__vault_secrets_answers.results | default([]) | selectattr('user_input', 'defined')
-      | selectattr('user_input', 'eq', 'yes') | map(attribute='item')) }}
-    __vault_secrets_ignored: >-
-      {{ ['IGNORED: vault_recovery_snapshot. To choose the snapshot for a live cluster, set vault_secrets_snapshot.']
-      if vault_secrets_snapshot is undefined and vault_secrets_since is undefined and vault_recovery_snapshot | default('latest', true) != 'latest' else [] }}
-    __vault_secrets_shown: >-
-      {{ __vault_secrets_comparison | combine({'snapshot': {'warnings': __vault_secrets_ignored}}, recursive=true, list_merge='prepend') }}
+    __vault_secrets_restores: "{{ not ansible_check_mode and __vault_secrets_comparison.restorable > 0 }}"
     __vault_secrets_files: "{{ __vault_sandbox.secrets_directory | default(__vault_secrets_directory) }}"
     __vault_secrets_place: "{{ __vault_sandbox.host | default(inventory_hostname) }}"
     __vault_secrets_defaults: >-
@@ -102,6 +93,15 @@
         msg: "Cannot compare: vault_secrets_host must be one host. Nothing was changed."
       when: ansible_play_hosts_all | length > 1
 
+    - name: Stop if the chosen snapshot would be ignored
+      custodes.security_dr._report:
+        risk:
+          name: ignored_snapshot
+          text: This run ignores vault_recovery_snapshot, and uses the newest state. To choose the snapshot for a live cluster, set vault_secrets_snapshot.
+      when:
+        - vault_secrets_snapshot is undefined and vault_secrets_since is undefined
+        - vault_recovery_snapshot | default('latest', true) != 'latest'
+
     - name: Find the pods
       ansible.builtin.import_tasks: tasks/find_pods.yml
       vars:
@@ -112,8 +112,9 @@
       ansible.builtin.import_tasks: tasks/ask_token.yml
 
     - name: Ask for the key shares
-      custodes.security_dr.secret_prompt:
-        prompt: Enter the key shares that were valid when the snapshot was taken, separated by spaces, or paste the output of operator init
+      custodes.security_dr._vault_key_shares:
+        stores: "{{ __vault_secrets_stores }}"
+        snapshot: "{{ __vault_secrets_source.snapshot }}"
       no_log: true
       register: __vault_secrets_shares
       when:
@@ -146,54 +147,25 @@
     - name: Write the comparison as a page
       custodes.security_dr.safe_file:
         path: "{{ __vault_secrets_directory }}/comparison.html"
-        content: "{{ __vault_secrets_shown | custodes.security_dr.comparison_page | b64encode }}"
+        content: "{{ __vault_secrets_comparison | custodes.security_dr.comparison_page | b64encode }}"
         mode: "0600"
       check_mode: false
       changed_when: false
       no_log: true
 
-    - name: Show the differences
+    - name: Show the differences, and ask before a restore
       custodes.security_dr._vault_report:
         job: comparison
-        result: "{{ __vault_secrets_shown }}"
+        result: "{{ __vault_secrets_comparison }}"
         footer: >-
           All differences are in {{ __vault_secrets_directory }}/comparison.html, and on {{ __vault_secrets_place }} in
           {{ __vault_secrets_files }}/comparison.json.
-
-    - name: Fail if objects differ, but none can be restored
-      ansible.builtin.fail:
-        msg: "Cannot restore any of these objects. Nothing was changed. The table above has the reasons."
-      when:
-        - not ansible_check_mode and __vault_secrets_comparison.restorable == 0
-        - __vault_secrets_comparison.unrestorable > 0
+        is_plan: "{{ __vault_secrets_restores }}"
+      register: __vault_secrets_answers
 
     - name: Restore the objects
-      when: not ansible_check_mode and __vault_secrets_comparison.restorable > 0
+      when: __vault_secrets_restores | bool
       block:
-        - name: Ask for a confirmation
-          custodes.security_dr._prompt:
-            prompt: >-
-              Objects to write to the live cluster {{ __vault_secrets_comparison.cluster.name }}: {{ __vault_secrets_comparison.restorable }}.
-              To continue, type the number and the name of the cluster, separated by a space
-          register: __vault_secrets_prompt
-          when: vault_secrets_confirm is not defined
-
-        - name: Fail if the confirmation is wrong
-          ansible.builtin.fail:
-            msg: >-
-              The confirmation is not '{{ expected }}'. Nothing was changed.
-              Without a terminal, add -e 'vault_secrets_confirm="{{ expected }}"' with both quotes.
-          vars:
-            expected: "{{ __vault_secrets_comparison.restorable }} {{ __vault_secrets_comparison.cluster.name }}"
-          when: __vault_secrets_confirmation | split not in __vault_secrets_comparison.confirmations | map('split')
-
-        - name: Ask about each object that may grant access
-          custodes.security_dr._prompt:
-            prompt: "{{ __vault_secrets_comparison.questions[item] }}"
-          loop: "{{ __vault_secrets_comparison.grants }}"
-          register: __vault_secrets_answers
-          when: vault_secrets_confirm_grants is not defined
-
         - name: Ask for a password for the copies of replaced content
           custodes.security_dr.secret_prompt:
             prompt: Choose a password for the encrypted copies of the content that will be replaced
@@ -208,8 +180,8 @@
             options:
               stores: "{{ __vault_secrets_stores }}"
               comparison_id: "{{ __vault_secrets_comparison.comparison_id }}"
-              confirm: "{{ __vault_secrets_confirmation }}"
-              confirm_grants: "{{ __vault_secrets_grants }}"
+              confirm: "{{ __vault_secrets_answers.confirm }}"
+              confirm_grants: "{{ __vault_secrets_answers.confirm_grants }}"
               copy_password: >-
                 {{ vault_secrets_copy_password | default(__vault_secrets_password.user_input) | default('', true) | string | default(omit, true) }}
               max_requests_per_second: "{{ vault_secrets_max_requests_per_second | default(omit) }}"
@@ -219,20 +191,20 @@
           register: __vault_secrets_result
 
       always:
+        - name: Add the result to the page
+          custodes.security_dr.safe_file:
+            path: "{{ __vault_secrets_directory }}/comparison.html"
+            content: "{{ __vault_secrets_comparison | combine({'restore': __vault_secrets_result}) | custodes.security_dr.comparison_page | b64encode }}"
+            mode: "0600"
+          changed_when: false
+          no_log: true
+          when: __vault_secrets_result.record_file is defined
+
         - name: Show the result and the remaining work
           custodes.security_dr._vault_report:
             job: restore
             result: "{{ __vault_secrets_result }}"
             footer: "Page: {{ __vault_secrets_directory }}/comparison.html"
-          when: __vault_secrets_result.record_file is defined
-
-        - name: Add the result to the page
-          custodes.security_dr.safe_file:
-            path: "{{ __vault_secrets_directory }}/comparison.html"
-            content: "{{ __vault_secrets_shown | combine({'restore': __vault_secrets_result}) | custodes.security_dr.comparison_page | b64encode }}"
-            mode: "0600"
-          changed_when: false
-          no_log: true
           when: __vault_secrets_result.record_file is defined
 
 - name: Report the open points and the notes

@@ -50,7 +50,9 @@
     __vault_lost_window_failover: "{{ vault_failover_directory | default('vault-failover', true) | custodes.security_dr.controller_path }}"
     __vault_lost_window_has_times: >-
       {{ vault_lost_window_start is defined and vault_lost_window_end is defined and vault_lost_window_recovery is not defined }}
-    __vault_lost_window_confirmation: "{{ vault_lost_window_confirm | default(__vault_lost_window_prompt.user_input) | default('') | string }}"
+    __vault_lost_window_repairs: >-
+      {{ not ansible_check_mode and vault_lost_window_until is defined and __vault_lost_window_review.counts.planned > 0
+      and __vault_lost_window_review.record.has_entries }}
     __vault_lost_window_sources: >-
       {{ vault_lost_window_sources if vault_lost_window_sources is defined else lookup('custodes.security_dr._audit_sources', 'sources') }}
     __vault_lost_window_page: "{{ __vault_lost_window_directory }}/lost-window.html"
@@ -120,56 +122,26 @@
       changed_when: false
       no_log: true
 
-    - name: Show the review
+    - name: Show the review, and ask before a repair
       custodes.security_dr._vault_report:
         job: lost_window
         result: "{{ __vault_lost_window_review }}"
         footer: "The work list with its commands is {{ __vault_lost_window_page }}."
-
-    - name: Fail if no source has an entry from the window
-      ansible.builtin.fail:
-        msg: >-
-          Cannot review the window: no source has an entry from it. Nothing was changed.
-          {{ 'Correct or add sources in vault_lost_window_sources.' if __vault_lost_window_review.record.devices else no_device }}
-      vars:
-        no_device: The review found no audit device in the restored cluster, so there may be no audit log. Notify the security team.
-      when: not __vault_lost_window_review.record.has_entries
+        is_plan: "{{ __vault_lost_window_repairs }}"
+      register: __vault_lost_window_answer
 
     - name: Withdraw the access again
-      when: not ansible_check_mode and vault_lost_window_until is defined and __vault_lost_window_review.counts.planned > 0
+      when: __vault_lost_window_repairs | bool
       block:
-        - name: Ask for a confirmation
-          custodes.security_dr._prompt:
-            prompt: >-
-              Objects to withdraw in the cluster {{ __vault_lost_window_review.record.cluster.name }}: {{ __vault_lost_window_review.counts.planned }}.
-              This cannot be undone. To continue, type the number and the name of the cluster, separated by a space
-          register: __vault_lost_window_prompt
-          when: vault_lost_window_confirm is not defined
-
-        - name: Fail if the confirmation is wrong
-          ansible.builtin.fail:
-            msg: >-
-              The confirmation is not '{{ expected }}'. Nothing was changed.
-              Without a terminal, add -e 'vault_lost_window_confirm="{{ expected }}"' with both quotes.
-          vars:
-            expected: "{{ __vault_lost_window_review.counts.planned }} {{ __vault_lost_window_review.record.cluster.name }}"
-          when: __vault_lost_window_confirmation | split != expected | split
-
         - name: Withdraw the planned access, and verify the result
           custodes.security_dr.vault_lost_window_repair:
             review_id: "{{ __vault_lost_window_review.record.review_id }}"
-            confirm: "{{ __vault_lost_window_confirmation }}"
+            confirm: "{{ __vault_lost_window_answer.confirm }}"
             max_requests_per_second: "{{ __vault_lost_window_options.max_requests_per_second | default(omit) }}"
             directory: "{{ __vault_lost_window_directory }}"
           register: __vault_lost_window_repair
 
       always:
-        - name: Show the result and the open withdrawals
-          custodes.security_dr._vault_report:
-            job: lost_window
-            result: "{{ __vault_lost_window_repair }}"
-          when: __vault_lost_window_repair.record is defined
-
         - name: Update the page
           custodes.security_dr.safe_file:
             path: "{{ __vault_lost_window_page }}"
@@ -179,5 +151,8 @@
           no_log: true
           when: __vault_lost_window_repair.record is defined
 
-- name: Report the open points and the notes
-  ansible.builtin.import_playbook: plays/_end_job.yml
+        - name: Show the result and the open withdrawals
+          custodes.security_dr._vault_report:
+            job: lost_window
+            result: "{{ __vault_lost_window_repair }}"
+          when: __vault_lost_window_repair.record is defined

@@ -45,9 +45,9 @@ class ActionModule(Action):
             elif (typed := _ask(prompt)).strip():
                 answer = typed.strip("\n")
         except AnsiblePromptNoninteractive:
-            display.warning("Not waiting for response to prompt as stdin is not interactive")
+            display.display("No operator can answer, so the answer is empty.")
         except AnsiblePromptInterrupt:
             # no_log hides the message of the result.
-            display.warning(message := "The prompt was interrupted.")
+            display.error(message := "The prompt was interrupted.")
             return {"failed": True, "msg": message}
         return {"changed": False, "user_input": answer}

@@ -72,8 +72,7 @@ options:
     default: ""
   isolation_ensured_by:
     description:
-      - Description of how you isolate this host, for a host without namespaces. If it is set, B(the module does not
-        isolate the node). The host must have no other user, and must reach no system that Vault manages.
+      - Has no effect. The node always runs in a sandbox.
     type: str
   work_directory:
     description:

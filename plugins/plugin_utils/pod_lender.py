@@ -11,10 +11,9 @@ from contextlib import ExitStack
 from dataclasses import asdict, dataclass
 from typing import Any
 
-from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.filter._pods import read_pods
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import KubectlError, VaultConfigError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.pod_loan import (
     Loan,
@@ -27,6 +26,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pod
     read_pod_server,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.statefulset import open_statefulset
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set
 
 
@@ -46,7 +46,7 @@ class Lender:
             server = read_pod_server(open_statefulset(pods))
             return cls(server, Loan.read(server))
         except (KubectlError, VaultConfigError) as error:
-            Display().warning(escape_line(f"This run uses neither the program nor the seal of a pod. {error}"))
+            run_state.report(Note(f"This run uses neither the program nor the seal of a pod. {error}"))
             return None
 
     def lend(self, stack: ExitStack, node: NodeOptions) -> NodeOptions:
@@ -56,7 +56,7 @@ class Lender:
             copy_programs(self.server, directory)
         node = self.loan.add_programs(node, directory)
         if obstacle := self.loan.find_obstacle(node, os.environ):
-            Display().warning(escape_line(explain_obstacle(obstacle)))
+            run_state.report(Note(explain_obstacle(obstacle)))
             return node
         return self.loan.add_seal(stack, node, os.environ)
 

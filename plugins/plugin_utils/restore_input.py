@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import fields, replace
-from functools import partial
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_step import read_settings
@@ -20,9 +19,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     needs_age_key,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import (
-    collect_shares,
-)
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
 
 _RECOVERY = ("store", "other_stores", "age_identity", "snapshot_candidates", "seal", "auth", "namespace", "canaries")
@@ -61,9 +57,3 @@ def ask_seal_secret(node: NodeOptions) -> NodeOptions:
         answer = ask(f"{missing[0]} of the seal, which the kit lacks. Leave it empty to use only the escrow", True)
         return replace(node, seal_credentials={missing[0]: answer.strip()} if answer else {})
     return node
-
-
-def ask_key_shares() -> list[str]:
-    """Return the shares that their holders type in turn."""
-    purpose = "The snapshot needs the key shares that were valid when it was taken."
-    return collect_shares(partial(ask, is_secret=True), purpose)

@@ -108,7 +108,9 @@ class Channel:
             )
         answer = load_json(line, surrogates=True)
         if "problem" in answer:
-            raise RestoredNodeError(f"On {self.host.name}: {answer['problem']}")
+            failure = RestoredNodeError(f"On {self.host.name}: {answer['problem']}")
+            failure.fields = answer["fields"]
+            raise failure
         return dict(answer["result"])
 
 

@@ -18,8 +18,6 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 import pytest
-import requests
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.escrow_migration import EscrowNode
 from integration.preflight_refusal import preflight_refusal
 from integration.run_ansible import Ansible, task
 from lab import Lab
@@ -141,27 +139,17 @@ def test_a_host_that_reaches_a_database_is_refused(lab: Lab, options: dict[str, 
     assert_nothing_left(options)
 
 
-@pytest.mark.both_products(extra_on_vault=True)
-def test_another_user_cannot_connect_to_the_ephemeral_node(tmp_path: Path) -> None:
-    with EscrowNode(tmp_path / "node", str(vault_binary()), {}, 60) as node:
-        node.start({})
-        with pytest.raises(requests.ConnectionError):
-            requests.get(f"{node.address}/v1/sys/init", verify=str(node.directory / "ca.pem"), timeout=30)
-
-
-@pytest.mark.extra
-def test_without_a_sandbox_the_playbook_warns_before_it_starts_a_node(origin, options, tmp_path):
+def test_without_a_sandbox_no_copy_starts(origin, options, tmp_path):
+    """Addresses that the host cannot reach show nothing about the other systems of the cluster."""
     broken = tmp_path / "bin/bwrap"
     broken.parent.mkdir()
     broken.write_text("#!/bin/sh\necho No permissions to create a new namespace >&2; exit 1\n")
     broken.chmod(0o700)
     without = playbook(origin, options)
     without.env["PATH"] = f"{broken.parent}{os.pathsep}{without.env['PATH']}"
-    run = without.run()
-    assert run.rc == 0, run.output
-    warning = run.flat_output.index("no sandbox, because bubblewrap fails: No permissions")
-    assert warning < run.flat_output.index("Create, verify and store the escrow snapshot")
-    assert_nothing_left(options, file_count=2)
+    run = without.run(vault_escrow_must_not_reach=[f"127.0.0.1:{free_port()}"])
+    assert (run.rc, "bubblewrap fails: No permissions" in run.flat_output) == (2, True), run.output
+    assert_nothing_left(options)
 
 
 def test_a_missing_canary_creates_no_escrow_snapshot(options: dict[str, Any], ansible: Ansible) -> None:
@@ -229,7 +217,6 @@ def read_manifest(snapshot: Path) -> Any:
 def test_the_playbook_leaves_nothing_behind_and_shows_no_secret(escrowed: Escrowed) -> None:
     assert [word for word in (*escrowed.options["key_shares"], SECRET_KEY) if word in escrowed.run.output] == []
     assert_nothing_left(escrowed.options, file_count=2)
-    assert "gets no sandbox, because" not in escrowed.run.flat_output
 
 
 @pytest.mark.both_products(extra_on_vault=True)

@@ -365,7 +365,7 @@ def test_the_operator_answers_for_each_key_on_a_terminal(world, tmp_path):
     own = {"store": world.store, "node": world.node, "paths": paths, "directory": str(tmp_path / "out")}
     own |= {"vault": {"url": cluster.addresses[0], "ca_cert": str(cluster.ca_file), "token": cluster.root_token}}
     (tmp_path / "own.json").write_text(json.dumps({f"vault_secrets_{name}": value for name, value in own.items()}))
-    answers = {"type the number": "3 keys", r"orders \(transit key": "yes", r"mac \(transit key": "no"}
+    answers = {"Objects to write": "yes", r"orders \(transit key": "yes", r"mac \(transit key": "no"}
     command = "ansible-playbook custodes.security_dr.recover_vault_secrets -e @own.json"
     run = type_command(command, tmp_path, create_home(tmp_path, has_collection=True), answers)
     assert run.rc == 0, run.output

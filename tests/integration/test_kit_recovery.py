@@ -90,7 +90,7 @@ def write_kit(lab, cluster, seeded, directory):
     return directory / "moved kit"
 
 
-def run_in_kit(kit, command, *answers, records="vault-recovery"):
+def run_in_kit(kit, command, *answers, records="vault-recovery", rc=0):
     """Run ansible-playbook with an empty home directory, and type the password and the other answers."""
     (home := kit.with_name("home")).mkdir(exist_ok=True)
     path = os.pathsep.join([str(Path(sys.executable).parent), os.environ["PATH"]])
@@ -115,7 +115,7 @@ def run_in_kit(kit, command, *answers, records="vault-recovery"):
         if process.poll() is None:
             run.kill_all()
         terminal.close()
-    assert finished.rc == 0, finished.output[-5000:]
+    assert finished.rc == rc, finished.output[-5000:]
     assert PASSWORD not in finished.output
     return finished
 
@@ -231,13 +231,13 @@ def test_the_lost_window_needs_a_token_only_for_the_repair(lab, tmp_path, reques
     # As the page describes for other addresses.
     (kit / "inventory.yml").rename(kit / "new-nodes.yml")
 
-    run_in_kit(kit, "-i new-nodes.yml review-lost-window.yml")
+    run_in_kit(kit, "-i new-nodes.yml review-lost-window.yml", rc=2)
     assert leaked in accessors(cluster, origin.root_token)
     finished = run_in_kit(
         kit,
         "-i new-nodes.yml review-lost-window.yml -e vault_lost_window_until=end",
         ("Enter a token", origin.root_token),
-        ("Objects to withdraw", "1 kit-window"),
+        ("Objects to withdraw", "yes"),
     )
 
     assert leaked not in accessors(cluster, origin.root_token)

@@ -59,7 +59,7 @@ def test_secrets_return_although_a_backup_has_run_since_their_deletion(world, tm
     options = {"snapshot": "latest", "since": None, "only_missing": False, "allow_other_cluster": False}
     result = sandbox_operations.compare_secrets(job, options | {"paths": ["secret/deleted,secret/purged,secret/kept"]})
     assert (result["snapshot"]["name"], result["restorable"]) == (world.first, 2)
-    assert "vanished between" in result["snapshot"]["warnings"][0]
+    assert "vanished between" in result["remarks"][0]["text"]
 
     run_restore(job, result["comparison_id"], result["confirmations"][0], [], "", check_mode=False)
     secrets = [world.client.request("GET", f"secret/data/{name}") for name in ("deleted", "purged", "kept")]

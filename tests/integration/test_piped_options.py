@@ -85,13 +85,19 @@ def test_a_task_unseals_without_a_file(sealable, inventory, form):
     assert not [share for share in sealable.keys if share in finished.output]
 
 
-def test_a_host_that_cannot_make_the_pipe_gets_a_warning_and_the_file(sealable, inventory):
+def test_a_host_that_cannot_make_the_pipe_gets_the_file_only_with_consent(sealable, inventory):
     with inventory.with_name("sshd_config").open("a") as config:
         config.write(f"SetEnv TMPDIR={inventory.with_name('missing')}\n")
     with watching(sealable.keys) as watch:
-        finished = check(unseal(sealable, inventory, FORMS["ssh"], watch.environment))
+        for form in (FORMS["ssh"], {**FORMS["ssh"], "check_mode": True}):
+            refused = unseal(sealable, inventory, form, watch.environment)
+            assert (refused.rc, "key_shares_on_disk" in refused.output) == (2, True), refused.output
+            assert "may write the key shares" in refused.flat_output
+    assert (is_sealed(sealable), watch.leaks) == (True, set())
+    with watching(sealable.keys) as watch:
+        accepting = {**FORMS["ssh"], "vars": {"custodes_accept_risks": ["key_shares_on_disk"]}}
+        check(unseal(sealable, inventory, accepting, watch.environment))
     assert not is_sealed(sealable)
-    assert "may write the key shares" in finished.flat_output
     # This is also the control of the search.
     assert watch.leaks
 

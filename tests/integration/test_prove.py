@@ -12,7 +12,7 @@ import sys
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.facts import Regions
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import restore_test
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.run import find_failure
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.report import find_failure
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.own_objects import CANARY

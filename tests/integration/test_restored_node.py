@@ -182,12 +182,13 @@ def test_recovery_key_shares_do_not_unseal(lab: Lab, origin: Origin, tmp_path: P
         restore(origin.snapshots, **options, key_shares=origin.keys).__enter__()
 
 
+@pytest.mark.parametrize("claim", [{}, {"isolation_ensured_by": "a firewall"}], ids=["plain", "with a claim"])
 def test_without_namespaces_the_node_is_refused(
-    lab: Lab, origin: Origin, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    lab: Lab, origin: Origin, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, claim: dict[str, str]
 ) -> None:
-    options = {**node_options(lab, origin.cluster, tmp_path / "work"), "key_shares": origin.keys}
+    options = {**node_options(lab, origin.cluster, tmp_path / "work"), "key_shares": origin.keys, **claim}
     (tmp_path / "unshare").write_text("#!/bin/sh\necho 'unshare failed: Operation not permitted' >&2; exit 1\n")
     (tmp_path / "unshare").chmod(0o700)
     monkeypatch.setenv("PATH", str(tmp_path), prepend=os.pathsep)
-    with pytest.raises(RestoredNodeError, match=r"Operation not permitted.*isolation_ensured_by"):
+    with pytest.raises(RestoredNodeError, match="Operation not permitted"):
         restore(origin.snapshots, **options).__enter__()

@@ -72,7 +72,7 @@ def test_the_kits_page_gives_a_secret_without_a_node_or_a_program(world, lost, t
     page, file = (world.kit / "README.md").read_text(), tmp_path / "rescued.json"
     [command] = [line.strip() for line in page.splitlines() if "vault_secrets_to" in line]
     command = command.replace("secret/app/db", "apps/archived").replace(file.name, str(file))
-    shares = {f"Key share {number}": share for number, share in enumerate([*world.shares, ""], 1)}
+    shares = {f"key share {number} of": share for number, share in enumerate(world.shares, 1)}
     check(type_command(command, world.kit, world.environment, {"Vault password": KIT_PASSWORD, **shares}))
     assert json.loads(file.read_text()) == {"apps/archived": {"value": "archived"}}
 

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import socket
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -186,7 +187,7 @@ def test_key_in_place_of_its_path_is_not_repeated() -> None:
 
 
 def test_log_of_an_ephemeral_node_has_no_password(tmp_path: Path) -> None:
-    node = EscrowNode(tmp_path, "vault", {}, 1)
+    node = EscrowNode(tmp_path, "vault", {}, 1, "", SimpleNamespace(create_socket=socket.socket, home="/"))
     node._log.write_text("[ERROR] cannot connect: vault:Sesame@tcp(db:3306)/")
     assert "Sesame" not in node.log_tail()
 

@@ -18,10 +18,14 @@ from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import list_values, mask_values
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.expected_shares import (
+    find_expected_shares,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.bench import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.controller import check_controller
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.report import build_report
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.run import find_failure, prove
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.run import prove
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import (
     Settings,
 )
@@ -33,12 +37,12 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts impor
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.restore_input import (
     VARIABLES,
-    ask_key_shares,
     ask_seal_secret,
     read_node,
     read_recovery,
 )
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox_channel import Channel
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.share_questions import ask_all_key_shares
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.uploads import uploaded
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import (
     hide,
@@ -107,13 +111,11 @@ class ActionModule(Action):
             if args["for_drill"]:
                 return {"changed": False, "proof": record, "source": source}
             report, stem = build_report(record), Path(variables.get("vault_proof_directory") or ".", "vault-proof")
-            result = conclude(report, record, stem, check_mode=self._task.check_mode)
+            return conclude(report, record, stem, check_mode=self._task.check_mode)
         except (CustodesError, AnsibleError, OSError, ValueError) as error:
             return {"failed": True, "msg": hide(str(error), variables, secrets)}
         finally:
             stack.close()
-        failure = find_failure(record)
-        return {**result, "failed": True, "msg": failure} if failure else result
 
     def _prove_on(
         self, channel: Channel, request: Request, loan: dict[str, Any], programs: dict[str, str]
@@ -132,7 +134,11 @@ def _require_equipment(host_variables: Mapping[str, Any]) -> None:
 def _build_request(
     variables: Mapping[str, Any], servers: Mapping[str, Mapping[str, Any]], recovery: Settings, node: NodeOptions
 ) -> Request:
-    shares = find_key_shares(variables["vault_key_shares"]) if "vault_key_shares" in variables else ask_key_shares()
+    if "vault_key_shares" in variables:
+        shares = find_key_shares(variables["vault_key_shares"])
+    else:
+        escrow_stores = recovery.list_escrow_stores(recovery.stores)
+        shares = ask_all_key_shares(find_expected_shares(recovery.stores, NEWEST, escrow_stores))
     program, token = str(variables.get("vault_binary", "")), variables.get("vault_proof_token", "")
     if program and not shares and not token:
         token = ask("Without key shares, the comparison needs an administrator's token from before the snapshot", True)

@@ -6,8 +6,10 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Callable
 from contextlib import ExitStack
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -26,12 +28,14 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.settings.pars
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import LATEST
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.location import find_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.servers import SavedServers, recall_servers
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.expected_shares import ExpectedShares
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.path_lists import split_paths
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.rescue import check_destination, rescue
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.rescue_program import provide_program
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.rescue_state import (
     Opener,
     download_state,
+    expect_shares,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.single_secrets import RECORD
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.context import Terminal
@@ -49,6 +53,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.log
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import restore_input, run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, is_controller
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.share_questions import ask_key_shares
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import (
     hide,
     list_login_secrets,
@@ -86,11 +91,11 @@ class ActionModule(Action):
         node, settings = _read_node(task_vars, variables), _read_settings(variables)
         work = stack.enter_context(workspace(node.directory))
         context, wanted = download_state(settings, work, Terminal(Display().display, run_state.report))
-        node, login = _ask_access(node, variables)
+        node, login = _ask_access(node, variables, partial(expect_shares, context, wanted))
         secrets += [node.key_shares, node.seal_credentials, node.restored_secret_id, *list_login_secrets(login)]
 
         def equip(options: NodeOptions) -> NodeOptions:
-            _require_sandbox(options)
+            _require_sandbox()
             if options.vault_binary:
                 return replace(options, vault_binary=find_program(options.vault_binary))
             kit = find_kit(task_vars.get("ansible_inventory_sources", ()))
@@ -128,8 +133,8 @@ def _read_node(task_vars: Options, variables: Options) -> NodeOptions:
     return restore_input.read_node({"namespace": namespace, **operator_path(task_vars, options)})
 
 
-def _require_sandbox(node: NodeOptions) -> None:
-    if not node.isolation_ensured_by and (obstacle := find_obstacle()):
+def _require_sandbox() -> None:
+    if obstacle := find_obstacle():
         raise RestoredNodeError(
             f"This machine cannot isolate a node, because {obstacle}. Nothing was started. Run this as root on any "
             "Linux machine with the package bubblewrap."
@@ -155,9 +160,11 @@ def _read_settings(variables: Options) -> Settings:
     )
 
 
-def _ask_access(node: NodeOptions, variables: Options) -> tuple[NodeOptions, Options]:
+def _ask_access(
+    node: NodeOptions, variables: Options, expect: Callable[[], ExpectedShares]
+) -> tuple[NodeOptions, Options]:
     """Return the node with the key shares, and the login that replaces them."""
-    node = replace(node, key_shares=node.key_shares or parse_key_shares(restore_input.ask_key_shares(), "the answers"))
+    node = replace(node, key_shares=node.key_shares or ask_key_shares(expect()))
     login = variables.get("vault_secrets_vault", {})
     if node.key_shares or node.restored_role_id or any(list_login_secrets(login)):
         return node, login

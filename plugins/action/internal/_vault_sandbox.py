@@ -14,6 +14,7 @@ from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.programs import find_installed
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.parsers import to_bool
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent.environment import Python
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.proving.placement import ON_NODES
@@ -27,7 +28,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.bubblewrap import find_obstacle
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods import selection as pod_selection
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import wheels
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state, wheels
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.pod_lender import Lender
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox_channel import Channel
@@ -120,7 +121,7 @@ class ActionModule(Action):
             bundle = {"wheels": wheels.download(missing, python)} if missing else {}
         except FileError as error:
             problem = escape_line(f"{lack} {str(error).rstrip('.')}. {wheels.advise_download(missing, python)}")
-            Display().warning(problem)
+            run_state.report(Note(problem))
         with uploaded(self._connection, channel.host.name, bundle) as uploads:
             return {**channel.run("equip", uploads), "problem": problem}
 

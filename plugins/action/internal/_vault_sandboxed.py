@@ -24,12 +24,24 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.pat
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, EscrowError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import is_hidden
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import AUTH_SPEC, CONNECTION_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note, load_remark
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.outcome import REMARKS
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import RISKS, load_risk
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import sandbox_operations as operations
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import Request
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.escrows import locate_escrow
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import (
+    LATEST,
+    PREVIOUS,
+    Request,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.sources import (
     find_namesake,
     read_request,
     settle_namesake,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.expected_shares import (
+    ExpectedShares,
+    find_expected_shares,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.secrets_compare import Selection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.single_secrets import (
@@ -57,6 +69,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.in_process im
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.piped_options import PipingAction
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.pod_lender import Lender, explain_obstacle
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox_channel import Channel
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.share_questions import run_with_key_shares
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.uploads import uploaded
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import (
@@ -78,6 +91,7 @@ SPEC: dict[str, dict[str, Any]] = {
     "module": {"type": "str", "required": True, "choices": list(_MODULES)},
     "options": {"type": "dict", "required": True},
     "defaults": {"type": "dict", "default": {}},
+    "key_threshold": {"type": "int", "default": 0},
 }
 
 
@@ -103,13 +117,39 @@ class ActionModule(PipingAction):
             if is_here:
                 given["vault_binary"] = program
             else:
-                Display().warning(
-                    "The sandbox is on a host, so it does not run vault_binary, which is on the controller."
+                run_state.report(
+                    Note("The sandbox is on a host, so it ignores vault_binary, a file of the controller.")
                 )
         if is_here:
             given = operator_path(variables, given)
         if module == "vault_snapshot_diff_info" and not host:
             given = settle_diff(given)
+        run = partial(self._run_once, module, variables, host, lender, has_own_program or bool(program))
+        try:
+            if needs_node and (expected := self._expect_shares(module, given, args["key_threshold"])):
+                return dict(run_with_key_shares(expected, lambda shares: run({**given, "key_shares": list(shares)})))
+            result = run(given)
+            if risks := result.get(RISKS):
+                # Only a comparison has a risk: the snapshot of another cluster.
+                self.open_consent(variables).require(*map(load_risk, risks))
+                result = run({**given, "allow_other_cluster": True})
+        except CustodesError as error:
+            return {"failed": True, "msg": str(error)}
+        return result
+
+    def _expect_shares(self, module: str, given: Options, threshold: int) -> ExpectedShares | None:
+        """Return None if this task needs no typed shares."""
+        if module in _WITH_LOGIN or given.get("key_shares"):
+            return None
+        if module == "vault_escrow_snapshot":
+            return None if self._task.check_mode else ExpectedShares(threshold or None)
+        stores, request = operations.find_diff_sources({"old": PREVIOUS, "new": LATEST, **given})[0]
+        expected = find_expected_shares(stores, request, [*map(locate_escrow, stores)])
+        return expected if expected.is_shamir or not given.get("restored_role_id") else None
+
+    def _run_once(
+        self, module: str, variables: Options, host: str, lender: Lender | None, has_program: bool, given: Options
+    ) -> Options:
         if not host and not lender:
             piped = self.pipe_options(given)
             return dict(self._execute_module(f"custodes.security_dr.{module}", piped, task_vars=variables))
@@ -122,15 +162,16 @@ class ActionModule(PipingAction):
             if lender and module == "vault_escrow_snapshot" and "vault_escrow_seal_type" not in variables:
                 options["seal_type"] = lender.loan.seal_type
             if lender and not host:
-                result = self._run_here(lender, module, options, has_program=has_own_program or bool(program))
+                result = self._run_here(lender, module, options, has_program=has_program)
             else:
                 channel = Channel.open(self._low_level_execute_command, variables, host)
                 result = self._run_on(channel, module, options, secrets, lender)
-        except (CustodesError, AnsibleError, OSError) as error:
+        except CustodesError as error:
+            result = {**error.fields, "failed": True, "msg": str(error)}
+        except (AnsibleError, OSError) as error:
             result = {"failed": True, "msg": str(error)}
         shown = mask_result(result, given, secrets)
-        for note in shown.pop("notes", ()):
-            Display().warning(note)
+        run_state.report(*map(load_remark, shown.get(REMARKS, [])))
         return shown
 
     def _run_here(self, lender: Lender, module: str, options: Options, *, has_program: bool) -> Options:
@@ -149,7 +190,7 @@ class ActionModule(PipingAction):
 
     def _escrow_here(self, lender: Lender, options: Options, program: str) -> Options:
         own = {name: options[name] for name in ("seal_options", "seal_credentials")}
-        node, warnings = NodeOptions(vault_binary=program, **own), list[str]()
+        node = NodeOptions(vault_binary=program, **own)
         if not any(own.values()) and (obstacle := lender.loan.find_obstacle(node, os.environ)):
             raise EscrowError(f"Cannot make the escrow snapshot. Nothing was started. {explain_obstacle(obstacle)}")
         with ExitStack() as stack:
@@ -159,10 +200,9 @@ class ActionModule(PipingAction):
                 "vault_binary": node.vault_binary or options["vault_binary"],
                 "extra_config": options["extra_config"] or node.extra_config + lender.loan.audit_config,
             }
-            request = operations.build_escrow_request({**options, **lent}, warnings.append)
+            request = operations.build_escrow_request({**options, **lent})
             environ = os.environ if node.environment is None else {**node.environment, "PATH": os.environ["PATH"]}
-            result = escrow.run(request, environ, self._task.check_mode)
-        return {**result, "notes": [*warnings, *filter(None, [result["isolation_warning"]])]}
+            return escrow.run(request, environ, self._task.check_mode)
 
     def _run_on(
         self, channel: Channel, module: str, options: Options, secrets: list[Any], lender: Lender | None

@@ -13,6 +13,9 @@ from typing import TYPE_CHECKING, Any, TextIO
 from ..base.errors import ConfigError, CustodesError
 from ..base.text import escape_line
 from ..base.untrusted import load_json
+from ..report.model import Note, Remark, load_remark
+from ..report.outcome import Outcome
+from ..report.terminal import render_remarks
 from ..services.config import enable_site_packages, read_config
 
 if TYPE_CHECKING:
@@ -22,7 +25,7 @@ if TYPE_CHECKING:
 
 CONFIG = "/etc/custodes/restore-test.json"
 
-OK, FAILED = 0, 1
+OK = 0
 
 
 class RestoreTest:
@@ -90,7 +93,13 @@ class RestoreTest:
         except CustodesError as error:
             raise ConfigError(f"{options.config}: {error}" if options.check_config else str(error)) from error
         out.write(json.dumps(report, sort_keys=True) + "\n" if options.json else format_report(report))
-        return FAILED if options.run and report["problem"] else OK
+        return Outcome(_read_remarks(report), report["problem"] or "").exit_code if options.run else OK
+
+
+def _read_remarks(report: Report) -> list[Remark]:
+    if "remarks" in report:
+        return list(map(load_remark, report["remarks"]))
+    return list(map(Note, report["warnings"]))
 
 
 def format_report(report: Report) -> str:
@@ -100,6 +109,6 @@ def format_report(report: Report) -> str:
     lines = [
         f"Restore test {report['result']}: {report['snapshot'] or '-'}, {report['started']}, {report['seconds']} s",
         f"  {report['problem']}" if report["problem"] else f"  {sum(report['secrets'].values())} secrets",
-        *(f"  Warning: {warning}" for warning in report["warnings"]),
+        *(line.text for line in render_remarks(_read_remarks(report))),
     ]
     return "\n".join(map(escape_line, lines)) + "\n"

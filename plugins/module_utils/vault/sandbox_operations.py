@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import tempfile
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
@@ -79,7 +79,7 @@ def restore_secrets(job: Job, options: Mapping[str, Any], *, check_mode: bool) -
     return run_restore(job, options["comparison_id"], options["confirm"], grants, password, check_mode=check_mode)
 
 
-def build_escrow_request(options: Mapping[str, Any], warn: Callable[[str], None]) -> escrow.Request:
+def build_escrow_request(options: Mapping[str, Any]) -> escrow.Request:
     """Return the request for ESCROW_SPEC. Raises CustodesError."""
     return escrow.Request(
         source=Path(options["snapshot"]),
@@ -89,7 +89,6 @@ def build_escrow_request(options: Mapping[str, Any], warn: Callable[[str], None]
         **{name: options[name] for name in ("canaries", "must_not_reach", "timeout", "extra_config", "sha256")},
         binary=options["vault_binary"],
         work_directory=Path(options["work_directory"] or tempfile.gettempdir()),
-        warn=warn,
     )
 
 

@@ -38,6 +38,10 @@ options:
     description: Line below the report.
     type: str
     default: ""
+  is_plan:
+    description: Whether a change follows. The task then asks for its confirmation. Otherwise, it ends the job.
+    type: bool
+    default: false
 """
 
 EXAMPLES = r"""
@@ -48,9 +52,15 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
-headline:
-  description: Headline of the report.
-  returned: success
+confirm:
+  description: Value for the option C(confirm) of the module that makes the change.
+  returned: with O(is_plan)
   type: str
-  sample: "Objects: 1 restored."
+  sample: 1 prod
+confirm_grants:
+  description: Paths of the confirmed objects that may grant access.
+  returned: with O(is_plan), for a comparison
+  type: list
+  elements: str
+  sample: [sys/policies/acl/app]
 """

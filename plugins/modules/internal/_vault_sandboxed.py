@@ -11,6 +11,7 @@ module: _vault_sandboxed
 short_description: (Internal) Run a module at the place of the sandbox
 description:
   - This module is private to the playbooks that restore a snapshot on an isolated node. It can change in any release.
+  - For an escrow snapshot and for the objects of two snapshots, it asks for the key shares if the options lack them.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -38,6 +39,10 @@ options:
     description: Further options of the module, which O(options) overrides.
     type: dict
     default: {}
+  key_threshold:
+    description: Number of key shares to ask for, if an escrow snapshot gets none. 0 means that it is not known.
+    type: int
+    default: 0
 """
 
 EXAMPLES = r"""

@@ -23,9 +23,8 @@ description:
   - A restored copy of Vault revokes expired leases, which can delete users from a real database. Both ephemeral nodes
     therefore run in a sandbox, in which they reach only the KMS and its login. The module removes them and their data,
     even on failure.
-  - The sandbox needs Linux, bubblewrap, and root or unprivileged user namespaces. B(Without it, run this module on an
-    isolated host,) which reaches no system that Vault manages. A file audit device of the source cluster then writes to
-    this host. Check mode shows this case in RV(isolation_warning). See also O(must_not_reach).
+  - The sandbox needs Linux, bubblewrap, and root or unprivileged user namespaces. Without it, the module fails before
+    it starts Vault.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.store
@@ -163,11 +162,17 @@ steps:
   type: list
   elements: dict
   sample: [{name: "Migrate the seal to Shamir", seconds: 3.1}]
+remarks:
+  description: Open points and notes, each with C(kind), C(text), C(advice) and C(command).
+  returned: if there are any
+  type: list
+  elements: dict
+  sample: [{kind: note, text: "...", advice: "", command: ""}]
 isolation_warning:
-  description: Warning that the ephemeral nodes have no sandbox on this host. Empty if they have one.
+  description: Always empty, because the module does not run without a sandbox.
   returned: success
   type: str
-  sample: "The restored copy gets no sandbox, because the package bubblewrap is not installed. ..."
+  sample: ""
 """
 
 import os
@@ -177,6 +182,8 @@ from typing import Any
 from ansible.module_utils.basic import missing_required_lib
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import load_remark
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.outcome import REMARKS
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.escrow import run
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.aws_profile import resolve_profile
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.certificate import (
@@ -190,9 +197,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.cli
 
 
 def _create(module: SecurityDrModule) -> Mapping[str, Any]:
-    request, seal_type = build_escrow_request(module.params, module.warn), module.params["seal_type"]
+    request, seal_type = build_escrow_request(module.params), module.params["seal_type"]
     environ = resolve_profile(seal_type, request.seal[seal_type], os.environ)
-    return run(request, environ, check_mode=module.check_mode)
+    result = run(request, environ, check_mode=module.check_mode)
+    module.report(*map(load_remark, result.pop(REMARKS, [])))
+    return result
 
 
 def main() -> None:

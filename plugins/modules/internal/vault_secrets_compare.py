@@ -123,10 +123,10 @@ confirmations:
   elements: str
   sample: [3 prod, 1 prod]
 questions:
-  description: The question to the operator for each of the C(grants), by its path.
+  description: The risk of each of the C(grants), by its path.
   returned: success
   type: dict
-  sample: {pki/roles/web: "pki/roles/web may grant access that was withdrawn on purpose. To restore it, type yes"}
+  sample: {pki/roles/web: "pki/roles/web may grant access that was withdrawn on purpose."}
 grants:
   description: Paths of the restorable objects that may grant access again.
   returned: success
@@ -149,6 +149,12 @@ snapshot:
   returned: success
   type: dict
   sample: {name: prod-20261124T020000Z.snap, taken_at: "2026-11-24T02:00:00+00:00", rejected: [], warnings: []}
+remarks:
+  description: Open points and notes, each with C(kind), C(text), C(advice) and C(command).
+  returned: if there are any
+  type: list
+  elements: dict
+  sample: [{kind: note, text: "...", advice: "", command: ""}]
 comparison_id:
   description: Random ID of this comparison.
   returned: success
@@ -166,6 +172,9 @@ from collections.abc import Mapping
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import load_remark
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.outcome import REMARKS
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.confirmation import OTHER_CLUSTER
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.single_secrets import (
     Job,
 )
@@ -176,7 +185,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox
 
 
 def _compare(module: SecurityDrModule) -> Mapping[str, Any]:
-    return compare_secrets(Job.from_options(module.params, module.session, os.environ), module.params)
+    options = dict(module.params)
+    options["allow_other_cluster"] |= module.consent.is_accepted(OTHER_CLUSTER)
+    result = compare_secrets(Job.from_options(options, module.session, os.environ), options)
+    module.report(*map(load_remark, result.pop(REMARKS)))
+    return result
 
 
 def main() -> None:

@@ -25,6 +25,7 @@ from ...base.times import format_exact_time, normalize_time, parse_exact_time
 from ...base.untrusted import DataError, check_types
 from ...vault_api.client import VaultClient
 from ..recovery.report.record import read_record
+from ..recovery.report.summary import BEGIN_RESTORE
 from ..snapshot.chosen import get_moment
 from ..snapshot.manifest import Manifest, known_dependencies, taken_by
 from . import access, summary
@@ -46,7 +47,8 @@ JOB_SPEC: dict[str, dict[str, Any]] = {
 }
 
 _SNAPSHOT = {"taken_at": str, "manifest": dict, "replay": {"recovered_to": str}}
-_RECOVERY = {"started_at": str, "cluster_id": str, "snapshot": _SNAPSHOT, "failover": dict}
+_STEP = {"name": str, "started_at": str, "seconds": float}
+_RECOVERY = {"started_at": str, "cluster_id": str, "snapshot": _SNAPSHOT, "failover": dict, "steps": [_STEP]}
 
 
 def _read_recovery(*places: Optional[str]) -> dict[str, Any]:
@@ -86,10 +88,26 @@ def _parse_option(name: str, value: object) -> float:
     return result
 
 
+def _find_last_write(recovery: Mapping[str, Any]) -> Optional[str]:
+    """Return the time until which the lost data may have accepted writes.
+
+    Only a fence ends them earlier than the restore. A cluster that is rolled back serves its clients between the runs
+    of its recovery, and during the upload.
+    """
+    if fenced_at := (recovery.get("failover") or {}).get("fenced_at"):
+        return str(fenced_at)
+    steps = recovery.get("steps") or []
+    # The step after the beginning is the restore. After a kill, it is the first step of the next run.
+    restores = [step for earlier, step in zip(steps, steps[1:]) if earlier.get("name") == BEGIN_RESTORE]
+    if not restores:
+        return recovery.get("finished_at")
+    last = restores[-1]
+    return format_exact_time(_parse_option("end", last.get("started_at")) + (last.get("seconds") or 0))
+
+
 def _build_window(options: Mapping[str, Any], recovery: Mapping[str, Any]) -> Window:
     start = _parse_option("start", options["start"] or get_moment(recovery.get("snapshot") or {}))
-    fenced_at = (recovery.get("failover") or {}).get("fenced_at")
-    end = _parse_option("end", options["end"] or fenced_at or recovery.get("started_at"))
+    end = _parse_option("end", options["end"] or _find_last_write(recovery))
     if not 0 <= end - start <= MAX_DAYS * DAY or not 0 <= options["overlap"] <= DAY:
         raise AuditError(
             f"Cannot review {format_exact_time(start)} to {format_exact_time(end)}: the end must be up to {MAX_DAYS} "
@@ -161,15 +179,13 @@ def review(client: VaultClient, options: Mapping[str, Any]) -> dict[str, Any]:
         "sources": [one.describe(window) for one in scan.coverage],
         "devices": cluster.devices,
         "foreign_changes": timeline.foreign,
-        "problems": [
-            *(f"THE EXCLUDED ACTOR {text} MATCHES NO CHANGE." for text in trust.excluded if text not in trust.matched),
-            *cluster.problems,
-        ],
+        "problems": list(cluster.problems),
+        "unmatched_actors": [text for text in trust.excluded if text not in trust.matched],
         "changes": changes,
         **withdrawals,
         "limits": [],
     }
-    record["limits"] = list(summary.list_limits(record))
+    record["limits"] = list(map(str, summary.list_limits(record)))
     write_json(directory / RECORD, record)
     report("The review is complete.")
     counts = summary.count_withdrawals(record)

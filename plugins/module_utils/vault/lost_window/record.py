@@ -42,7 +42,7 @@ class Withdrawn(TypedDict):
 
 
 class ReviewRecord(Withdrawn):
-    """The record of a review."""
+    """The record of a review. Before 2.0.0, it lacks ``unmatched_actors``."""
 
     format: int
     foreign_changes: int
@@ -55,6 +55,7 @@ class ReviewRecord(Withdrawn):
     window: Period
     has_entries: bool
     exclude_actors: list[str]
+    unmatched_actors: list[str]
     problems: list[str]
     limits: list[str]
     devices: dict[str, str]

@@ -48,7 +48,7 @@ _UNREAD = {
 
 
 class Window(NamedTuple):
-    """The Unix times of the snapshot and of the start of the recovery, and the seconds to read before the snapshot."""
+    """The Unix times of the snapshot and of the restore, and the seconds to read before the snapshot."""
 
     start: float
     end: float

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The limits, the totals and the report of a review."""
+"""The limits, the totals, the risks and the report of a review."""
 
 from __future__ import annotations
 
@@ -9,7 +9,8 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from ...report.model import Cell, Fact, Fix, Level, Notice, Report, Section, Table, Verdict
+from ...report.model import Cell, Fact, Fix, Level, Note, Notice, OpenPoint, Remark, Report, Section, Table, Verdict
+from ...report.risks import Risk, Setting
 from ...report.terminal import render_lines
 from ..recovery.report.summary import duration
 from . import kinds
@@ -19,10 +20,13 @@ from .scan import UNKNOWN_DEVICE
 
 _MAX_GAPS = 10
 _SCREEN_WITHDRAWALS = 50
+_STILL_VALID = "THE PLANNED ACCESS IS STILL VALID."
 _WITHDRAW = Fix(
     "To withdraw it, run this again with -e vault_lost_window_until=end. After an intrusion, replace end with a time "
     "before the intrusion."
 )
+_ADD_SOURCES = Fix("Correct or add sources in vault_lost_window_sources.")
+_NO_DEVICE = Fix("The restored cluster has no audit device, so there may be no audit log. Notify the security team.")
 _HIDDEN = {
     kinds.LEASE_CREATED: "The names of the accounts are HMACed. audit_non_hmac_response_keys=username would show them.",
     kinds.CERTIFICATE_ISSUED: "Serial numbers are HMACed. audit_non_hmac_response_keys=serial_number would show them.",
@@ -31,40 +35,73 @@ _HIDDEN = {
 }
 
 
-def list_limits(record: ReviewRecord) -> Iterator[str]:
-    """Yield what the review does not know, and why."""
+def list_limits(record: ReviewRecord) -> Iterator[Remark]:
+    """Yield what the review does not know, and why. A point is open if the review could not read something."""
     coverage, minutes = record["coverage"], record["window"]["minutes"]
     if not record["has_entries"]:
-        yield "NOTHING IS KNOWN about the window, because no source has an entry from it. Any change may be lost."
+        yield OpenPoint(
+            "NOTHING IS KNOWN about the window, because no source has an entry from it. Any change may be lost.",
+            _ADD_SOURCES if record["devices"] else _NO_DEVICE,
+        )
     elif coverage["gap_count"]:
         more = ", and more" if coverage["gap_count"] > _MAX_GAPS else ""
-        yield (
+        yield Note(
             f"NOT COVERED: {minutes - coverage['covered_minutes']} of {minutes} minutes have no entry of the canary: "
             f"{', '.join(coverage['not_covered'][:_MAX_GAPS])}{more}. Either Vault or the canary was down, or changes "
             "are missing from this review."
         )
     for source in record["sources"]:
-        yield from (f"{source['name']}: {problem}" for problem in source["problems"])
-        if source["cut_lines"]:
-            yield f"{source['name']}: lines with an incomplete entry: {source['cut_lines']}. Each may hide a change."
-        if source["entries"] and (UNKNOWN_DEVICE in source["devices"] or not source["devices"]):
-            known = (
-                "An entry of the canary has an HMAC that the restored cluster does not reproduce"
-                if source["devices"]
-                else "It has no entry of the canary or the backup that shows whether the restored cluster has its salt"
-            )
-            advice = "" if source["devices"] else " For later reviews, deploy the role vault_canary."
-            yield (
-                f"{source['name']}: not comparable. {known}. Its changes are listed, but a withdrawal whose HMAC "
-                f"matches nothing stays open. Check the open withdrawals manually.{advice}"
-            )
-        if source["log_raw"]:
-            yield f"{source['name']}: SECRETS IN CLEAR TEXT (log_raw). Treat the tokens and secrets in it as leaked."
-    yield from (f"The audit device {name} is {text}." for name, text in record["devices"].items() if text != COMPARABLE)
+        yield from _list_source_limits(source)
+    for name, state in record["devices"].items():
+        if state != COMPARABLE:
+            yield Note(f"The audit device {name} is {state}.")
     if record["foreign_changes"]:
-        yield f"Changes that were left out because they are from another cluster: {record['foreign_changes']}."
-    yield from record["problems"]
-    yield from (_HIDDEN[group["kind"]] for group in record["changes"] if group["kind"] in _HIDDEN)
+        yield Note(f"Changes that were left out because they are from another cluster: {record['foreign_changes']}.")
+    yield from (Note(f"THE EXCLUDED ACTOR {text} MATCHES NO CHANGE.") for text in record.get("unmatched_actors", []))
+    yield from map(OpenPoint, record["problems"])
+    yield from (Note(_HIDDEN[group["kind"]]) for group in record["changes"] if group["kind"] in _HIDDEN)
+
+
+def _list_source_limits(source: Mapping[str, Any]) -> Iterator[Remark]:
+    name = source["name"]
+    yield from (OpenPoint(f"{name}: {problem}") for problem in source["problems"])
+    if source["cut_lines"]:
+        yield Note(f"{name}: lines with an incomplete entry: {source['cut_lines']}. Each may hide a change.")
+    if source["entries"] and (UNKNOWN_DEVICE in source["devices"] or not source["devices"]):
+        known = (
+            "An entry of the canary has an HMAC that the restored cluster does not reproduce"
+            if source["devices"]
+            else "It has no entry of the canary or the backup that shows whether the restored cluster has its salt"
+        )
+        advice = "" if source["devices"] else " For later reviews, deploy the role vault_canary."
+        yield Note(
+            f"{name}: not comparable. {known}. Its changes are listed, but a withdrawal whose HMAC "
+            f"matches nothing stays open. Check the open withdrawals manually.{advice}"
+        )
+    if source["log_raw"]:
+        yield Note(f"{name}: SECRETS IN CLEAR TEXT (log_raw). Treat the tokens and secrets in it as leaked.")
+
+
+def format_confirmation(record: ReviewRecord) -> str:
+    """Return the value of vault_lost_window_confirm for the plan of a review."""
+    return f"{count_withdrawals(record)['planned']} {record['cluster']['name']}"
+
+
+def list_risks(record: ReviewRecord) -> Iterator[Risk]:
+    """Yield the risks of the repair that a review has planned."""
+    name, planned = record["cluster"]["name"], count_withdrawals(record)["planned"]
+    yield Risk(
+        f"withdraw_access:{name}",
+        f"Objects to withdraw in the cluster {name}: {planned}. This cannot be undone.",
+        setting=Setting("vault_lost_window_confirm", format_confirmation(record)),
+        is_purpose=True,
+    )
+    for actor in record["unmatched_actors"]:
+        yield Risk(
+            f"unmatched_actor:{actor}",
+            f"The excluded actor {actor} matches no change. If it is mistyped, the repair repeats its withdrawals.",
+            Fix("Correct vault_lost_window_exclude_actors."),
+        )
 
 
 def count_withdrawals(record: ReviewRecord) -> dict[str, int]:
@@ -92,22 +129,19 @@ def build_report(result: Mapping[str, Any]) -> Report:
     name, window, counts = record["cluster"]["name"], record["window"], count_withdrawals(record)
     lost_keys = [group for group in record["changes"] if group["kind"] in (kinds.KEY_ROTATED, kinds.KEY_USED)]
     others = [group for group in record["changes"] if group not in lost_keys]
-    is_bad = lost_keys or counts["planned"] or counts["failed"] or not record["has_entries"]
+    level = Level.BAD if counts["failed"] or not record["has_entries"] else Level.NEUTRAL
     earlier = record["withdrawal_counts"]["already_withdrawn"]
     return Report(
         title=f"The lost window of {name}",
-        headline=Verdict(f"{name} has lost {duration(window['seconds'])}", Level.BAD if is_bad else Level.DOUBTFUL),
+        headline=Verdict(f"{name} has lost {duration(window['seconds'])}", level),
         summary=format_totals(record),
         facts=[
             Fact("Window", f"{window['start']} to {window['end']}"),
             Fact("Sources", f"cover {record['coverage']['covered_minutes']} of {window['minutes']} minutes"),
             Fact("Repairs", f"{earlier} withdrawn before this review. The file repairs.jsonl lists all repairs."),
         ],
-        attention=[
-            *(Notice(f"DATA LOSS: {group['kind']}. The keys are listed below.") for group in lost_keys),
-            *map(Notice, record["limits"]),
-            *_list_remaining_work(record, result.get("rebuilt_crls", [])),
-        ],
+        remarks=[*list_limits(record), *_list_remaining_work(record, result.get("rebuilt_crls", []))],
+        attention=[Notice(f"DATA LOSS: {group['kind']}. The keys are listed below.") for group in lost_keys],
         sections=[
             *map(_describe_kind, lost_keys),
             Section("Sources", table=_tabulate_sources(record)),
@@ -118,15 +152,16 @@ def build_report(result: Mapping[str, Any]) -> Report:
     )
 
 
-def _list_remaining_work(record: ReviewRecord, rebuilt_crls: list[str]) -> Iterator[Notice]:
+def _list_remaining_work(record: ReviewRecord, rebuilt_crls: list[str]) -> Iterator[Remark]:
     if count_withdrawals(record)["planned"]:
-        yield Notice("THE PLANNED ACCESS IS STILL VALID.", Fix() if record["until"] else _WITHDRAW)
+        # With a time in `until`, the review is the plan of the repair that follows it.
+        yield Note(_STILL_VALID) if record["until"] else OpenPoint(_STILL_VALID, _WITHDRAW)
     if manual := ", ".join(
         f"{one['kind']} ({one['count']})" for one in record["changes"] if one["kind"] in kinds.MANUAL
     ):
-        yield Notice(f"THE REPAIR DOES NOT REPEAT these changes, which may have withdrawn access too: {manual}.")
+        yield Note(f"THE REPAIR DOES NOT REPEAT these changes, which may have withdrawn access too: {manual}.")
     if mounts := ", ".join(rebuilt_crls):
-        yield Notice(f"The CRL numbers of {mounts} may be lower than before.", Fix("Clear the CRL caches."))
+        yield Note(f"The CRL numbers of {mounts} may be lower than before.", Fix("Clear the CRL caches."))
 
 
 def _tabulate_sources(record: ReviewRecord) -> Table:

@@ -10,11 +10,60 @@ those objects.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Any
+from typing import Any, NamedTuple
 
+from ...base.text import escape_line
+from ...report.risks import Consent, Risk, Setting, confirm
 from .engines.described import describe_effect
 from .engines.plan import KEY_KINDS
 from .secrets_compare import NEWER, SAME, UNREADABLE, Difference
+
+OTHER_CLUSTER = Risk(
+    "other_cluster",
+    "The snapshot is from another cluster.",
+    setting=Setting("vault_secrets_allow_other_cluster", "true"),
+)
+_GRANTS = "vault_secrets_confirm_grants"
+
+
+class Confirmation(NamedTuple):
+    """The options of vault_secrets_restore that carry the operator's answers."""
+
+    confirm: str
+    confirm_grants: list[str]
+
+
+def obtain_confirmation(comparison: Mapping[str, Any], consent: Consent) -> Confirmation:
+    """Ask about the restore of a comparison, and then about each object that may grant access. Raises RiskError."""
+    name = comparison["cluster"]["name"]
+    text = f"Objects to write to the live cluster {name}: {comparison['restorable']}."
+    restores = {
+        value: Risk(f"restore_objects:{name}", text, setting=Setting("vault_secrets_confirm", value), is_purpose=True)
+        for value in comparison["confirmations"]
+    }
+    grants = {
+        path: Risk(f"restore_grant:{path}", question, setting=Setting(_GRANTS, path), is_purpose=True)
+        for path, question in comparison["questions"].items()
+    }
+    accepted = [value for value, risk in restores.items() if consent.is_accepted(risk)]
+    value = next(iter(accepted or restores))
+    consent.require(restores[value])
+    return Confirmation(value, _choose_grants(grants, consent))
+
+
+def _choose_grants(grants: Mapping[str, Risk], consent: Consent) -> list[str]:
+    """A list in the variable answers all questions: no for each path that it omits."""
+    has_list = consent.read(_GRANTS) is not None
+    chosen = []
+    for path, risk in grants.items():
+        is_wanted: bool | None = consent.is_accepted(risk)
+        if not is_wanted and not has_list:
+            is_wanted = confirm(consent.ask, escape_line(f"Risk: {risk.text} With no, the run leaves it out."))
+        if is_wanted is None:
+            consent.require(*grants.values())
+        if is_wanted:
+            chosen.append(path)
+    return chosen
 
 
 def map_confirmations(restorable: Sequence[Difference], cluster: Mapping[str, Any]) -> dict[str, list[Difference]]:
@@ -26,14 +75,14 @@ def map_confirmations(restorable: Sequence[Difference], cluster: Mapping[str, An
 
 
 def format_question(difference: Difference) -> str:
-    """Return the question about an object that may grant access."""
+    """Return the risk of an object that may grant access."""
     if difference.kind in KEY_KINDS:
         doubt = f"({difference.detail}) may have been destroyed on purpose"
     else:
         doubt = "may grant access that was withdrawn on purpose"
     if effect := describe_effect(difference):
         doubt += f", and {effect}"
-    return f"{difference.path} {doubt}. To restore it, type yes"
+    return f"{difference.path} {doubt}."
 
 
 def is_unrestorable(difference: Difference, counts: Mapping[str, int]) -> bool:

@@ -17,6 +17,8 @@ from typing import Any, NamedTuple, Optional
 from ...base.errors import CustodesError, SecretsError
 from ...base.text import escape_line
 from ...base.times import format_utc
+from ...report.model import Note, OpenPoint, Remark
+from ...report.outcome import REMARKS
 from ..catalog.fetch import FetchResult
 from ..catalog.inventory import take_inventory
 from ..catalog.lineage import Relation, identify, identify_cluster, relate
@@ -71,7 +73,7 @@ def compare(job: Job, request: Request, wish: Wish) -> Result:
     first = _FirstComparison(job, request, wish)
     # The operator has not named what a wildcard selects, and may have deleted it on purpose long ago.
     wanted = [path for path in first.lost if first.result is None or not _is_wildcard(path)]
-    notes = [_describe_unsearched(path) for path in first.lost if path not in wanted]
+    remarks: list[Remark] = [Note(_describe_unsearched(path)) for path in first.lost if path not in wanted]
     traces: dict[str, Trace] = {}
     result = first.result
     if wanted:
@@ -81,16 +83,16 @@ def compare(job: Job, request: Request, wish: Wish) -> Result:
         if traces and not has_own_work:
             chosen, trace = search.choose(traces)
             result = _run(job, trace.last.request, chosen, wish)
-            notes = [*_describe_chosen(chosen, trace, first), *notes]
+            remarks = [*map(Note, _describe_chosen(chosen, trace, first)), *remarks]
             traces = {path: one for path, one in traces.items() if path not in chosen}
             wanted = [path for path in wanted if path not in chosen]
-        notes += [_describe_left(path, traces.get(path)) for path in wanted]
-        notes += search.describe()
-    notes = [escape_line(note) for note in notes]
+        remarks += [OpenPoint(_describe_left(path, traces.get(path))) for path in wanted]
+        remarks += map(Note, search.describe())
+    lines = [escape_line(str(remark)) for remark in remarks]
     if result is None:
-        raise SecretsError(" ".join([first.problem, *notes]))
-    snapshot = {**result["snapshot"], "warnings": [*notes, *result["snapshot"]["warnings"]]}
-    return {**result, "snapshot": snapshot, "table": [*result["table"], *notes]}
+        raise SecretsError(" ".join([first.problem, *lines]))
+    fields = [remark.to_dict() for remark in remarks]
+    return {**result, REMARKS: [*fields, *result[REMARKS]], "table": [*result["table"], *lines]}
 
 
 def _run(job: Job, request: Request, paths: Sequence[str], wish: Wish) -> Result:

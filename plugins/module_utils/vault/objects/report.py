@@ -10,9 +10,22 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from ...base.text import join_names
-from ...report.model import Cell, Fact, Fix, Level, Notice, RepeatedFix, Report, Section, Table, Verdict
-from .secrets_compare import MAX_LINES, NEWER, format_totals, list_omissions
+from ...report.model import (
+    Cell,
+    Fact,
+    Fix,
+    Level,
+    Note,
+    Notice,
+    RepeatedFix,
+    Report,
+    Section,
+    Table,
+    Verdict,
+    load_remark,
+)
+from ...report.outcome import REMARKS
+from .secrets_compare import MAX_LINES, NEWER, format_totals
 
 _CONFIRM = Fix(
     "To restore an object that may grant access, run this again, and answer yes or list the object in "
@@ -26,16 +39,14 @@ def build_comparison(result: Mapping[str, Any]) -> Report:
     facts = [Fact("Backup", f"{snapshot['name']}, taken at {snapshot['taken_at'] or 'an unknown time'}")]
     if "replay" in snapshot:
         facts.append(Fact("Log", f"continued with the archived log until {snapshot['replay']['recovered_to']}"))
-    warnings = [*snapshot["warnings"], *result.get("limits", []), *list_omissions(counts)]
     rows = list(map(_describe_difference, result["differences"]))
-    level = Level.DOUBTFUL if rows or warnings else Level.GOOD
     table = Table(("Status in the live cluster", "Object", "Restore", "Detail"), rows, MAX_LINES, len(rows))
     return Report(
         title=f"Comparison of {result['cluster']['name']} with a snapshot",
-        headline=Verdict(format_totals(counts), Level.BAD if result["unrestorable"] else level),
+        headline=Verdict(format_totals(counts), Level.NEUTRAL if rows else Level.GOOD),
         scope=[f"The live cluster {result['cluster']['name']} was compared at {result['compared_at']}."],
         facts=facts,
-        attention=list(map(Notice, warnings)),
+        remarks=list(map(load_remark, result.get(REMARKS, []))),
         sections=[Section("Differences", table=table)],
     )
 
@@ -53,19 +64,16 @@ def build_restore(result: Mapping[str, Any]) -> Report:
     counts += Counter({"not confirmed": len(skipped), "not restorable": len(left), "not tried": result["untried"]})
     totals = ", ".join(f"{count} {outcome}" for outcome, count in counts.items())
     problems = [Notice(f"{row['path']}: {row['problem']}") for row in rows if row["problem"]]
-    refusals = [Notice(f"Not restored, because not confirmed: {', '.join(skipped)}.", _CONFIRM)] if skipped else []
-    if left:
-        refusals.append(Notice(f"NOT RESTORED, for the reasons in the comparison: {join_names(left, 10)}."))
-    next_steps = list(_list_next_steps(rows))
-    level = Level.DOUBTFUL if refusals or next_steps else Level.GOOD
+    refusals = [Note(f"Not restored, because not confirmed: {', '.join(skipped)}.", _CONFIRM)] if skipped else []
     copies = [Notice(f"The previous content of {row['path']} is in {row['copy']}.") for row in rows if row["copy"]]
     return Report(
         title="Restore of single objects",
-        headline=Verdict(f"Objects: {totals}.", Level.BAD if problems else level),
+        headline=Verdict(f"Objects: {totals}.", Level.BAD if problems else Level.GOOD),
         facts=[Fact("Record", result["record_file"])],
-        attention=[*problems, *refusals],
+        remarks=refusals,
+        attention=problems,
         sections=[Section("Replaced", notices=copies)],
-        next_steps=next_steps,
+        next_steps=list(_list_next_steps(rows)),
     )
 
 
@@ -76,9 +84,9 @@ def build_page(result: Mapping[str, Any]) -> Report:
         return comparison
     restore = build_restore(result["restore"])
     sentences = [*comparison.scope, comparison.headline.text, *(f"{label}: {text}" for label, text in comparison.facts)]
-    notices = [*map(Notice, sentences), *comparison.attention]
     (differences,) = comparison.sections
-    return replace(restore, sections=[*restore.sections, Section("Before the restore", (), notices, differences.table)])
+    before = Section("Before the restore", (), list(map(Notice, sentences)), differences.table)
+    return replace(restore, remarks=[*restore.remarks, *comparison.remarks], sections=[*restore.sections, before])
 
 
 def _list_next_steps(rows: Sequence[Mapping[str, Any]]) -> Iterator[Fix]:

@@ -29,7 +29,7 @@ def provide_program(
     manifest: Manifest,
     stores: Sequence[Mapping[str, Any]],
     directory: Path,
-    warn: Callable[[str], None],
+    note: Callable[[str], None],
 ) -> str:
     """Return the kit's program, or else the one on PATH, which may have any version. Raises CustodesError."""
     name, version = choose_binary(NodeOptions(), manifest), manifest.get("vault_version") or ""
@@ -40,12 +40,12 @@ def provide_program(
             if installed and read_binary(installed)["sha256"] == entry["sha256"]:
                 return installed
         if problem := find_program_problem(server, platform.machine(), version, saved.stored):
-            warn(f"Cannot use the kit's program: {problem}.")
+            note(f"Cannot use the kit's program: {problem}.")
             continue
         try:
             path = str(server_files.download(stores, entry["sha256"], entry["size"], directory))
         except StoreError as error:
-            warn(f"Cannot use the kit's program. {error}")
+            note(f"Cannot use the kit's program. {error}")
             continue
         with open_for_reading(path, own=True) as file:
             os.fchmod(file.fileno(), 0o700)

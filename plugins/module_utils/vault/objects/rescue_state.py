@@ -28,6 +28,7 @@ from ..sandbox.node_options import NodeOptions
 from ..sandbox.workspace import remove_directory
 from ..snapshot.keys import Keys
 from ..snapshot.passport import get_passport
+from .expected_shares import ExpectedShares
 from .rescue_sources import FileSource, NodeSource, Source
 
 
@@ -42,6 +43,11 @@ def download_state(settings: Settings, work: Path, terminal: Terminal) -> tuple[
     for text in filter(None, (*map(str, wanted.list_remarks()), wanted.tampering, wanted.rekey)):
         context.note(text)
     return context, wanted
+
+
+def expect_shares(context: Context, wanted: FetchResult) -> ExpectedShares:
+    """Return the knowledge about the shares of a downloaded state. Its log can contain a rekey."""
+    return ExpectedShares.find(wanted.to_dict(), escrow_steps.list_escrow_stores(context))
 
 
 @dataclass(repr=False)

@@ -24,8 +24,11 @@ from typing import Any, NamedTuple
 
 from ...base.disk.files import append_line, new_file, read_own_json, write_json
 from ...base.errors import CustodesError, SecretsError, VaultConfigError
-from ...base.text import escape_line
+from ...base.text import escape_line, join_names
 from ...base.times import format_now, parse_time
+from ...report.model import Fix, Note, OpenPoint, Remark
+from ...report.outcome import REMARKS
+from ...report.risks import Consent
 from ...report.terminal import render_lines
 from ...vault_api.client import VaultClient
 from ...vault_api.login.generate_root import generate_root
@@ -44,10 +47,11 @@ from ..snapshot.manifest import taken_by
 from ..stores import STORES_SPEC, open_store
 from ..stores.base import Store
 from . import secrets_compare
-from .confirmation import format_question, is_unrestorable, map_confirmations
+from .confirmation import OTHER_CLUSTER, format_question, is_unrestorable, map_confirmations
 from .engines.plan import Plan
 from .engines.sides import OpenStorage
 from .engines.writer import Writer, sort_for_restore
+from .expected_shares import marking_refused_shares
 from .report import build_restore
 from .secrets_compare import ITEM_ERRORS, Difference, Selection
 from .secrets_objects import KV2, Cluster, Collection
@@ -175,24 +179,16 @@ def run_comparison(job: Job, request: Request, selection: Selection, *, allow_ot
     """Compare, write the file COMPARISON, and return the module's result. Raises CustodesError."""
     cluster = job.identify()["cluster"]
     facts: dict[str, object] = {}
+    remarks: list[Remark] = []
 
     def check(snapshot: FetchResult) -> None:
         facts.update({key: snapshot.to_dict()[key] for key in ("name", "store", "taken_at", "sha256", "rejected")})
         if snapshot.replay:
             facts["replay"] = snapshot.replay
-        origin = identify(snapshot.manifest or {})
-        relation = relate(origin, identify_cluster(cluster["id"], cluster["name"]))
-        if relation is Relation.OTHER and not allow_other_cluster:
-            raise SecretsError(
-                f"Cannot compare {facts['name']}: it is from the cluster {origin.cluster_id}, but the live cluster is "
-                f"{cluster['id']}. Nothing was changed. Check the address and the store, or set allow_other_cluster."
-            )
-        if relation is Relation.COPY:
-            snapshot.doubts.append(
-                f"{facts['name']} is from {origin.name}, but the live cluster is named {cluster['name']}. Check that "
-                "it is not from a copy before you restore a secret."
-            )
-        facts["warnings"] = [*map(str, snapshot.list_remarks()), *snapshot.ignored]
+        if not allow_other_cluster:
+            _refuse_other_cluster(snapshot, cluster)
+        remarks[:] = [*snapshot.list_remarks(), *map(Note, snapshot.ignored)]
+        facts["warnings"] = list(map(str, remarks))
 
     with job.open_sides(request, check) as sides:
         plan = Plan(sides.snapshot, sides.live, selection, sides.no_keys)
@@ -214,19 +210,45 @@ def run_comparison(job: Job, request: Request, selection: Selection, *, allow_ot
     }
     write_json(job.directory / COMPARISON, {**header, "differences": [one._asdict() for one in differences]})
     restorable = [one for one in differences if one.action]
+    unrestorable = [one.path for one in differences if is_unrestorable(one, counts)]
+    remarks += [*map(Note, plan.notes), *_list_left_out(counts, unrestorable)]
     return {
         **header,
+        REMARKS: [remark.to_dict() for remark in remarks],
         "changed": False,
         "differences": describe_differences(differences),
         "table": [*secrets_compare.format_table(differences, counts), *map(escape_line, plan.notes)],
         "limits": plan.notes,
         "restorable": len(restorable),
-        "unrestorable": sum(is_unrestorable(one, counts) for one in differences),
+        "unrestorable": len(unrestorable),
         "confirmations": list(map_confirmations(restorable, cluster)),
         "questions": {one.path: format_question(one) for one in restorable if one.grants_access},
         "grants": [one.path for one in restorable if one.grants_access],
         "replaces": [one.path for one in restorable if _replaces(one)],
     }
+
+
+def _refuse_other_cluster(snapshot: FetchResult, cluster: Mapping[str, Any]) -> None:
+    """Raise RiskError for a snapshot of another cluster, and for one of a copy that has another name."""
+    name, origin = snapshot.copy.entry.name, identify(snapshot.manifest or {})
+    relation = relate(origin, identify_cluster(cluster["id"], cluster["name"]))
+    if relation is Relation.OTHER:
+        text = f"{name} is from the cluster {origin.cluster_id}, but the live cluster is {cluster['id']}."
+    elif relation is Relation.COPY:
+        text = f"{name} is from {origin.name}, but the live cluster is named {cluster['name']}. One may be a copy."
+    else:
+        return
+    Consent().require(replace(OTHER_CLUSTER, text=text, fix=Fix("Check the address and the store.")))
+
+
+def _list_left_out(counts: dict[str, int], unrestorable: Sequence[str]) -> Iterator[Remark]:
+    if unrestorable:
+        yield OpenPoint(f"NOT RESTORABLE, for the reasons in the comparison: {join_names(unrestorable, 10)}.")
+    if counts["omitted"]:
+        limit = secrets_compare.MAX_DIFFERENCES
+        yield OpenPoint(f"{counts['omitted']} differences are beyond the limit of {limit}.", Fix("Use narrower paths."))
+    if counts["filtered"]:
+        yield Note(f"{counts['filtered']} differences are left out by the filters.")
 
 
 def describe_differences(differences: Sequence[Difference]) -> list[dict[str, Any]]:
@@ -348,6 +370,7 @@ def _summarize(rows: list[dict[str, Any]], omitted: Mapping[str, Any], record: P
     return result
 
 
+@marking_refused_shares()
 def compare_snapshots(
     sources: Sequence[tuple[Sequence[Store], Request]],
     node: NodeOptions,

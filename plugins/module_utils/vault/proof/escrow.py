@@ -4,8 +4,8 @@
 """Create an escrow snapshot: check the isolation of the host, create, verify and store the snapshot, and clean up.
 
 Like the original Vault, a restored copy revokes expired leases. For example, it deletes database users that
-applications still use. Vault has no option to disable revocation, so the copy runs in a sandbox. On a host without
-namespaces, the network must block the copy's access.
+applications still use. Vault has no option to disable revocation, so the copy runs only in a sandbox. No other
+isolation can be shown: the snapshot is encrypted, so the systems that it manages cannot be listed.
 """
 
 from __future__ import annotations
@@ -21,9 +21,10 @@ from pathlib import Path
 from typing import Any, Optional
 
 from ...base.disk.files import new_file
-from ...base.disk.service_paths import is_exposed
-from ...base.errors import CustodesError, EscrowError, FileError, SnapshotError
+from ...base.errors import CustodesError, EscrowError, FileError, RestoredNodeError, SnapshotError
 from ...net.ports import probe_ports
+from ...report.model import Remark
+from ...report.outcome import REMARKS
 from ...vault_api.configuration import Configuration
 from ...vault_api.products import OPENBAO
 from ...vault_api.seal import Seal
@@ -33,6 +34,7 @@ from ..catalog.copies import Copy, isolate_store, list_store, may_affect_one_ite
 from ..catalog.description import describe
 from ..catalog.escrows import MARKS
 from ..catalog.lineage import describe_source
+from ..objects.expected_shares import marking_refused_shares
 from ..sandbox.bubblewrap import Sandbox, find_obstacle, list_needed_paths
 from ..sandbox.network import parse_address
 from ..sandbox.workspace import temporary_directory
@@ -82,17 +84,6 @@ def check_isolation(
         )
 
 
-def format_isolation_warning(targets: Sequence[str], key_counts: dict[str, int]) -> str:
-    """Return a warning about the systems whose isolation was not checked."""
-    leases = sum(number for prefix, number in key_counts.items() if prefix.startswith("sys/expire"))
-    summary = f"The snapshot has {leases} leases. The only check was that this host cannot reach {', '.join(targets)}"
-    return (
-        f"{summary if targets else 'must_not_reach is empty, so no isolation was checked'}. This host might be able to "
-        "reach other systems on which a restored copy of Vault would revoke leases. Those systems cannot be listed, "
-        "because the snapshot is encrypted."
-    )
-
-
 @dataclass(frozen=True)
 class Request:
     """The options of a run.
@@ -123,19 +114,17 @@ class Request:
     timeout: float
     extra_config: str = ""
     sha256: Optional[str] = None
-    warn: Callable[[str], None] = lambda _message: None
     allowed_hosts: Sequence[str] = ()
     read_only_paths: Sequence[str] = ()
 
 
 @dataclass(frozen=True)
 class _Nodes:
-    """Creates the ephemeral nodes of one run. `obstacle` is the reason why they cannot have a sandbox, or ""."""
+    """Creates the ephemeral nodes of one run."""
 
     request: Request
     environ: Mapping[str, str]
     source: ChosenSnapshot
-    obstacle: str
 
     @property
     def kms_seal(self) -> Seal:
@@ -151,10 +140,8 @@ class _Nodes:
         """Yield a node that is not started yet."""
         request = self.request
         with ExitStack() as stack:
-            sandbox, environ = None, seal.environment
-            if not self.obstacle:
-                sandbox = self._open_sandbox(stack, directory, seal)
-                environ = {**seal.node_environment, "PATH": self.environ.get("PATH", os.defpath)}
+            sandbox = self._open_sandbox(stack, directory, seal)
+            environ = {**seal.node_environment, "PATH": self.environ.get("PATH", os.defpath)}
             node = EscrowNode(directory, request.binary, environ, request.timeout, request.extra_config, sandbox)
             yield stack.enter_context(node)
 
@@ -181,6 +168,7 @@ def shamir_node_environment(environ: Mapping[str, str]) -> dict[str, str]:
     return {name: value for name, value in environ.items() if name == "PATH" or name.startswith("VAULT_LICENSE")}
 
 
+@marking_refused_shares()
 def run(request: Request, environ: Mapping[str, str], check_mode: bool = False) -> dict[str, Any]:
     """Create the escrow snapshot in every store that does not have it yet, and verify the existing copies.
 
@@ -193,11 +181,18 @@ def run(request: Request, environ: Mapping[str, str], check_mode: bool = False) 
         The result of the module.
 
     Raises:
+        RestoredNodeError: This host has no sandbox.
         EscrowError, VaultError, SnapshotError, FileError: At least one store has no verified escrow snapshot.
     """
     if not request.stores:
         raise EscrowError(
             "Cannot store the escrow snapshot: the stores option is empty. Nothing was started. Add at least one store."
+        )
+    if obstacle := find_obstacle():
+        raise RestoredNodeError(
+            f"Cannot isolate the restored copy, because {obstacle}. Without a sandbox, it would revoke credentials "
+            "that are still in use. Nothing was started. Run this as root on Linux with bubblewrap, or name such a "
+            "host in vault_escrow_host."
         )
     source = describe(request.source)
     if not source["verified"]:
@@ -224,15 +219,9 @@ def run(request: Request, environ: Mapping[str, str], check_mode: bool = False) 
             "was started. Set seal_type to the seal type of the source cluster."
         )
     _check_audit_stanzas(source, request.extra_config)
-    nodes = _Nodes(request, environ, source, find_obstacle())
-    if nodes.obstacle:
-        _check_audit_paths(source, request.extra_config)
     check_isolation(request.must_not_reach, 3.0)
-    result: dict[str, Any] = {"isolation_warning": ""}
-    if nodes.obstacle:
-        warning = format_isolation_warning(request.must_not_reach, source["key_counts"])
-        result["isolation_warning"] = f"The restored copy gets no sandbox, because {nodes.obstacle}. {warning}"
-    result["stores"] = [store.label for store in request.stores]
+    nodes = _Nodes(request, environ, source)
+    result: dict[str, Any] = {"isolation_warning": "", "stores": [store.label for store in request.stores]}
     missing: list[Store] = []
     failures: list[CustodesError] = []
     verified: set[tuple[Optional[str], Optional[int]]] = set()
@@ -253,7 +242,6 @@ def run(request: Request, environ: Mapping[str, str], check_mode: bool = False) 
             error.args = (" ".join(map(str, (error, *failures))),)
             raise
     if failures:
-        failures[0].fields = {"isolation_warning": result["isolation_warning"]}
         has_copies = len(failures) < len(request.stores) and not check_mode
         failures[0].args = (" ".join(map(str, failures)) + (" The other stores have a verified copy." * has_copies),)
         raise failures[0]
@@ -281,7 +269,7 @@ def _check_audit_stanzas(source: ChosenSnapshot, extra_config: str) -> None:
         raise EscrowError(
             "Cannot create the escrow snapshot: OpenBao would remove the audit devices that have no stanza "
             f"({missing}). Nothing was started. Copy the source cluster's audit stanzas unchanged to "
-            "vault_escrow_extra_config (module option extra_config), and create their log directories on this host."
+            "vault_escrow_extra_config (module option extra_config)."
         )
 
 
@@ -290,20 +278,9 @@ def _list_audit_devices(source: ChosenSnapshot, extra_config: str) -> list[dict[
     return [*Configuration.parse(extra_config).audit_devices.values(), *devices]
 
 
-def _check_audit_paths(source: ChosenSnapshot, extra_config: str) -> None:
-    """Raise EscrowError if another user can redirect an audit log, which the ephemeral node opens by name."""
-    for device in _list_audit_devices(source, extra_config):
-        path = device.get("file_path") or ""
-        if path.startswith("/") and is_exposed(path):
-            raise EscrowError(
-                f"Cannot create the escrow snapshot: the restored copy writes its audit log to {path}, and another "
-                "user on this host can replace that path with a link. Nothing was started. Make the file's directories "
-                "writable only by this user, or use another host."
-            )
-
-
 def _create(nodes: _Nodes, stores: Sequence[Store], failures: list[CustodesError]) -> dict[str, Any]:
     request, source, steps = nodes.request, nodes.source, Steps()
+    remarks: list[Remark] = []
     marks = {name: value for name, value in get_passport(source).items() if name in MARKS}
     names = describe_source(source["manifest"] or {})
     with temporary_directory(request.work_directory) as directory:
@@ -336,9 +313,9 @@ def _create(nodes: _Nodes, stores: Sequence[Store], failures: list[CustodesError
             check_fields(manifest, str(manifest["name"]))
             for store in stores:
                 with _collect_failure(store, failures):
-                    for warning in _store(escrow_file, store, manifest):
-                        request.warn(warning)
-    return {"name": manifest["name"], "manifest": manifest, "canaries": secrets, "steps": steps.completed}
+                    remarks += _store(escrow_file, store, manifest)
+    result = {"name": manifest["name"], "manifest": manifest, "canaries": secrets, "steps": steps.completed}
+    return {**result, REMARKS: [remark.to_dict() for remark in remarks]}
 
 
 def _verify_existing(nodes: _Nodes, store: Store, manifest: Manifest) -> dict[str, Any]:
@@ -368,8 +345,8 @@ def _verify_existing(nodes: _Nodes, store: Store, manifest: Manifest) -> dict[st
     return {"canaries": secrets, "steps": steps.completed}
 
 
-def _store(escrow_file: Path, store: Store, manifest: Manifest) -> list[str]:
-    """Write the escrow snapshot to the store, read it back, and only then write its manifest. Return warnings."""
+def _store(escrow_file: Path, store: Store, manifest: Manifest) -> Sequence[Remark]:
+    """Write the escrow snapshot to the store, read it back, and only then write its manifest."""
     name = str(manifest["name"])
     if any(entry.name == name and not entry.has_manifest for entry in store.list_snapshots()):
         # A killed run left this unverified file behind.
@@ -378,9 +355,9 @@ def _store(escrow_file: Path, store: Store, manifest: Manifest) -> list[str]:
         while chunk := file.read(CHUNK):
             writer.write(chunk)
     verify_copy(store, name, str(manifest["sha256"]), read_back=True)
-    warnings = list(map(str, store.check_protection(name)))
+    remarks = store.check_protection(name)
     store.write_manifest(name, manifest)
-    return warnings
+    return remarks
 
 
 def _find_existing(store: Store, sha256: str) -> Optional[Manifest]:

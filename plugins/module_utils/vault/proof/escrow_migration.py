@@ -13,17 +13,15 @@ import ctypes
 import errno
 import os
 import signal
-import socket
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import asdict, dataclass, field, replace
-from datetime import datetime, timezone
+from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any, Optional
 
-from ...base.disk.files import explain, new_file
-from ...base.disk.paths import discard_tree, make_directory
+from ...base.disk.files import explain
+from ...base.disk.paths import discard_tree
 from ...base.errors import CustodesError, EscrowError, VaultError, VaultUnreachableError
 from ...base.host.programs import find_installed
 from ...vault_api.client import VaultClient
@@ -37,7 +35,7 @@ from ...vault_api.server_log import find_cause, hide_in_server_error
 from ..backup.download import take_snapshot
 from ..backup.upload import restore
 from ..sandbox.bubblewrap import Sandbox
-from ..sandbox.certificate import LOOPBACK, loopback_certificate
+from ..sandbox.certificate import LOOPBACK
 from ..sandbox.node import EphemeralNode
 from ..snapshot.archive import SnapshotInfo
 from ..snapshot.manifest import Manifest
@@ -55,15 +53,15 @@ Stanza = Mapping[str, Mapping[str, Any]]
 
 
 class EscrowNode(EphemeralNode):
-    """A node that can restart with another seal. Without a sandbox, mutual TLS keeps other local users out.
+    """A node that can restart with another seal.
 
     Args:
-        directory: Directory for the files of this node. The constructor creates it.
+        directory: Directory for the files of this node.
         binary: Path or name of the vault binary.
         environ: Complete environment of the Vault process.
         timeout: Maximum time to wait for the node to reach a state, in seconds.
         extra_config: HCL for a second configuration file.
-        sandbox: A sandbox in `directory`, or None for the network and the files of the host.
+        sandbox: A sandbox in `directory`.
     """
 
     _transient = VaultUnreachableError
@@ -74,34 +72,16 @@ class EscrowNode(EphemeralNode):
         binary: str,
         environ: Mapping[str, str],
         timeout: float,
-        extra_config: str = "",
-        sandbox: Optional[Sandbox] = None,
+        extra_config: str,
+        sandbox: Sandbox,
     ) -> None:
-        super().__init__(directory, timeout, sandbox.create_socket if sandbox else socket.socket)
+        super().__init__(directory, timeout, sandbox.create_socket)
         self._binary, self._extra_config, self._sandbox = binary, extra_config, sandbox
-        self.address = f"{'http' if sandbox else 'https'}://{LOOPBACK}:{self._port}"
+        self._environ = {**environ, "HOME": sandbox.home, "TMPDIR": sandbox.home}
         # Proxies set in the environment must not be used for loopback.
-        self._connection = Connection(self.address, proxies={}, retries=0, connect=self._open_socket)
-        if sandbox:
-            self._data, self._environ = sandbox.home, {**environ, "HOME": sandbox.home, "TMPDIR": sandbox.home}
-            self._listener: dict[str, Any] = {"tls_disable": True}
-        else:
-            self._data, self._environ = str(directory / "data"), {**environ, "HOME": str(directory)}
-            make_directory(self._data)
-            self._listener = self._set_up_tls()
-
-    def _set_up_tls(self) -> dict[str, Any]:
-        """Write a certificate for both ends, and return the options of the listener."""
-        certificate_text, key_text = loopback_certificate(datetime.now(timezone.utc))
-        certificate, key = self._write("ca.pem", certificate_text), self._write("key.pem", key_text)
-        self._connection = replace(self._connection, ca_cert=certificate, client_cert=(certificate, key))
-        return {
-            "tls_cert_file": certificate,
-            "tls_key_file": key,
-            # Otherwise, any local user could initialize the node, and use its root token to write our files.
-            "tls_require_and_verify_client_cert": True,
-            "tls_client_ca_file": certificate,
-        }
+        self._connection = Connection(
+            f"http://{LOOPBACK}:{self._port}", proxies={}, retries=0, connect=self._open_socket
+        )
 
     def __enter__(self) -> EscrowNode:
         return self
@@ -119,8 +99,8 @@ class EscrowNode(EphemeralNode):
 
     def start(self, seal: Stanza) -> None:
         """Start Vault with this seal stanza (none if empty) and wait for its API. Raise EscrowError if it fails."""
-        listener = {**self._listener, "http_read_timeout": f"{self.timeout:.0f}s"}
-        configs = {"vault.json": self._build_config("escrow", self._data, listener, seal)}
+        listener = {"tls_disable": True, "http_read_timeout": f"{self.timeout:.0f}s"}
+        configs = {"vault.json": self._build_config("escrow", self._sandbox.home, listener, seal)}
         if self._extra_config:
             configs["extra.hcl"] = self._extra_config.encode()
         parent = os.getpid()
@@ -142,9 +122,6 @@ class EscrowNode(EphemeralNode):
 
     def _build_command(self, configs: Mapping[str, bytes]) -> tuple[list[str], list[int]]:
         """Return the command and the descriptors that it needs. Raises OSError."""
-        if self._sandbox is None:
-            options = [f"-config={self._write(name, content)}" for name, content in configs.items()]
-            return [self._binary, "server", *options], []
         if not (path := find_installed(self._binary, path=self._environ.get("PATH"))):
             raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT))
         return self._sandbox.build_command(os.path.realpath(path), configs)
@@ -152,8 +129,7 @@ class EscrowNode(EphemeralNode):
     def wait_active(self) -> None:
         """Wait until the node is active, and until its audit devices can log."""
         super().wait_active()
-        if self._sandbox:
-            self._unblock_audit(self.client(), self._sandbox)
+        self._unblock_audit(self.client(), self._sandbox)
 
     def log_tail(self) -> str:
         """Return the last warnings and errors of Vault's log, without recognized secrets."""
@@ -166,11 +142,6 @@ class EscrowNode(EphemeralNode):
 
     def _error(self, problem: str) -> CustodesError:
         return EscrowError(f"The ephemeral Vault node {problem}. Its log ends with: {self.log_tail()}")
-
-    def _write(self, name: str, content: bytes) -> str:
-        with new_file(self.directory / name, sync=False) as file:
-            file.write(content)
-        return str(self.directory / name)
 
 
 @dataclass

@@ -13,7 +13,6 @@ from ...base.errors import EscrowError
 from ...vault_api.login.key_shares import parse_key_shares
 from ..catalog.escrows import locate_escrow
 from ..catalog.request import NEWEST
-from ..sandbox.bubblewrap import find_obstacle
 from ..sandbox.node import choose_binary, download_stored
 from ..sandbox.workspace import check_resources, workspace
 from ..snapshot.passport import get_passport
@@ -34,7 +33,7 @@ def make_escrow(
     Raises:
         CustodesError: no escrow snapshot was stored.
     """
-    if obstacle := find_obstacle() or (settings.server.find_obstacle() if settings.server else ""):
+    if settings.server and (obstacle := settings.server.find_obstacle()):
         raise EscrowError(f"Cannot make the escrow snapshot here: {obstacle}. Nothing was started.")
     node = settings.get_node()
     with workspace(node.directory) as directory:

@@ -8,6 +8,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from ...base.errors import VaultPermissionError
+from ...report.model import Note
 from ...vault_api.mounts.dead import format_mounts, is_dead, is_external
 from ...vault_api.nodes.health import read_health
 from ...vault_api.survey import Survey
@@ -21,7 +22,7 @@ class MountCheck(NamedTuple):
     """A problem means that a recovery with the node's program would lose mounts."""
 
     problems: list[str]
-    warnings: list[str]
+    notes: list[Note]
 
 
 def check_mounts(node: Restored) -> MountCheck:
@@ -35,9 +36,9 @@ def check_mounts(node: Restored) -> MountCheck:
     external, built_in = ([mount for mount in dead if is_external(mount) is wanted] for wanted in (True, False))
     check, health = MountCheck([], []), read_health(node.client, use_token=False)
     if external:
-        check.warnings.append(f"The external plugins of {format_mounts(external)} do not run on the restored node.")
+        check.notes.append(Note(f"The external plugins of {format_mounts(external)} do not run on the restored node."))
     if built_in and health.version == manifest.get("vault_version"):
-        check.warnings.append(f"The cluster's own version lacks the plugins of {format_mounts(built_in)}.")
+        check.notes.append(Note(f"The cluster's own version lacks the plugins of {format_mounts(built_in)}."))
     elif built_in:
         check.problems.append(f"{health.product} {health.version} lacks the plugins of {format_mounts(built_in)}.")
     return check

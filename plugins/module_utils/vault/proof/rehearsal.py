@@ -110,7 +110,7 @@ class Rehearsal:
         mounts = check_mounts(node._replace(client=client))
         if mounts.problems:
             return Check(FAILED, " ".join(mounts.problems))
-        return Check(PROVEN, " ".join([f"The snapshot was restored {seconds}.", *mounts.warnings]))
+        return Check(PROVEN, " ".join([f"The snapshot was restored {seconds}.", *map(str, mounts.notes)]))
 
     def _log_in(self, client: VaultClient) -> Check:
         recovery = self._request.recovery

@@ -5,11 +5,27 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any
 
+from ...base.text import join_names
 from ...report.commands import format_playbooks
-from ...report.model import Cell, Evidence, Fix, Level, Notice, Report, Row, Section, Table, Verdict
+from ...report.model import (
+    Cell,
+    Evidence,
+    Fix,
+    Level,
+    Note,
+    Notice,
+    OpenPoint,
+    Remark,
+    Report,
+    Row,
+    Section,
+    Table,
+    Verdict,
+)
+from ..catalog.proven import ESCROW, RESTORE, SHARES
 from .checks import FAILED, NOT_TESTED, PROVEN
 from .upgrade import BREAKS, SAFE, UNKNOWN
 
@@ -22,6 +38,7 @@ _HEADLINES = {
     PROVEN: Verdict("Everything is proven", Level.GOOD),
 }
 """The headline for each result. The worst is first."""
+_ENTER_SHARES = Fix("Its row has the reason. Without a terminal, set vault_key_shares.")
 _RUN_AGAIN = "With the inventory and the variables that have protected the cluster, not those of the kit, run:"
 
 
@@ -34,16 +51,44 @@ def build_report(record: Mapping[str, Any]) -> Report:
         rows.append(_make_row("The new program works", upgrade["verdict"], programs))
     results = {row.verdict.text for row in rows}
     playbooks = [check["fixed_by"] for check in checks if check.get("fixed_by")]
+    worst = next(headline for result, headline in _HEADLINES.items() if result in results)
+    level = Level.GOOD if worst.level is Level.GOOD else Level.NEUTRAL
+    failure = find_failure(record)
     return Report(
         title=f"Would the recovery of {record['cluster'] or 'this cluster'} work?",
-        headline=next(headline for result, headline in _HEADLINES.items() if result in results),
+        headline=Verdict(f"{worst.text}.", Level.BAD if failure else level),
+        obstacle=failure,
         scope=[
             f"Proof of {record['snapshot']} on isolated nodes at {record['proven_at']}. The cluster was not changed."
         ],
-        attention=list(map(Notice, record["notes"])),
+        remarks=[*_list_open_points(record), *map(Note, record["notes"])],
         sections=[Section("Checks", rows), *(_describe_upgrade(upgrade) if upgrade else [])],
         next_steps=[Fix(_RUN_AGAIN, format_playbooks(name)) for name in playbooks],
     )
+
+
+def find_failure(record: Mapping[str, Any]) -> str:
+    """Return why the run fails, or ""."""
+    results = {check["id"]: check["result"] for check in record["checks"]}
+    if failed := [check["detail"] for check in record["checks"] if check["result"] == FAILED]:
+        return " ".join(failed)
+    if PROVEN not in (results[RESTORE], results.get(ESCROW)):
+        return "Nothing is proven, because no node has restored the snapshot. The table above says what is missing."
+    upgrade = record["upgrade"]
+    return "The new program would break the cluster." if upgrade and upgrade["verdict"] == BREAKS else ""
+
+
+def _list_open_points(record: Mapping[str, Any]) -> Iterator[Remark]:
+    """Other untested checks need what a healthy estate can lack, such as the operator's own access to the KMS."""
+    if rejected := record.get("rejected"):
+        yield OpenPoint(f"The proof has used an older snapshot, because it has rejected {join_names(rejected)}.")
+    upgrade = record["upgrade"]
+    if upgrade and upgrade["verdict"] == UNKNOWN:
+        yield OpenPoint("The new program was not shown to be safe.", Fix("Provide what the list 'Not tested' names."))
+    # The proof of an upgrade can use a token in place of the key shares.
+    for check in [] if upgrade else record["checks"]:
+        if check["id"] in (SHARES, ESCROW) and check["result"] == NOT_TESTED:
+            yield OpenPoint(f'The check "{check["title"]}" did not run.', _ENTER_SHARES)
 
 
 def _make_row(title: str, result: str, detail: str) -> Row:

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import datetime, timezone
@@ -30,6 +30,7 @@ from ...base.host import textfile
 from ...base.settings import Kind, read
 from ...base.times import format_now
 from ...base.untrusted import sanitize
+from ...report.model import Note, OpenPoint, Remark
 from ...vault_api.mounts.secrets import check_secret
 from ..backup.defaults import RESTORE_TEST_MAX_KEY_LOSS_PERCENT
 from ..backup.restore_schedule import ROUND_SECONDS, end_schedule, find_overdue_time
@@ -62,7 +63,10 @@ _TYPES: dict[str, Kind] = {"list": list, "dict": dict, SECONDS: SECONDS}
 
 
 class Report(TypedDict, total=False):
-    """The report of a run. ``last_passed`` and ``secrets`` are from the last run that passed."""
+    """The report of a run. ``last_passed`` and ``secrets`` are from the last run that passed.
+
+    ``warnings`` has the texts of ``remarks``. A report from before 2.0.0 has only those texts.
+    """
 
     format: int
     last_passed: int
@@ -72,6 +76,7 @@ class Report(TypedDict, total=False):
     snapshot: str | None
     problem: str | None
     secrets: dict[str, int]
+    remarks: list[dict[str, str]]
     warnings: list[str]
 
 
@@ -195,7 +200,8 @@ def run(
     started = time.monotonic()
     is_nightly = _is_started_by_timer(environ)
     previous: Report = sanitize(read_last_report(settings), {"last_passed": int, "secrets": {str: int}})
-    report: Report = {**previous, "snapshot": None, "result": PASSED, "problem": None, "warnings": []}
+    report: Report = {**previous, "snapshot": None, "result": PASSED, "problem": None}
+    remarks: list[Remark] = []
     report["format"] = STATE_FORMAT
     report["started"] = format_now()
     snapshot, checks, log_problem = None, [RESTORE], ""
@@ -203,7 +209,7 @@ def run(
         try:
             with workspace(settings.node.directory, is_scheduled=is_scheduled) as directory:
                 snapshot = _download_newest(settings.stores, directory, report)
-                counts = _restore(settings, snapshot, environ, report["warnings"])
+                counts = _restore(settings, snapshot, environ, remarks)
         except CustodesError as error:
             if snapshot is None or not snapshot.replay:
                 raise
@@ -211,8 +217,8 @@ def run(
             log_problem = str(error)
             with workspace(settings.node.directory, is_scheduled=is_scheduled) as directory:
                 snapshot = download(settings.stores, Request.named(snapshot.copy.entry.name), directory)
-                counts = _restore(settings, snapshot, environ, report["warnings"])
-        baseline = {} if accept_loss else _find_baseline(settings.stores, snapshot, report)
+                counts = _restore(settings, snapshot, environ, remarks)
+        baseline = {} if accept_loss else _find_baseline(settings.stores, snapshot, report, remarks)
         checks.append(COUNTS)
         _check_losses(baseline, counts, settings.max_key_loss_percent)
         report.update({"last_passed": int(time.time()), "secrets": counts})
@@ -223,10 +229,12 @@ def run(
             raise
         report.update({"result": DAMAGED if isinstance(error, ContentError) else FAILED, "problem": str(error)})
     report["seconds"] = round(time.monotonic() - started)
-    _publish(settings.stores, snapshot, report, _make_trial(settings, snapshot, report, checks), is_nightly)
+    remarks += _publish(settings.stores, snapshot, report, _make_trial(settings, snapshot, report, checks), is_nightly)
     if log_problem and report["result"] == PASSED:
         problem = f"{report['snapshot']} passes only without its archived log, so recover it by name. {log_problem}"
         report.update({"result": FAILED, "problem": problem})
+    report["remarks"] = [remark.to_dict() for remark in dict.fromkeys(remarks)]
+    report["warnings"] = list(map(str, dict.fromkeys(remarks)))
     if settings.metrics_file:
         textfile.write(settings.metrics_file, render_metrics(report))
     write_json(settings.state_file, report)
@@ -251,14 +259,14 @@ def _read_unit_property(unit_type: str, name: str) -> str:
 
 
 def _restore(
-    settings: Settings, snapshot: FetchResult, environ: Mapping[str, str], warnings: list[str]
+    settings: Settings, snapshot: FetchResult, environ: Mapping[str, str], remarks: list[Remark]
 ) -> dict[str, int]:
     """Restore and check a snapshot, and return its numbers of secrets."""
-    warnings += snapshot.describe_skipped()
-    warnings += omit_described(snapshot.log_notes, snapshot.to_dict())
+    remarks += map(Note, snapshot.describe_skipped())
+    remarks += map(Note, omit_described(snapshot.log_notes, snapshot.to_dict()))
     with restored_node(settings.get_node(), snapshot, environ) as node:
-        _check_content(node, settings.canaries, warnings)
-        return _count_secrets(secrets_objects.Cluster(node.client), warnings)
+        _check_content(node, settings.canaries, remarks)
+        return _count_secrets(secrets_objects.Cluster(node.client), remarks)
 
 
 def _download_newest(stores: Sequence[Store], directory: Path, report: Report) -> FetchResult:
@@ -285,7 +293,7 @@ def _find_newest(stores: Sequence[Store]) -> str:
     raise RestoredNodeError(" ".join([problem, *inventory.notes]))
 
 
-def _check_content(node: Restored, canaries: Sequence[str], warnings: list[str]) -> None:
+def _check_content(node: Restored, canaries: Sequence[str], remarks: list[Remark]) -> None:
     manifest, info = node.snapshot.manifest or {}, node.snapshot.info
     problems = [str(one.problem) for path in canaries if not (one := check_secret(node.client, path)).readable]
     if any("decryption failed" in problem for problem in problems):
@@ -295,7 +303,7 @@ def _check_content(node: Restored, canaries: Sequence[str], warnings: list[str])
     dependencies = known_dependencies(manifest)
     expected = {mount["path"] for mount in dependencies["mounts"] or ()}
     if node.snapshot.replay and "mounts" in dependencies["unreadable"]:
-        warnings.append(f"The mounts were not compared. {dependencies['unreadable']['mounts']}")
+        remarks.append(Note(f"The mounts were not compared. {dependencies['unreadable']['mounts']}"))
     elif expected and not node.client.connection.namespace:
         with suppress(VaultPermissionError):
             found = (
@@ -305,19 +313,21 @@ def _check_content(node: Restored, canaries: Sequence[str], warnings: list[str])
             if missing := expected - {f"{path}/" for path in found}:
                 problems.append(f"The manifest lists mounts that the snapshot lacks: {', '.join(sorted(missing))}.")
     else:
-        warnings.append("The mounts were not compared, because the manifest does not list them.")
+        remarks.append(Note("The mounts were not compared, because the manifest does not list them."))
     mounts = check_mounts(node)
-    warnings += mounts.warnings
+    remarks += mounts.notes
     if problems := [*problems, *mounts.problems]:
         raise RestoredNodeError(f"The snapshot was restored, but it failed a check. {' '.join(problems)}")
 
 
-def _count_secrets(cluster: secrets_objects.Cluster, warnings: list[str]) -> dict[str, int]:
+def _count_secrets(cluster: secrets_objects.Cluster, remarks: list[Remark]) -> dict[str, int]:
     """Return the number of secrets in each KV mount that the login can list."""
     try:
         collections = secrets_objects.list_collections(cluster.read_mounts())
     except VaultPermissionError:
-        warnings.append("Mounts and secrets were not compared, because the login cannot read sys/mounts and sys/auth.")
+        remarks.append(
+            Note("Mounts and secrets were not compared, because the login cannot read sys/mounts and sys/auth.")
+        )
         return {}
     counts = {}
     for collection in (one for one in collections if one.kind in (secrets_objects.KV1, secrets_objects.KV2)):
@@ -326,18 +336,20 @@ def _count_secrets(cluster: secrets_objects.Cluster, warnings: list[str]) -> dic
             count, hidden = count + isinstance(name, str), hidden + (not isinstance(name, str))
         counts[collection.path] = count
         if hidden:
-            warnings.append(f"The login cannot list {hidden} directories in {collection.path}.")
+            remarks.append(Note(f"The login cannot list {hidden} directories in {collection.path}."))
     return counts
 
 
-def _find_baseline(stores: Sequence[Store], snapshot: FetchResult, report: Report) -> dict[str, int]:
+def _find_baseline(
+    stores: Sequence[Store], snapshot: FetchResult, report: Report, remarks: list[Remark]
+) -> dict[str, int]:
     """Return the numbers of secrets of the last pass on any host. This host may have been unable to store its own."""
     trials: list[Trial] = []
     for store in stores:
         try:
             trials += read_record(store)
         except FileError as error:
-            report["warnings"].append(f"The secrets were not compared with the tests in {store.label}: {error}")
+            remarks.append(OpenPoint(f"The secrets were not compared with the tests in {store.label}: {error}"))
     counted = [trial for trial in list_own(trials, summarize_found(snapshot)) if COUNTS in trial["passed"]]
     is_newer = bool(counted) and counted[-1]["ended_at"] >= report["last_passed"]
     return counted[-1]["secrets"] if is_newer else report["secrets"]
@@ -372,7 +384,7 @@ def _make_trial(settings: Settings, snapshot: FetchResult | None, report: Report
 
 def _publish(
     stores: Sequence[Store], snapshot: FetchResult | None, report: Report, trial: Trial, is_nightly: bool
-) -> None:
+) -> Iterator[Remark]:
     for store in stores:
         try:
             # A listing shows a result only with a manifest, and the tool that made the snapshot would never delete it.
@@ -380,7 +392,7 @@ def _publish(
                 _write_beside(store, snapshot, report)
             add_trial(store, trial, is_nightly=is_nightly)
         except CustodesError as error:
-            report["warnings"].append(f"The result was not stored in {store.label}: {error}")
+            yield OpenPoint(f"The result was not stored in {store.label}: {error}")
 
 
 def _write_beside(store: Store, snapshot: FetchResult, report: Report) -> None:

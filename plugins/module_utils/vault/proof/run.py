@@ -26,7 +26,7 @@ from ..stores.base import Store
 from .bench import Bench, Request, Subject
 from .checks import FAILED, NOT_TESTED, PROVEN, TITLES, Check
 from .rehearsal import Rehearsal
-from .upgrade import BREAKS, Comparison
+from .upgrade import Comparison
 
 FORMAT = 1
 Record = dict[str, Any]
@@ -35,7 +35,7 @@ Record = dict[str, Any]
 
 def prove(request: Request, environ: Mapping[str, str], *, stores_result: bool = True) -> Record:
     """Return the record. No request reaches the cluster. Raises CustodesError if no check can run."""
-    if not request.node.isolation_ensured_by and (obstacle := find_obstacle()):
+    if obstacle := find_obstacle():
         raise RestoredNodeError(f"Cannot isolate a node on this machine: {obstacle}. Nothing was started.")
     if request.new_program:
         find_program(request.new_program)
@@ -72,6 +72,7 @@ def prove(request: Request, environ: Mapping[str, str], *, stores_result: bool =
         "checks": [{"id": name, "title": TITLES[name], **check._asdict()} for name, check in checks.items()],
         "upgrade": upgrade.to_dict() if upgrade else None,
         "notes": [*map(str, snapshot.list_remarks()), *filter(None, [snapshot.tampering]), *notes],
+        "rejected": [one.entry.name for one in snapshot.rejected_copies if one.entry.name != snapshot.copy.entry.name],
         "source": _describe_source(snapshot, started_at),
     }
 
@@ -119,14 +120,3 @@ def _store(stores: Sequence[Store], trial: Trial) -> list[str]:
         except CustodesError as error:
             notes.append(f"assess_vault will not show this result, because it was not stored in {store.label}: {error}")
     return notes
-
-
-def find_failure(record: Record) -> str:
-    """Return why the run fails, or ""."""
-    results = {check["id"]: check["result"] for check in record["checks"]}
-    if failed := [check["detail"] for check in record["checks"] if check["result"] == FAILED]:
-        return f"The proof has failed. {' '.join(failed)}"
-    if PROVEN not in (results[RESTORE], results.get(ESCROW)):
-        return "Nothing is proven, because no node has restored the snapshot. The table above says what is missing."
-    upgrade = record["upgrade"]
-    return "The new program would break the cluster." if upgrade and upgrade["verdict"] == BREAKS else ""

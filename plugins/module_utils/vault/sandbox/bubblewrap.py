@@ -315,29 +315,3 @@ class Sandbox:
             *(word for path, handle in handles.items() for word in ("--ro-bind-data", str(handle), path)),
             *("/.server", "server", *(f"-config=/.config/{name}" for name in configs)),
         ], [*handles.values(), *copies.handles]
-
-
-class NoSandbox:
-    """The interface of Sandbox for a host that the operator has isolated. The server can reach what the host can."""
-
-    needs_restart = False
-
-    def __init__(self, stack: ExitStack, directory: Path) -> None:
-        self._stack, self.home = stack, str(directory)
-
-    def create_socket(self, kind: int = socket.SOCK_STREAM) -> socket.socket:
-        """Return a socket of the host."""
-        return socket.socket(socket.AF_INET, kind)
-
-    def discard_audit_logs(self, devices: Sequence[Mapping[str, str]]) -> None:
-        """Do nothing, because the addresses belong to the host."""
-
-    def provide(self, _targets: Iterable[Target]) -> bool:
-        """Return False, because the targets belong to the host."""
-        return False
-
-    def build_command(self, binary: str, configs: Mapping[str, bytes]) -> tuple[list[str], list[int]]:
-        """Return the command that starts the server, and the descriptors that it needs."""
-        handles = [write_to_memory(self._stack, content) for content in configs.values()]
-        options = [f"-config=/proc/self/fd/{handle}" for handle in handles]
-        return ["setpriv", "--pdeathsig", "KILL", binary, "server", *options], handles

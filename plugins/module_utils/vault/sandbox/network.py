@@ -29,10 +29,7 @@ from urllib.parse import unquote, urlsplit
 from ...base.errors import RestoredNodeError
 from ...base.text import shorten_output
 
-NO_NAMESPACES = (
-    "Nothing was started. Run this as root on Linux, with util-linux and bubblewrap installed. If this host has no "
-    "access to any system that Vault manages, describe how you ensure that in the option isolation_ensured_by."
-)
+NO_NAMESPACES = "Nothing was started. Run this as root on Linux, with util-linux and bubblewrap installed."
 CONNECT_SECONDS = 10.0
 
 _SOCKET_FACTORY = """

@@ -21,7 +21,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from datetime import datetime, timezone
 from functools import partial
 from pathlib import Path
-from typing import Any, NamedTuple, Optional, Union
+from typing import Any, NamedTuple, Optional
 
 from ...base.disk.files import explain
 from ...base.disk.paths import open_file, open_for_reading, remove_file
@@ -59,7 +59,7 @@ from ..snapshot.manifest import Manifest, known_dependencies, known_product
 from ..snapshot.passport import Passport
 from ..stores.base import Store
 from .audit_targets import find_failed_targets
-from .bubblewrap import NoSandbox, Sandbox, list_needed_paths
+from .bubblewrap import Sandbox, list_needed_paths
 from .node_options import SEAL_TYPES, NodeOptions
 from .workspace import check_resources
 
@@ -104,9 +104,7 @@ class EphemeralNode:
     _log_bytes = -1
     """Maximum number of bytes to read from the log, or -1 for all."""
 
-    def __init__(
-        self, directory: Path, timeout: float, create_socket: Callable[[], socket.socket] = socket.socket
-    ) -> None:
+    def __init__(self, directory: Path, timeout: float, create_socket: Callable[[], socket.socket]) -> None:
         self.directory, self.timeout, self._log = directory, timeout, directory / "server.log"
         self._process: Optional[subprocess.Popen[bytes]] = None
         self._create_socket = create_socket
@@ -119,7 +117,7 @@ class EphemeralNode:
         """Wait until the node is active."""
         self._wait("become active", lambda: self._read_health().http_status == 200)
 
-    def _unblock_audit(self, client: VaultClient, sandbox: Union[Sandbox, NoSandbox]) -> None:
+    def _unblock_audit(self, client: VaultClient, sandbox: Sandbox) -> None:
         """Provide the audit targets that the active node misses, until it serves requests."""
         deadline = 0.0
         while _fails_requests(client) and (targets := find_failed_targets(self._read_log())):
@@ -267,11 +265,7 @@ def restored_node(options: NodeOptions, snapshot: FetchResult, environ: Mapping[
     seal = options.get_seal(info.passport, environ)
     paths = [*options.read_only_paths, *list_needed_paths(seal, options.extra_config)]
     with ExitStack() as stack:
-        sandbox: Union[Sandbox, NoSandbox] = (
-            NoSandbox(stack, directory)
-            if options.isolation_ensured_by
-            else Sandbox(stack, directory, options.list_allowed(seal), paths, seal.get_proxy)
-        )
+        sandbox = Sandbox(stack, directory, options.list_allowed(seal), paths, seal.get_proxy)
         devices = known_dependencies(manifest)["audit_devices"] or []
         sandbox.discard_audit_logs([*Configuration.parse(options.extra_config).audit_devices.values(), *devices])
         node = _RestoredNode(sandbox, directory, options)
@@ -335,7 +329,7 @@ class _RestoredNode(EphemeralNode):
     _log_bytes = 2**20
     _is_restarted = False
 
-    def __init__(self, sandbox: Union[Sandbox, NoSandbox], directory: Path, options: NodeOptions) -> None:
+    def __init__(self, sandbox: Sandbox, directory: Path, options: NodeOptions) -> None:
         super().__init__(directory, options.restore_timeout, sandbox.create_socket)
         self._sandbox, self._options = sandbox, options
         url = f"http://127.0.0.1:{self._port}"
@@ -462,8 +456,8 @@ class _RestoredNode(EphemeralNode):
         message = f"The node {problem}."
         if targets := ", ".join(map(str, find_failed_targets(self._read_log()))):
             message += (
-                f" An audit device of the snapshot could not log to {targets:.400}. Provide that target on a host that "
-                "you have isolated yourself, and set isolation_ensured_by."
+                f" An audit device of the snapshot could not log to {targets:.400}. Give the cluster an audit device "
+                "that logs to an ordinary file, and use a later snapshot."
             )
         return RestoredNodeError(message)
 

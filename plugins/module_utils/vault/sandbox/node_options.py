@@ -58,7 +58,6 @@ class NodeOptions:
     read_only_paths: Sequence[str] = ()
     vault_binary: str = ""
     extra_config: str = field(default="", repr=False)
-    isolation_ensured_by: str = ""
     work_directory: str = ""
     restore_timeout: float = 600.0
     namespace: str = ""

@@ -4,6 +4,8 @@
 """Test which record of a recovery or a failover gives the lost window."""
 
 import json
+from datetime import datetime
+from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AuditError
@@ -13,6 +15,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_wi
 )
 
 UNPLANNED, PLANNED, FOLLOWS = {"planned": False, "follows": False}, {"planned": True}, {"follows": True}
+BEGIN, FIRST_RELEASES_STEP = "Begin the restore", "Wait for the Raft peers, restore"
+RELEASED = Path(__file__).parents[3] / "released"
 
 
 def find(directory, *failovers):
@@ -38,8 +42,40 @@ def test_a_planned_failover_has_no_window(tmp_path):
         find(tmp_path, PLANNED)
 
 
-@pytest.mark.parametrize(("failover", "seconds"), [({}, 31), ({"fenced_at": "2026-01-01T00:01:05.000+00:00"}, 65)])
+@pytest.mark.parametrize(("failover", "seconds"), [({}, 90), ({"fenced_at": "2026-01-01T00:01:05.000+00:00"}, 65)])
 def test_the_window_of_a_failover_ends_at_the_fence(failover, seconds):
-    record = {"snapshot": {"taken_at": "2026-01-01T00:00:00Z"}, "started_at": "2026-01-01T00:00:31Z"}
+    record = {"snapshot": {"taken_at": "2026-01-01T00:00:00Z"}, "finished_at": "2026-01-01T00:01:30Z"}
     window = _build_window({"start": None, "end": None, "overlap": 0}, {**record, "failover": failover})
     assert window.end - window.start == seconds
+
+
+def make_steps(*names):
+    """Each step takes one minute, and the first one begins at 01:00."""
+    return [
+        {"name": name, "started_at": f"2026-01-01T01:{minute:02}:00+00:00", "seconds": 60.0}
+        for minute, name in enumerate(names)
+    ]
+
+
+@pytest.mark.parametrize(
+    ("names", "minutes"),
+    [
+        pytest.param(["Choose the snapshot", "Safety snapshot", BEGIN, "Restore the snapshot", "Unseal"], 64, id="one"),
+        pytest.param([BEGIN, "The restore did not start", BEGIN, "Restore the snapshot"], 64, id="second attempt"),
+        pytest.param([BEGIN, "Choose the snapshot", "Unseal"], 62, id="killed during the upload"),
+    ],
+)
+def test_the_window_of_a_rollback_ends_at_the_restore(names, minutes):
+    record = {"snapshot": {"taken_at": "2026-01-01T00:00:00Z"}, "started_at": "2026-01-01T00:10:00Z"}
+    window = _build_window({"start": None, "end": None, "overlap": 0}, {**record, "steps": make_steps(*names)})
+    assert window.end - window.start == 60 * minutes
+
+
+@pytest.mark.parametrize("file", sorted(RELEASED.glob("*/recovery_record/recovery-*.json")), ids=lambda one: one.name)
+def test_the_window_of_a_released_record_ends_at_its_restore(file):
+    record = _read_recovery(str(file))
+    restore = next(step for step in record["steps"] if step["name"] in ("Restore the snapshot", FIRST_RELEASES_STEP))
+    window = _build_window({"start": None, "end": None, "overlap": 0}, record)
+    assert window.end == pytest.approx(
+        datetime.fromisoformat(restore["started_at"]).timestamp() + restore["seconds"], abs=0.01, rel=0
+    )

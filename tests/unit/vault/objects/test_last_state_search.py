@@ -63,12 +63,12 @@ class World:
             raise NoMatchError("No object matches.")
         missing = [one.path for one in results if one.status == MISSING]
         result = {"hour": self.opened[-1], "missing": missing, "restorable": len(missing), "unrestorable": 0}
-        return {**result, "table": [], "snapshot": {"warnings": []}}
+        return {**result, "table": [], "remarks": [], "snapshot": {}}
 
     def compare(self, *paths, request=NEWEST):
         job = Job(None, [], None, None, 0, {})
         result = last_state.compare(job, request, last_state.Wish(paths, allow_other_cluster=True))
-        assert result["table"] == result["snapshot"]["warnings"]
+        assert result["table"] == [remark["text"] for remark in result["remarks"]]
         return SimpleNamespace(text=" ".join(result["table"]), **result)
 
 

@@ -10,7 +10,7 @@ from unittest.mock import Mock
 import pytest
 from ansible_collections.custodes.security_dr.plugins.filter.comparison_page import comparison_page
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.markdown import render_markdown
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix, Note, OpenPoint
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.page import render_page
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects import secrets_compare, single_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.report import (
@@ -46,13 +46,17 @@ def test_a_comparison_without_differences_is_good():
     check_both(build_comparison(result), comparison_page(result), "green", ["Compared: 1 same.", "an unknown time"])
 
 
-@pytest.mark.parametrize(("unrestorable", "color"), [(0, "yellow"), (1, "red")])
-def test_a_comparison_has_its_warnings_and_limits(unrestorable, color):
-    result = make_comparison(POLICY, limits=["transit/: Its keys were not compared."], unrestorable=unrestorable)
-    result["snapshot"] |= {"warnings": ["It may be from a copy."], "replay": {"recovered_to": "13:59"}}
-    result["counts"] |= {"filtered": 2, "omitted": 3}
-    sentences = [POLICY.path, "MAY GRANT ACCESS", "from a copy", "not compared", "2 are left out", "3 are beyond"]
-    check_both(build_comparison(result), comparison_page(result), color, [*sentences, "until 13:59"])
+def test_a_comparison_has_its_remarks():
+    remarks = [Note("transit/: Its keys were not compared."), OpenPoint("NOT FOUND: secret/gone.")]
+    result = make_comparison(POLICY, remarks=[remark.to_dict() for remark in remarks])
+    result["snapshot"] |= {"replay": {"recovered_to": "13:59"}}
+    sentences = [POLICY.path, "MAY GRANT ACCESS", "not compared", "NOT FOUND", "until 13:59"]
+    check_both(build_comparison(result), comparison_page(result), "yellow", sentences)
+
+
+def test_what_no_restore_covers_is_open_unless_a_filter_has_left_it_out():
+    remarks = single_secrets._list_left_out({"omitted": 3, "filtered": 2}, ["sys/namespaces/team"])
+    assert [type(remark) for remark in remarks] == [OpenPoint, OpenPoint, Note]
 
 
 def test_the_page_has_the_differences_that_the_screen_only_counts():
@@ -78,9 +82,11 @@ def test_the_page_after_a_restore_has_its_result_and_the_comparison():
     command = "vault write -f role/a/secret-id"
     rows = [make_row("role/a", Fix("Issue new ones:", command))]
     restore = {"objects": rows, "unconfirmed": ["role/b"], "untried": 0, "record_file": "r.jsonl"}
-    page = comparison_page(make_comparison(POLICY, limits=["Keys were not compared."], restore=restore))
+    page = comparison_page(
+        make_comparison(POLICY, remarks=[Note("Keys were not compared.").to_dict()], restore=restore)
+    )
     sentences = ["1 restored, 1 not confirmed", "Issue new ones:", "vault_secrets_confirm_grants"]
-    check_both(build_restore(restore), page, "yellow", sentences, [command])
+    check_both(build_restore(restore), page, "green", sentences, [command])
     assert [text for text in ("sys/policies/acl/", "prod.snap", "Keys were not compared.") if text not in page] == []
 
 

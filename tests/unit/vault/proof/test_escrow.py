@@ -9,6 +9,7 @@ import fcntl
 import json
 import os
 import signal
+import socket
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -18,12 +19,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.fil
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     EscrowError,
     FileError,
+    RestoredNodeError,
     SnapshotError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import escrow, escrow_migration
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.escrow import (
     check_isolation,
-    format_isolation_warning,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox import workspace
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.manifest import manifest_path
@@ -37,6 +38,27 @@ class FakeConnection:
 
     def close(self) -> None:
         """Do nothing."""
+
+
+class StubSandbox:
+    """Runs the tests' shell scripts without isolation. The integration tests use the real sandbox."""
+
+    home, create_socket = "/nonexistent", socket.socket
+
+    def __init__(self, _stack: object, directory: Path, *_access: object) -> None:
+        directory.mkdir()
+
+    def discard_audit_logs(self, _devices: object) -> None:
+        """Do nothing."""
+
+    def build_command(self, binary: str, _configs: object) -> tuple[list[str], list[int]]:
+        return [binary], []
+
+
+@pytest.fixture(autouse=True)
+def _stub_sandbox(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(escrow, "find_obstacle", lambda: "")
+    monkeypatch.setattr(escrow, "Sandbox", StubSandbox)
 
 
 def make_connector(*reachable_addresses: tuple[str, int]) -> Callable[..., FakeConnection]:
@@ -62,12 +84,6 @@ class TestIsolation:
     def test_refuses_an_invalid_target(self, target: str) -> None:
         with pytest.raises(EscrowError, match="is not HOST:PORT"):
             check_isolation([target], 3.0, make_connector())
-
-    def test_warns_that_the_isolation_from_other_systems_was_not_checked(self) -> None:
-        assert "must_not_reach" in format_isolation_warning([], {})
-        warning = format_isolation_warning(["db:1"], {"sys/expire": 31})
-        assert "31 leases" in warning
-        assert "db:1" in warning
 
 
 ENVIRON = {"PATH": "/bin", "AWS_SECRET_ACCESS_KEY": "s", "VAULT_SEAL_TYPE": "awskms", "VAULT_LICENSE_PATH": "/l"}
@@ -148,13 +164,12 @@ def test_a_work_directory_that_cannot_be_created(tmp_path: Path) -> None:
 # ---- an ephemeral node
 
 
-def make_ephemeral_node(
-    tmp_path: Path, script: str, timeout: float = 30.0, **kwargs: Any
-) -> escrow_migration.EscrowNode:
-    program = tmp_path / "vault"
+def make_ephemeral_node(tmp_path: Path, script: str, timeout: float = 30.0) -> escrow_migration.EscrowNode:
+    program, directory = tmp_path / "vault", tmp_path / "node"
     program.write_text(f"#!/bin/sh\n{script}\n")
     program.chmod(0o700)
-    return escrow_migration.EscrowNode(tmp_path / "node", str(program), {"PATH": os.environ["PATH"]}, timeout, **kwargs)
+    environ = {"PATH": os.environ["PATH"]}
+    return escrow_migration.EscrowNode(directory, str(program), environ, timeout, "", StubSandbox(None, directory))
 
 
 def test_the_error_includes_the_log_if_vault_exits(tmp_path: Path) -> None:
@@ -170,14 +185,15 @@ def test_a_vault_that_hangs_is_killed(tmp_path: Path) -> None:
     with make_ephemeral_node(tmp_path, "echo $$ > ../pid; exec sleep 60", 3.0) as ephemeral_node:
         with pytest.raises(EscrowError, match=r"did not respond within 3 s"):
             ephemeral_node.start({"awskms": {"secret_key": "s"}})
-        assert (tmp_path / "node" / "vault.json").stat().st_mode & 0o777 == 0o600
+        assert [file.name for file in (tmp_path / "node").iterdir()] == ["server.log"]
         pid = int((tmp_path / "pid").read_text())
     with pytest.raises(ProcessLookupError):
         os.kill(pid, 0)
 
 
 def test_reports_a_missing_vault_binary(tmp_path: Path) -> None:
-    ephemeral_node = escrow_migration.EscrowNode(tmp_path / "node", "no-such-vault", {}, 1.0)
+    directory = tmp_path / "node"
+    ephemeral_node = escrow_migration.EscrowNode(directory, "no-such-vault", {}, 1.0, "", StubSandbox(None, directory))
     with ephemeral_node, pytest.raises(EscrowError, match=r"Cannot run no-such-vault: .*vault_binary"):
         ephemeral_node.start({})
 
@@ -339,13 +355,8 @@ def test_an_escrow_snapshot_that_looks_like_an_outdated_copy_is_refused(source: 
         escrow.run(request, {}, check_mode=True)
 
 
-@pytest.mark.parametrize("is_in_manifest", [True, False])
-def test_an_audit_log_that_another_user_can_redirect_is_refused(tmp_path: Path, is_in_manifest: bool) -> None:
-    path = str(tmp_path / "audit.log")
-    manifest = {"dependencies": {"audit_devices": [{"file_path": "stdout"}, {"file_path": None}, {"file_path": path}]}}
-    stanza = f'audit "file" "main" {{ options {{ file_path = "{path}" }} }}'
-    arguments = ({"manifest": manifest}, "") if is_in_manifest else ({"manifest": None}, stanza)
-    escrow._check_audit_paths(*arguments)
-    tmp_path.chmod(0o777)
-    with pytest.raises(EscrowError, match=f"audit log to {path}, and another user"):
-        escrow._check_audit_paths(*arguments)
+@pytest.mark.parametrize("check_mode", [True, False])
+def test_a_host_without_a_sandbox_is_refused(source: Path, monkeypatch: pytest.MonkeyPatch, check_mode: bool) -> None:
+    monkeypatch.setattr(escrow, "find_obstacle", lambda: "it does not run Linux")
+    with pytest.raises(RestoredNodeError, match="it does not run Linux"):
+        escrow.run(make_request(source), {}, check_mode=check_mode)

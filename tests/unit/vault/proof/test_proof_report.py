@@ -4,6 +4,7 @@
 """The screen and the page of a proof say the same."""
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.outcome import judge
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.page import render_page
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.checks import TITLES, Check
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.content import Tally
@@ -28,11 +29,12 @@ def make_record(upgrade=None, **checks):
 
 @pytest.mark.parametrize(("result", "color"), [("proven", "green"), ("not tested", "yellow"), ("failed", "red")])
 def test_the_worst_check_decides_in_a_record_without_playbooks(result, color):
-    record = make_record(login=Check(result, "The reason."))
+    record = make_record(key_shares=Check(result, "The reason."))
     for check in record["checks"]:
         del check["fixed_by"]
     report = build_report(record)
     check_both(report, render_page(report), color, [NOTE, "The reason."])
+    assert judge(report).is_success is (result == "proven")
 
 
 @pytest.mark.parametrize(("field", "color"), [("limits", "green"), ("gaps", "yellow"), ("breaks", "red")])
@@ -52,3 +54,14 @@ def test_the_playbook_that_fixes_two_checks_stands_once():
 
 def test_no_title_assumes_a_kit():
     assert [row.title for row in build_report(make_record()).rows if "kit" in row.title] == []
+
+
+def test_the_escrow_can_prove_the_restore_for_an_operator_without_the_kms():
+    untested = Check("not tested", "It needs the seal.")
+    assert judge(build_report(make_record(restore=untested))).is_success
+    assert judge(build_report(make_record(restore=untested, escrow=untested))).failure
+
+
+def test_a_rejected_newer_snapshot_is_an_open_point():
+    [point] = judge(build_report(make_record() | {"rejected": ["newest.snap"]})).open_points
+    assert "newest.snap" in point.text

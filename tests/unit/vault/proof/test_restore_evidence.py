@@ -171,7 +171,7 @@ def test_the_backups_user_gets_the_record(hosts):
 def test_the_heartbeat_reports_the_second_failure_until_a_test_passes(hosts, monkeypatch):
     monkeypatch.setattr(job, "run_job", lambda *_arguments, **_site: job.Report("success", "", snapshot=hosts.manifest))
     monkeypatch.setattr(snapshot.signal, "signal", lambda *_arguments: None)
-    file, failures = hosts.directory / "config", []
+    file, failures, codes = hosts.directory / "config", [], []
     with Receiver() as service:
         config = {"destinations": [str(hosts.path)], "state_directory": str(hosts.directory)}
         config.update(vault={"url": service.http, "token": "t"}, heartbeat={"url": f"{service.http}/ping"})
@@ -179,9 +179,10 @@ def test_the_heartbeat_reports_the_second_failure_until_a_test_passes(hosts, mon
         file.chmod(0o600)
         for error in (RestoredNodeError("sealed"), RestoredNodeError("sealed"), None):
             hosts.test(error=error)
-            assert cli.main(["snapshot", "--once", "--config", str(file)], {}, io.StringIO()) == 0
+            codes.append(cli.main(["snapshot", "--once", "--config", str(file)], {}, io.StringIO()))
             failures.append(len(service.arrived("ping/fail")))
         assert (failures, len(service.arrived("ping"))) == ([0, 1, 1], 2)
+        assert codes == [0, 1, 0]
 
 
 def test_a_stopped_test_is_reported_unless_it_was_removed(hosts):

@@ -15,7 +15,7 @@ PYTHON = {"version": "3.11.2", "machine": "x86_64", "glibc": "2.36", "packages":
 @pytest.mark.parametrize(("check_mode", "advice"), [(False, " cryptography=="), (True, "without --check")])
 def test_a_proof_stops_before_it_asks_for_shares(monkeypatch, check_mode, advice):
     monkeypatch.setattr(_vault_sandbox.wheels, "download", Mock(side_effect=FileError("No index.")))
-    monkeypatch.setattr(_vault_proof, "ask_key_shares", lambda: pytest.fail("asked"))
+    monkeypatch.setattr(_vault_proof, "ask_all_key_shares", lambda _expected: pytest.fail("asked"))
     task = Mock(check_mode=check_mode, async_val=0, args={})
     sandbox = Mock(_task=task, _variables={"__vault_sandbox_survey": {"python": PYTHON}})
     sandbox._open_channel().run.return_value = {}

@@ -67,8 +67,7 @@ class SandboxHost:
         """Return this host as a candidate."""
         store = self._stores[0]
         if not self.is_node:
-            is_isolated = self._config["node"].get("isolation_ensured_by")
-            return Candidate(self.name, "" if is_isolated else find_obstacle(), is_node=False)
+            return Candidate(self.name, find_obstacle(), is_node=False)
         if obstacle := self.server.find_obstacle():
             return Candidate(self.name, obstacle)
         return judge_node(self.name, self.facts, store, is_standby=True, is_only_node=self.is_only_node)

@@ -147,7 +147,7 @@ def _compare_snapshots(host: SandboxHost, options: Options) -> Options:
 
 
 def _make_escrow(host: SandboxHost, options: Options) -> Options:
-    node, warnings = host.adapt_node(NodeOptions()), list[str]()
+    node = host.adapt_node(NodeOptions())
     own: Options = {
         "stores": host.adapt_stores(options["stores"]),
         "vault_binary": node.vault_binary or options["vault_binary"],
@@ -162,10 +162,10 @@ def _make_escrow(host: SandboxHost, options: Options) -> Options:
             _take_upload(options["manifest"], Path(f"{source}{MANIFEST_SUFFIX}"), 0o600)
         check_resources(directory, verify_file(source).state_size)
         own.update(snapshot=source, work_directory=directory)
-        request = operations.build_escrow_request({**options, **own}, warnings.append)
+        request = operations.build_escrow_request({**options, **own})
         request = replace(request, allowed_hosts=node.allowed_hosts, read_only_paths=node.read_only_paths)
         environ = {**(node.environment or os.environ), "PATH": os.environ.get("PATH", os.defpath)}
-        return {**escrow.run(request, environ, options["check_mode"]), "notes": warnings}
+        return escrow.run(request, environ, options["check_mode"])
 
 
 def _take_upload(upload: str, path: Path, mode: int) -> str:
@@ -214,6 +214,8 @@ def main() -> None:
         with ExitStack() as stack:
             host = _open_host(stack, request["host"], request["options"])
             answer = {"result": JOBS[request["job"]](host, request["options"])}
-    except (CustodesError, OSError) as error:
-        answer = {"problem": str(error)}
+    except CustodesError as error:
+        answer = {"problem": str(error), "fields": error.fields}
+    except OSError as error:
+        answer = {"problem": str(error), "fields": {}}
     sys.stdout.write(f"\n{ANSWER}{json.dumps(answer)}\n")

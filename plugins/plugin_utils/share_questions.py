@@ -1,0 +1,74 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Ask for the key shares with which a job opens a snapshot."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
+from itertools import combinations
+from typing import Any
+
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.expected_shares import (
+    SHARES_REFUSED,
+    ExpectedShares,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import (
+    collect_shares,
+    drop_repeated,
+)
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
+
+Result = Mapping[str, Any]
+
+_PURPOSE = "The snapshot needs the key shares that were valid when it was taken."
+_ask_hidden = partial(ask, is_secret=True)
+
+
+def ask_key_shares(expected: ExpectedShares) -> list[str]:
+    """Return enough shares, or those until an empty answer. Raises ProtectionError."""
+    return collect_shares(_ask_hidden, _PURPOSE, expected.threshold, expected.are_right)
+
+
+def run_with_key_shares(expected: ExpectedShares, run: Callable[[Sequence[str]], Result]) -> Result:
+    """Return the result of a job. If its server refuses the shares, ask again. Raises ProtectionError."""
+    results: list[Result] = []
+
+    def are_right(shares: Sequence[str]) -> bool:
+        if expected.are_right(shares) is False:
+            return False
+        results.append(run(shares))
+        return not results[-1].get(SHARES_REFUSED)
+
+    entered = collect_shares(_ask_hidden, _PURPOSE, expected.threshold, are_right)
+    return results[-1] if results else run(entered)
+
+
+def ask_all_key_shares(expected: ExpectedShares) -> list[str]:
+    """Return the share of each holder, for a proof. A wrong one stays if its holder does not correct it."""
+    if not (threshold := expected.threshold):
+        return ask_key_shares(expected)
+    shares = collect_shares(_ask_hidden, f"{_PURPOSE} It needs {threshold}, and each further one is tested too.")
+    if not shares:
+        return []
+    while (quorum := _find_quorum(shares, threshold, expected)) is None:
+        more = collect_shares(_ask_hidden, f"No {threshold} of these shares fit. Enter a corrected or another one.")
+        if not more:
+            return shares
+        shares = drop_repeated([*shares, *more])
+    return drop_repeated(_correct(share, number, quorum, expected) for number, share in enumerate(shares, 1))
+
+
+def _find_quorum(shares: Sequence[str], threshold: int, expected: ExpectedShares) -> Sequence[str] | None:
+    return next((choice for choice in combinations(shares, threshold) if expected.are_right(choice) is not False), None)
+
+
+def _correct(share: str, number: int, quorum: Sequence[str], expected: ExpectedShares) -> str:
+    def fits(candidates: Sequence[str]) -> bool:
+        return candidates[0] in quorum or expected.are_right([*quorum[1:], candidates[0]]) is not False
+
+    if fits([share]):
+        return share
+    purpose = f"Key share {number} is wrong. Unless its holder corrects it, the check of the shares fails."
+    return next(iter(collect_shares(_ask_hidden, purpose, 1, fits)), share)
