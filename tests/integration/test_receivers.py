@@ -45,11 +45,12 @@ class Team:
         receivers = [{"name": name, "webhook_configs": [{"url": f"{self.hooks.http}/{name}"}]} for name in names]
         inhibition = {"source_match": {"severity": "page"}, "target_match": {"severity": "warning"}}
         config = {
-            "route": {"receiver": "null", "group_by": ["alertname"], "routes": routes},
+            "route": {"receiver": "null", "group_by": ["alertname", "instance"], "routes": routes},
             "receivers": [{"name": "null"}, *receivers],
             "inhibit_rules": [{**inhibition, "equal": ["namespace"]}],
         }
         alertmanager, self.prometheus = Alertmanager(directory, "", config), Prometheus(directory)
+        self._config_file = alertmanager.config_file
         self.url, self.http = alertmanager.url, Http(alertmanager.url)
         rule = {"alert": "Down", "expr": "up == 0", "for": "30s", "labels": {"severity": "page"}}
         rules = write_rules(directory / "rules.yml", [{"name": "team", "rules": [rule]}])
@@ -69,6 +70,14 @@ class Team:
         wait_for(
             "the counts", lambda: read_counters(self.http, "").select("webhook", [])[1:3] == (accepted, failed), 30
         )
+
+    def move_pager(self):
+        """Change the URL, and wait until Prometheus has seen the reload."""
+        self._config_file.write_text(self._config_file.read_text().replace("/pager", "/moved"))
+        since = time.time()
+        assert self.http("POST", "/-/reload")[0] == 200
+        loaded = f"alertmanager_config_last_reload_success_timestamp_seconds offset 3s > {since}"
+        wait_for("a sample", lambda: self.prometheus.query(loaded), 30)
 
     def list_states(self):
         alerts = requests.get(f"{self.url}/api/v2/alerts", timeout=30).json()
@@ -103,6 +112,19 @@ def test_the_newest_evidence_on_the_only_hook_wins(start):
     team.fire("Third")
     team.wait(accepted=1, failed=2)
     assert team.predict() == ("unknown", False)
+
+
+@pytest.mark.parametrize("has_heartbeat", [True, False], ids=["shared counters", "the only hook"])
+def test_a_new_url_ends_the_proof_until_the_next_delivery(start, has_heartbeat):
+    team = start(has_heartbeat=has_heartbeat)
+    test = DeliveryTest(team.http, team.url)
+    test.run(test.plan(["pager"]), {}, 0)
+    assert team.predict() == ("paged", True)
+    team.move_pager()
+    assert team.predict() == ("paged", False)
+    team.fire("Real")
+    wait_for("the page", lambda: team.hooks.arrived("moved"), 30)
+    wait_for("the counts", lambda: team.predict() == ("paged", not has_heartbeat), 30)
 
 
 def test_the_printed_command_proves_a_pager_beside_a_heartbeat(start, tmp_path):

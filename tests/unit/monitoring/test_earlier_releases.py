@@ -30,7 +30,7 @@ from tools.checkout import ROOT
 from unit.modules.runner import Runner
 from unit.monitoring.test_alertmanager_files import GROUP, Site
 from unit.monitoring.test_overrides import customize, find
-from unit.monitoring.test_receivers import HOOK, PAGER, configure, to
+from unit.monitoring.test_receivers import configure, to
 
 RELEASED = ROOT / "tests" / "released"
 NAMES = {"fec4a4d": "HostDetectionBlind", "38bdca7f": "HostDetectionBlindSpots"}
@@ -114,20 +114,21 @@ def test_the_record_of_the_watched_workloads_opens_whole():
 
 
 @pytest.mark.parametrize(
-    ("labels", "health", "evidence"),
+    ("reload_after", "health", "evidence"),
     [
-        pytest.param(HOOK, "PROVEN", "passed a test alert at 2027-01-04", id="shared counters"),
-        pytest.param(PAGER, "DOUBTFUL", "2 accepted, 1 failed", id="a reload may have reset its own counters"),
+        pytest.param(0, "PROVEN", "passed a test alert at 2027-01-04", id="no reload"),
+        pytest.param(30, "DOUBTFUL", "2 accepted, 1 failed", id="a reload after the test"),
     ],
 )
-def test_the_receipt_of_a_delivery_test_counts_with_shared_counters(labels, health, evidence):
+def test_the_receipt_of_a_delivery_test_counts_until_a_reload(reload_after, health, evidence):
     """test_alert_delivery of a6cb43ae left the receipt in a real Alertmanager, after one failed request.
 
     The samples are the responses of its API. metrics.txt has only the lines that `read_counters` needs for webhooks.
     """
     samples, config = RELEASED / "a6cb43ae/delivery_receipt", configure(to("pager"))
-    metrics = (samples / "metrics.txt").read_text().replace(HOOK, labels)
+    metrics = (samples / "metrics.txt").read_text()
     counters = read_counters(lambda *_request: (200, metrics), "")
+    counters = counters._replace(loaded_at=counters.loaded_at + reload_after)
     started_at = parse_exact_time("2027-01-04T19:44:12.298Z")
     notifier = Notifier("http://a", started_at, "", 0, [], [], counters=counters, config=config)
     notifier.expired_silences = json.loads((samples / "silences.json").read_text())

@@ -84,10 +84,11 @@ def test_counters_prove_only_their_own_receiver(receiver, instances, health):
         pytest.param(PAGER, (1, 0, 1, 0), 1, "PROVEN", id="own counters"),
         pytest.param(PAGER, (2, 1, 2, 1), 1, "DOUBTFUL", id="a later failure"),
         pytest.param(PAGER, (0, 0, 0, 0), 2, "UNTRIED", id="a reload has erased that failure"),
-        pytest.param(HOOK, (1, 0, 1, 0), 2, "PROVEN", id="shared counters outlast a reload"),
+        pytest.param(HOOK, (1, 0, 1, 0), 1, "PROVEN", id="shared counters"),
+        pytest.param(HOOK, (1, 0, 1, 0), 2, "UNPROVEN", id="shared counters outlast a reload, but the proof ends"),
     ],
 )
-def test_a_receipt_ends_with_its_counters(labels, counts, loaded_at, health):
+def test_a_receipt_ends_with_a_failure_or_a_reload(labels, counts, loaded_at, health):
     config = configure(to("pager"))
     receipt = build_receipt("pager", "webhook", 0, simulate(config, {labels: (1, 0, 1, 0)}).counters)
     matchers = [{"name": name, "value": value} for name, value in receipt.items()]
@@ -124,7 +125,14 @@ def test_the_work_grows_with_the_sum_of_the_alerts(monkeypatch):
     notifier = simulate(configure(to("pager")), {}, alerts)
     monitor = Mock(config={}, notifiers=[notifier], unread_notifiers=[], link_problems={notifier: ""})
     monitor.rulebook.list_active.return_value = []
-    firing = {"monitor": monitor, "delays": {}, "lasts": DAY, "is_scraped": True}
+    firing = {
+        "monitor": monitor,
+        "variations": [],
+        "has_unknown_offset": False,
+        "delays": {},
+        "lasts": DAY,
+        "is_scraped": True,
+    }
     firings = [SimpleNamespace(**firing, labels={"alertname": str(n)}, earliest=n) for n in range(200)]
     monkeypatch.setattr(delivery, "route_alert", Mock(wraps=route_alert))
     stack = Mock(monitors=[monitor], notifiers=[notifier], identities={})

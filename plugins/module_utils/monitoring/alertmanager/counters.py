@@ -22,7 +22,9 @@ from ..prometheus.matchers import parse_matchers
 from .api import Send
 
 NAMES = "alertmanager_notification(?:s|_requests)(?:_failed)?_total"
-_SAMPLE = re.compile(rf"(?m)^({NAMES}\{{.{{0,2000}}\}}) (\d{{1,20}}(?:\.\d+)?(?:e\+\d\d)?)$")
+LOADED_AT = "alertmanager_config_last_reload_success_timestamp_seconds"
+_NUMBER = r"\d{1,20}(?:\.\d+)?(?:e\+\d\d)?"
+_SAMPLE = re.compile(rf"(?m)^({NAMES}\{{.{{0,2000}}\}}) ({_NUMBER})$")
 
 
 class Counts(NamedTuple):
@@ -40,11 +42,11 @@ class Counts(NamedTuple):
 
 
 class Counters(NamedTuple):
-    """The counters at one moment. `process` changes with a restart, and `loaded_at` also with a reload."""
+    """One reading. `process` changes with a restart. `loaded_at` is the Unix time of the last reload, or 0."""
 
     samples: Sequence[Sample]
     process: str = ""
-    loaded_at: str = ""
+    loaded_at: float = 0
 
     @property
     def has_receiver_names(self) -> bool:
@@ -73,8 +75,12 @@ def read_counters(send: Send, url: str) -> Counters:
     if status != 200 or not samples:
         raise AlertingError(f"{url}/metrics returned HTTP {status} without notification counters.")
     process = _find_value(text, "process_start_time_seconds")
-    loaded_at = _find_value(text, "alertmanager_config_last_reload_success_timestamp_seconds")
-    return Counters(samples, process, loaded_at)
+    return Counters(samples, process, parse_load_time(_find_value(text, LOADED_AT)))
+
+
+def parse_load_time(text: str) -> float:
+    """Return the value of LOADED_AT, or 0 if the text is not a time."""
+    return float(text) if re.fullmatch(_NUMBER, text) else 0
 
 
 def _find_value(text: str, metric: str) -> str:

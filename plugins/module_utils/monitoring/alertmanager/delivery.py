@@ -293,7 +293,8 @@ class DeliveryTest:
         alert = self._choose_alert(item, marker)
         if not alert:
             return
-        results = self._notify(item, alert, since)
+        before = self._read_counters()
+        results = self._notify(item, alert, before, since)
         for integration in item["integrations"]:
             integration["result"] = results[integration["type"]]
         result = next((name for name in ("failed", "inconclusive") if name in results.values()), min(results.values()))
@@ -306,28 +307,29 @@ class DeliveryTest:
             if is_single:
                 item["integrations"][0]["result"] = result
         if result in PASSED:
-            problem = self._store_receipts(item["name"], results)
+            problem = self._store_receipts(item["name"], results, before.loaded_at)
         item.update(result=result, detail=f"{DETAILS[result]} {problem}".strip(), marker=marker)
         if result in ("failed", "inconclusive"):
             # Alertmanager is already retrying. Its failure must not count against the next receiver.
             self._resolve_last()
             self._sleep(2 * self._delay + TEST_SECONDS + MARGIN_SECONDS)
 
-    def _store_receipts(self, name: str, kinds: Iterable[str]) -> str:
+    def _store_receipts(self, name: str, kinds: Iterable[str], loaded_at: float) -> str:
         """Return the problem, or "". The delivery has worked in either case."""
         try:
-            counters = self._read_counters()
+            # A reload during the test ends its proof too.
+            counters = self._read_counters()._replace(loaded_at=loaded_at)
             for kind in kinds:
                 store_receipt(self._send, build_receipt(name, kind, self._started_at, counters))
         except AlertingError as error:
             return f"Cannot record the result for assess_monitoring: {error}"
         return ""
 
-    def _notify(self, item: Mapping[str, Any], alert: MarkedAlert, since: float) -> dict[str, str]:
-        """Send the test alert. Return the result for each integration type."""
+    def _notify(self, item: Mapping[str, Any], alert: MarkedAlert, counters: Counters, since: float) -> dict[str, str]:
+        """Send the test alert, after these `counters` were read. Return the result for each integration type."""
         labels = alert.labels
         own = {integration["type"]: integration["count"] for integration in item["integrations"]}
-        before = self._read_counts([item["name"]], own)
+        before = {kind: counters.select(kind, [item["name"]]) for kind in own}
         receivers = {item["name"]}
         expected = own
         if alert.routes:

@@ -5,7 +5,7 @@
 
 Shared counters cannot show which receiver has accepted a notification. A silence is the only record that Alertmanager
 stores for a client, so a receipt is an expired silence that matches no alert. It has the number of failed requests, so
-any later failure ends it. Where a reload sets that number to 0, it also has the time of the last reload.
+any later failure ends it. It also has the time of the last reload, because a reload can change the receiver.
 """
 
 from __future__ import annotations
@@ -18,9 +18,9 @@ from urllib.parse import quote
 from ...base.errors import AlertingError
 from ...base.times import format_exact_time, parse_exact_time
 from ...base.untrusted import DataError, load_json
-from ..prometheus.matchers import Labels, require
+from ..prometheus.matchers import Labels
 from .api import Send
-from .counters import Counters
+from .counters import Counters, parse_load_time
 from .routing import iter_silence_matchers
 
 FORMAT = 1
@@ -30,16 +30,14 @@ RETENTION_SECONDS = 5 * 86400
 
 def build_receipt(receiver: str, kind: str, started_at: float, counters: Counters) -> Labels:
     """Return the receipt for one integration type. `started_at` identifies the process of Alertmanager."""
-    receipt = {
+    return {
         "format": str(FORMAT),
         "delivery_test_passed": receiver,
         "integration": kind,
         "started_at": f"{started_at:.3f}",
         "failed_requests": str(counters.select(kind, [receiver]).failed_requests),
+        "loaded_at": str(counters.loaded_at),
     }
-    if counters.has_receiver_names:
-        receipt["loaded_at"] = counters.loaded_at or "unknown"
-    return receipt
 
 
 def store_receipt(send: Send, receipt: Labels) -> None:
@@ -61,6 +59,21 @@ def store_receipt(send: Send, receipt: Labels) -> None:
 
 def find_receipt(silences: Iterable[Mapping[str, Any]], receipt: Labels) -> float:
     """Return the Unix time of the newest test with this receipt, or 0."""
-    matchers = set(require(receipt))
-    found = [silence for silence in silences if set(iter_silence_matchers(silence)) == matchers]
-    return max((parse_exact_time(silence.get("startsAt")) for silence in found), default=0)
+    times = []
+    for silence in silences:
+        stored = {name: value for name, operator, value in iter_silence_matchers(silence) if operator == "="}
+        tested_at = parse_exact_time(silence.get("startsAt"))
+        is_same_test = all(stored.get(name) == value for name, value in receipt.items() if name != "loaded_at")
+        if is_same_test and _has_same_configuration(stored, tested_at, receipt):
+            times.append(tested_at)
+    return max(times, default=0)
+
+
+def _has_same_configuration(stored: Labels, tested_at: float, receipt: Labels) -> bool:
+    loaded_at = parse_load_time(receipt["loaded_at"])
+    if not loaded_at:
+        return False
+    if "loaded_at" in stored:
+        return parse_load_time(stored["loaded_at"]) == loaded_at
+    # Release 1.5 and earlier omit that time if the counters are shared.
+    return loaded_at < tested_at

@@ -10,12 +10,13 @@ that scrapes them.
 from __future__ import annotations
 
 import math
+from collections.abc import Callable
 from enum import IntEnum, auto
 from functools import cache
 from typing import NamedTuple, Optional
 
 from ...base.times import format_time
-from ..alertmanager.counters import NAMES, Counters, Counts
+from ..alertmanager.counters import LOADED_AT, NAMES, Counters
 from ..alertmanager.receipts import RETENTION_SECONDS, build_receipt, find_receipt
 from ..alertmanager.routing import Route, shares_type
 from ..prometheus.matchers import Matcher, format_selector, require
@@ -23,6 +24,8 @@ from .stack import Notifier, Stack
 
 _RETRY_SECONDS = 120
 """Alertmanager repeats a failed request within this time."""
+_STARTUP_SECONDS = 2
+"""Alertmanager loads its first configuration within this time after the start time in its API."""
 
 
 class Health(IntEnum):
@@ -30,7 +33,7 @@ class Health(IntEnum):
 
     PROVEN = auto()
     UNPROVEN = auto()
-    """Notifications of its type succeed, but they may be those of other receivers."""
+    """Notifications of its type succeed, but they may be those of other receivers, or of an earlier configuration."""
     UNTRIED = auto()
     DOUBTFUL = auto()
     REFUSING = auto()
@@ -89,39 +92,64 @@ class Receivers:
         if not counts.accepted:
             is_certain = receiver in notifier.busy_receivers and not is_shared
             return Finding(Health.REFUSING if is_certain else Health.DOUBTFUL, evidence)
-        if not self._has_recovered(notifier, receiver, kind, counts, is_shared=is_shared):
+        if not self._has_recovered(notifier, receiver, kind, counters, is_shared=is_shared):
             return Finding(Health.DOUBTFUL, f"{evidence} No delivery to it is known after the last failure.")
-        return Finding(Health.UNPROVEN if is_shared else Health.PROVEN, evidence)
+        if is_shared:
+            return Finding(Health.UNPROVEN, evidence)
+        if not self._has_delivered_since_reload(notifier, receiver, kind, counters):
+            return Finding(Health.UNPROVEN, f"{evidence} No delivery to it is known after the last reload.")
+        return Finding(Health.PROVEN, evidence)
 
-    def _has_recovered(self, notifier: Notifier, receiver: str, kind: str, counts: Counts, *, is_shared: bool) -> bool:
+    def _has_delivered_since_reload(self, notifier: Notifier, receiver: str, kind: str, counters: Counters) -> bool:
+        """A reload can change the receiver. It resets only the counters that have the receiver's name."""
+        if counters.has_receiver_names or 0 < counters.loaded_at <= notifier.started_at + _STARTUP_SECONDS:
+            return True
+        if not counters.loaded_at:
+            return False
+        _age, earlier = self._find_oldest(notifier, counters, lambda one: one.loaded_at == counters.loaded_at)
+        return earlier.select(kind, [receiver]).accepted < counters.select(kind, [receiver]).accepted
+
+    def _has_recovered(
+        self, notifier: Notifier, receiver: str, kind: str, counters: Counters, *, is_shared: bool
+    ) -> bool:
         """Return whether newer evidence outweighs all failures."""
+        counts = counters.select(kind, [receiver])
         if not counts.failed_requests or counts.accepted == counts.started:
             return True
-        # Bisect the age of the last failure. A gap in the samples can only make it look newer.
-        quiet_for, limit = 0, math.ceil(self._now - notifier.started_at)
-        accepted_since = 0
-        while limit - quiet_for > 1:
-            age = (quiet_for + limit) // 2
-            counters = self._read_earlier(notifier, age)
-            earlier = counters.select(kind, [receiver]) if counters else None
-            if earlier and earlier.failed_requests == counts.failed_requests:
-                quiet_for, accepted_since = age, counts.accepted - earlier.accepted
-            else:
-                limit = age
+        quiet_for, earlier = self._find_oldest(
+            notifier, counters, lambda one: one.select(kind, [receiver]).failed_requests == counts.failed_requests
+        )
+        accepted_since = counts.accepted - earlier.select(kind, [receiver]).accepted
         if not counts.failed and quiet_for > _RETRY_SECONDS:
             return True
         # The successes of a heartbeat say nothing about a pager. A shared failure counts as long as a receipt does.
         return accepted_since > 0 and (not is_shared or quiet_for > RETENTION_SECONDS)
+
+    def _find_oldest(
+        self, notifier: Notifier, present: Counters, is_unchanged: Callable[[Counters], bool]
+    ) -> tuple[int, Counters]:
+        """Bisect the age of the last change, and return the first counters after it. A gap makes it look newer."""
+        oldest_age, limit = 0, math.ceil(self._now - notifier.started_at)
+        oldest = present
+        while limit - oldest_age > 1:
+            age = (oldest_age + limit) // 2
+            counters = self._read_earlier(notifier, age)
+            if counters and is_unchanged(counters):
+                oldest_age, oldest = age, counters
+            else:
+                limit = age
+        return oldest_age, oldest
 
     def _read_earlier(self, notifier: Notifier, age: int) -> Optional[Counters]:
         """Return the counters of `age` seconds ago, if a Prometheus has them."""
         for (monitor, target), server in self._stack.identities.items():
             if server is notifier:
                 matchers = [
-                    Matcher("__name__", "=~", NAMES),
+                    Matcher("__name__", "=~", f"{NAMES}|{LOADED_AT}"),
                     *require({"job": target.job, "instance": target.instance}),
                 ]
                 samples = monitor.api.query(f"{format_selector(matchers)} offset {age}s")
                 if samples and all(math.isfinite(sample.value) for sample in samples):
-                    return Counters(samples)
+                    load_times = [value for labels, value in samples if labels.get("__name__") == LOADED_AT]
+                    return Counters(samples, loaded_at=max(load_times, default=0))
         return None
