@@ -109,10 +109,11 @@ class ActionModule(Action):
         return Derived(private={"hosts": self._inventory.machines if self._inventory.derives_targets else []})
 
     def _find_exporter(self) -> Derived:
-        host = node_exporter.Observation(**self._call("node_exporter", {})["observation"])
+        result = self._call("node_exporter", {})
+        host = node_exporter.Observation(**result["observation"])
         node_exporter.check_installation(host)
         run_state.report(*node_exporter.list_open_points(host), host=self._host)
-        return Derived(private={"has_exporter": host.is_running})
+        return Derived(private={"has_exporter": host.is_running, **result["servers"]})
 
     def _derive_scraping(self) -> Derived:
         if not self._unset:

@@ -14,9 +14,9 @@ from ..base.times import format_utc
 from ..monitoring.alerts import awaited
 from ..monitoring.alerts.awaited import Subject
 from ..net.addresses import format_host_port
-from . import node_exporter
+from . import node_exporter, servers
 from .derived import Derived, Unset, list_addresses
-from .inventory import Backend, Inventory, Trust
+from .inventory import Backend, Inventory, Server, Trust
 
 BLACKBOX = "127.0.0.1:9115"
 _FLUENT_BIT_PORT = 2020
@@ -70,7 +70,7 @@ def _list_targets(inventory: Inventory, derived: Derived) -> dict[str, Any]:
         )
     in_cluster = {
         "vault": list_addresses(nodes) if has_metrics else [],
-        "vault-health": [f"{node.url}/v1/sys/health" for node in nodes],
+        "vault-health": list(map(_get_health_target, nodes)),
         "node": [_get_node_target(inventory, host) for host in inventory.machines],
         "fluent-bit": list(_iter_shippers(inventory, derived)),
     }
@@ -89,14 +89,22 @@ def _get_node_target(inventory: Inventory, host: str) -> str:
     return format_host_port(inventory.get_address(host), node_exporter.PORT)
 
 
+def _get_health_target(node: Server) -> str:
+    return f"{node.url}/v1/sys/health"
+
+
+def _get_shipper_target(inventory: Inventory, host: str) -> str:
+    port = inventory.read(host, "fluent_bit_metrics_port") or _FLUENT_BIT_PORT
+    return format_host_port(inventory.get_address(host), int(port))
+
+
 def _iter_shippers(inventory: Inventory, derived: Derived) -> Iterator[str]:
     hidden = []
     for host in inventory.shippers:
         if inventory.read(host, "fluent_bit_metrics_listen") in ("", "127.0.0.1", "::1"):
             hidden.append(host)
             continue
-        port = inventory.read(host, "fluent_bit_metrics_port") or _FLUENT_BIT_PORT
-        yield format_host_port(inventory.get_address(host), int(port))
+        yield _get_shipper_target(inventory, host)
     if hidden:
         derived.notes.append(
             f"Prometheus cannot scrape Fluent Bit on {join_names(hidden)}. Remove their fluent_bit_metrics_listen."
@@ -166,10 +174,33 @@ def _await_new_targets(
         Subject(awaited.CANARY),
     ]
     optional = [subject for host, subject in scanners.items() if host not in expected]
-    deadlines = awaited.plan(subjects, optional, awaited.read_record(installed.rules), now)
+    existing = set(_iter_existing_targets(inventory, targets))
+    deadlines = awaited.plan(subjects, optional, awaited.read_record(installed.rules), now, existing)
     derived.private["plan"] = {"awaited": deadlines, "record": awaited.format_record(deadlines)}
     if last := awaited.find_last_deadline(deadlines, now):
-        derived.notes.append(f"Until {format_utc(last)}, a new target or job pages only after it has worked once.")
+        derived.notes.append(
+            f"Until {format_utc(last)}, a target or job that is not installed yet pages only after it has worked once."
+        )
+
+
+def _iter_existing_targets(inventory: Inventory, targets: Mapping[str, Any]) -> Iterator[Subject]:
+    # No playbook installs a log backend.
+    yield from (Subject(awaited.TARGET, "loki-ready", url) for url in targets.get("loki-ready", ()))
+    for host, job, address in _iter_hosted_targets(inventory):
+        if not servers.may_await(job, inventory.read(host, "__monitoring_rules_exporter")):
+            yield Subject(awaited.TARGET, job, address)
+
+
+def _iter_hosted_targets(inventory: Inventory) -> Iterator[tuple[str, str, str]]:
+    """Yield the host, the job and the address."""
+    for node in inventory.vault_nodes:
+        yield node.name, "vault", node.address
+        yield node.name, "vault-health", _get_health_target(node)
+    for host, server in zip(inventory.prometheus_hosts, inventory.prometheus):
+        yield host, "prometheus", server.address
+    yield from ((server.name, "alertmanager", server.address) for server in inventory.alertmanagers)
+    yield from ((host, "node", _get_node_target(inventory, host)) for host in inventory.machines)
+    yield from ((host, "fluent-bit", _get_shipper_target(inventory, host)) for host in inventory.shippers)
 
 
 def _flatten(addresses: Any) -> list[str]:

@@ -52,7 +52,7 @@ settings:
 
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.estate import host, node_exporter
+from ansible_collections.custodes.security_dr.plugins.module_utils.estate import host, node_exporter, servers
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
 SPEC = {"step": {"type": "str", "required": True}, "request": {"type": "dict", "default": {}}}
@@ -61,14 +61,16 @@ SPEC = {"step": {"type": "str", "required": True}, "request": {"type": "dict", "
 def main() -> None:
     """Entry point."""
     module = SecurityDrModule(SPEC, vault=False)
-    module.run(lambda: _run(module.params["step"], module.params["request"], check_mode=module.check_mode))
+    module.run(lambda: _run(module))
 
 
-def _run(step: str, request: dict[str, Any], *, check_mode: bool) -> dict[str, Any]:
+def _run(module: SecurityDrModule) -> dict[str, Any]:
+    step, request, check_mode = module.params["step"], module.params["request"], module.check_mode
     if step == "certificates":
         return host.write_certificates(request, check_mode=check_mode)
     if step == "node_exporter":
-        return {"changed": False, "observation": node_exporter.observe()._asdict()}
+        observation = node_exporter.observe()._asdict()
+        return {"changed": False, "observation": observation, "servers": servers.observe(module.run_program)}
     if step == "checks":
         return host.set_up_checks(request, check_mode=check_mode)
     found = host.inspect(request.get("texts", {}), request.get("signature", {}), request.get("paths", {}))

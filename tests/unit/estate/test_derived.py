@@ -148,6 +148,34 @@ def test_check_mode_keeps_a_ca_file_that_only_differs(tmp_path):
     assert derived.omit_ca_files(settings, result["missing"]) == {"checks": [{"ca_cert": str(old)}, {}]}
 
 
+BLANK_HOST = {"has_exporter": True, "has_vault": False, "has_stopped_shipper": False}
+
+
+@pytest.mark.parametrize(
+    ("seen", "jobs"),
+    [
+        pytest.param(BLANK_HOST, {"vault", "vault-health", "fluent-bit", "node"}, id="blank"),
+        pytest.param({**BLANK_HOST, "has_vault": True}, {"fluent-bit", "node"}, id="Vault is installed"),
+        pytest.param({**BLANK_HOST, "has_stopped_shipper": True}, {"vault", "vault-health", "node"}, id="shipper"),
+        pytest.param(None, {"fluent-bit", "node"}, id="outside of --limit"),
+        pytest.param({"unreachable": True}, set(), id="the host is down"),
+    ],
+)
+def test_a_server_that_may_be_installed_is_not_awaited(seen, jobs):
+    inventory = make_inventory({"v1": {"__monitoring_rules_exporter": seen}}, __monitoring_rules_exporter=BLANK_HOST)
+    awaited = [key.split("/", 2) for key, deadline in scrape(inventory).private["plan"]["awaited"].items() if deadline]
+    assert {job for kind, job, instance in awaited if kind == "target" and "v1:" in instance} == jobs
+    assert ["target", "vault", "v2:8200"] in awaited
+    assert "loki-ready" not in str(awaited)
+
+
+def test_the_installation_of_an_awaited_server_does_not_change_the_rules():
+    first = scrape(make_inventory(__monitoring_rules_exporter=BLANK_HOST)).private["plan"]
+    inventory = make_inventory(__monitoring_rules_exporter={**BLANK_HOST, "has_vault": True})
+    second = derive_scraping(inventory, list_defaults("monitoring_rules"), {}, Installed((), first["record"]), 60)
+    assert second.private["plan"] == first
+
+
 def test_an_exporter_that_cannot_serve_is_named():
     blank = node_exporter.Observation(is_running=False, reads_text_files=False, is_port_open=False, has_apt=True)
     node_exporter.check_installation(blank)

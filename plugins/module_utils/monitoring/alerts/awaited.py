@@ -72,9 +72,19 @@ _KINDS = {
 }
 
 
-def plan(subjects: Collection[Subject], optional: Collection[Subject], before: Deadlines, now: float) -> dict[str, int]:
-    """Return the deadlines. A known subject keeps its own, and an `optional` one is awaited without an end."""
-    known = {key: deadline for key, deadline in before.items() if deadline != _NEVER}
+def plan(
+    subjects: Collection[Subject],
+    optional: Collection[Subject],
+    before: Deadlines,
+    now: float,
+    installed: Collection[Subject] = (),
+) -> dict[str, int]:
+    """Return the deadlines. A known subject keeps its own, and an `optional` one is awaited without an end.
+
+    A new subject that is `installed` is not awaited, because its silence is a failure.
+    """
+    known = {subject.key: 0 for subject in installed}
+    known.update({key: deadline for key, deadline in before.items() if deadline != _NEVER})
     deadlines = {subject.key: known.get(subject.key, int(now) + GRACE_SECONDS) for subject in subjects}
     deadlines.update({subject.key: _NEVER for subject in optional})
     if deadlines == before:
