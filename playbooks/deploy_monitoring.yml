@@ -157,7 +157,7 @@
     - role: custodes.security_dr.vault_canary
 
 - name: Assess the monitoring in the cluster
-  hosts: "{{ 'localhost' if __monitoring_pods or monitoring_kubernetes | default('') else '!all' }}"
+  hosts: "{{ ('localhost' if __monitoring_pods or monitoring_kubernetes | default('') else '!all') | custodes.security_dr._hosts }}"
   strategy: ansible.builtin.linear
   connection: local
   gather_facts: false

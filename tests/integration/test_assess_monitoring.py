@@ -124,7 +124,7 @@ def freeze(servers):
 
 def configure(servers, route=None, **sections):
     receivers = [{"name": name, "webhook_configs": [{"url": servers.hook}]} for name in ("pager", "outside")]
-    route = {"receiver": "pager", "group_by": ["alertname"], **(route or {})}
+    route = {"receiver": "pager", "group_by": ["..."], **(route or {})}
     config = {"route": route, "receivers": [*receivers, {"name": "null"}], **sections}
     servers.alertmanager.config_file.write_text(json.dumps(config))
     requests.post(f"{servers.alertmanager.url}/-/reload", timeout=30).raise_for_status()
@@ -200,13 +200,50 @@ def test_routing(servers, config, verdict):
 
 
 def test_a_pending_alert_opens_the_group_first(servers):
-    stack = read(servers, "AnyDown", "Standing", route={"group_by": ["site"]})
+    stack = read(servers, "Plain", "Standing", route={"group_by": ["alertname"]})
     stack.notifiers[0].alerts = []
     ((rule, alert),) = stack.monitors[0].rulebook.list_active()
-    alert["state"] = "pending"
+    alert.update(state="pending", labels={"alertname": "Plain", "instance": "another"})
     assert predict(stack).verdict == "late"
     rule.duration = 86400
     assert predict(stack).verdict == "paged"
+
+
+@pytest.mark.parametrize(
+    ("rule", "row", "group_by", "verdict"),
+    [
+        pytest.param("AnyDown", "shipper_stops", ["alertname"], "late", id="another host"),
+        pytest.param("AnyDown", "shipper_stops", ["alertname", "job"], "late", id="another host of the job"),
+        pytest.param("AnyDown", "shipper_stops", ["instance"], "late", id="another alert"),
+        pytest.param("AnyDown", "shipper_stops", ["alertname", "instance"], "paged", id="a group of its own"),
+        pytest.param("Plain", "grafana_down", ["alertname"], "paged", id="the only target of the rule"),
+        pytest.param("WholeFleet", "shipper_stops", ["alertname"], "paged", id="one alert for all hosts"),
+    ],
+)
+def test_the_bound_allows_for_an_alert_that_has_just_opened_the_group(servers, rule, row, group_by, verdict):
+    case = predict(read(servers, rule, route={"group_by": group_by}), row)
+    assert (case.verdict, case.seconds > 300) == (verdict, verdict == "late"), case
+
+
+@pytest.mark.parametrize(
+    ("version", "content", "verdict"),
+    [
+        ("2.52.1", None, "paged"),
+        ("2.53.0", None, "unknown"),
+        ("3.5.0", "groups: [{name: other, rules: []}]", "unknown"),
+        ("3.5.0", "groups: [{name: Plain, rules: [{alert: Plain}]}]", "paged"),
+        ("3.5.0", "groups: [{name: Plain, query_offset: 5m, rules: [{alert: Plain}]}]", "late"),
+    ],
+)
+def test_the_query_offset_of_a_group_is_read_or_unknown(servers, tmp_path, monkeypatch, version, content, verdict):
+    """The version and the file are simulated, because the lab's Prometheus is older than that setting."""
+    stack, file = read(servers, "Plain"), tmp_path / "rules.yml"
+    monkeypatch.setattr(stack.monitors[0], "version", version)
+    stack.monitors[0].rulebook.rules[0].file = str(file)
+    if content:
+        file.write_text(content)
+    case = predict(stack)
+    assert (case.verdict, case.alert) == (verdict, "Plain"), case
 
 
 def test_a_time_interval_delays_the_page(servers):

@@ -60,7 +60,7 @@ CARELESS_RULES = (
     ("CertificateOld", "x509_cert_not_after - time() < 890", "0s", "later"),
     ("Forgotten", "count(up) > 0", "0s", "noise"),
 )
-CARELESS_VERDICTS = {"grafana_down": "late", "vault_down": "paged", "backups_stop": "paged"}
+CARELESS_VERDICTS = {"grafana_down": "late", "vault_down": "late", "backups_stop": "paged"}
 
 
 def build_careless_routes(url):

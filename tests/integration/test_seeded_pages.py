@@ -58,9 +58,9 @@ class Setup(NamedTuple):
     receiver: str = "working"
 
 
+WITH_A_PAST = Setup("24h", "catalog", "ours")
 ALWAYS_PAGED = (
     Setup("30s", "open", "ours"),
-    Setup("24h", "catalog", "ours"),
     Setup("24h", "token", "ours"),
     Setup("30s", "token", "up"),
 )
@@ -71,6 +71,7 @@ FIXED = (
     Setup("24h", "probed balancer", "probe"),
     Setup("24h", "catalog", "up"),
     Setup("30s", "open", "not one", "refusing beside a heartbeat"),
+    WITH_A_PAST,
     *ALWAYS_PAGED,
 )
 
@@ -122,13 +123,6 @@ class Team:
         return (
             is_used and self._prometheus.query("up offset 15s") and not self._prometheus.query(f"{alerts} or up == 0")
         )
-
-    def remembers_all_targets(self):
-        """Return whether the median number of targets, with which our rule compares, outlasts another failure."""
-        if (self._setup.scrape, self._setup.rule) != ("catalog", "ours"):
-            return True
-        is_complete = 'security:job_targets:count{job="vault"} == bool 3'
-        return self._prometheus.query(f"sum_over_time((2 * ({is_complete}) - 1)[2h:1s]) > {OBJECTIVE}")
 
     def predict(self, ca_file):
         variables = {
@@ -182,12 +176,15 @@ def test_no_verdict_contradicts_the_receiver(lab, tmp_path):
 
         wait_for_health()
         predictions = {setup: team.predict(ca_file) for setup, team in teams.items()}
+        assert all(
+            predictions[setup][row][0]["verdict"] == "paged" for setup in ALWAYS_PAGED for row in FAILURES.values()
+        )
         for failure, row in FAILURES.items():
             for vault in vaults.values():
                 vault.unseal()
             wait_for_health()
-            for setup, team in teams.items():
-                wait_for(f"{setup} has mostly seen all targets", team.remembers_all_targets, 3 * OBJECTIVE)
+            # The last failure has changed the past, with which MonitoringTargetVanished compares.
+            predictions[WITH_A_PAST] = teams[WITH_A_PAST].predict(ca_file)
             since = time.time()
             victims = {address for vault in vaults.values() for address in vault.fail(failure)}
             for setup, team in teams.items():
@@ -198,6 +195,6 @@ def test_no_verdict_contradicts_the_receiver(lab, tmp_path):
                 line = f"{failure}, {', '.join(setup)}: page {was_paged}, {verdict}: {case['reason']}"
                 sys.stdout.write(f"{line}\n")
                 is_contradicted = verdict == ("nobody" if was_paged else "paged")
-                if is_contradicted or (setup in ALWAYS_PAGED and cases[0]["verdict"] != "paged"):
+                if is_contradicted:
                     wrong.append(line)
     assert not wrong, "\n".join(wrong)

@@ -42,7 +42,7 @@ from .templates import OPSGENIE, PAGERDUTY, SLACK
 NULL_RECEIVER = "null"
 JSM = "https://api.atlassian.com/jsm/ops/integration/"
 """Jira Service Management serves an Opsgenie-compatible API at this base URL."""
-GROUP_BY = {"critical": ["..."], "warning": ["alertname", "cluster", "namespace", "instance"]}
+GROUP_BY = {"critical": ["..."], "warning": ["alertname", "cluster", "namespace", "job", "instance"]}
 """Critical alerts are not grouped, because an alert that joins an existing group has to wait for group_interval."""
 GROUP_REPLICAS_BY = (
     *("alertname", "severity", "prometheus", "cluster", "env", "environment", "region", "datacenter", "team"),

@@ -33,6 +33,11 @@ _DOUBT_FIX = (
     "Prometheus reaches Alertmanager."
 )
 _RECEIVER_FIX = "Find the failed requests in Alertmanager's log, repair the receiver, and run test_alert_delivery."
+_OFFSET_FIX = (
+    "Run the assessment where the rule file is: use the inventory group prometheus, without monitoring_prometheus. "
+    "Or use the alerts of deploy_monitoring."
+)
+_SHARED_GROUP = "group_interval, because another alert can be in its group (group_by: ['...'] prevents that)"
 _PEER_TIMEOUT = 15
 """Default seconds that an Alertmanager waits for each peer before it. Its API does not show the setting."""
 _ARRIVED = -math.inf
@@ -185,11 +190,13 @@ class Delivery:
                 route, labels, firing.earliest
             )
             hold = max(route.group_interval, route.group_wait) if joins_group else route.group_wait
-            delays["group_interval, because its group has another alert" if joins_group else "group_wait"] = hold
+            may_join = joins_group or _can_share_group(route, firing)
+            longest_hold = max(route.group_interval, route.group_wait) if may_join else hold
             informed = set(firing.monitor.notifiers) - {failure.dead}
             missing_peers = max(0, notifier.peers + 1 - len(informed))
             delays["Alertmanager's wait for its peers"] = _PEER_TIMEOUT * missing_peers
-            sent_at = self._now + sum(delays.values())
+            sent_at = self._now + sum(delays.values()) + hold
+            delays[_SHARED_GROUP if longest_hold > route.group_wait else "group_wait"] = longest_hold
             obstacle = (
                 find_silence(notifier, labels, sent_at)
                 or present.find_inhibition(labels, latest)
@@ -204,12 +211,16 @@ class Delivery:
             elif muted_for is None:
                 reason = f"{name} fires, but the time interval {intervals} mutes its route"
                 yield Outcome(NOBODY, reason, "Give the alert a route without a time interval.")
-            elif doubt := self._find_doubt(firing, notifier, hold):
+            elif doubt := self._find_doubt(firing, notifier, longest_hold):
                 yield Outcome(UNKNOWN, f"{name} fires, but {doubt}", _DOUBT_FIX)
             else:
                 if muted_for:
                     delays[f"the time interval {intervals}"] = muted_for + route.group_interval
-                yield self._receive(notifier, route, _describe_arrival(name, route, delays, failure.deadline))
+                arrival = self._receive(notifier, route, _describe_arrival(name, route, delays, failure.deadline))
+                if arrival.verdict == PAGED and firing.has_unknown_offset:
+                    reason = f"{arrival.reason}, plus any query_offset of its rule group, which the API does not show"
+                    arrival = arrival._replace(verdict=UNKNOWN, reason=reason, fix=_OFFSET_FIX, seconds=None)
+                yield arrival
 
     def _receive(self, notifier: Notifier, route: Route, sent: Outcome) -> Outcome:
         health, evidence = self._receivers.judge(notifier, route)
@@ -251,6 +262,12 @@ class Delivery:
             if max(fired_at, notifier.started_at) + _RESEND_SECONDS + 2 * rule.interval < self._now:
                 problem = problem or f"{notifier.url} has none of the alerts that {monitor.url} fires now"
         return problem
+
+
+def _can_share_group(route: Route, firing: Firing) -> bool:
+    """Return whether another failure, shortly before this one, can open the alert's group."""
+    grouping = {name for name, _value in route.group[1]}
+    return "alertname" not in grouping or any(map(grouping.isdisjoint, firing.variations))
 
 
 def _index_firings(firings: Sequence[Firing], notifier: Notifier) -> _Alerts:

@@ -40,12 +40,16 @@ class Timing(NamedTuple):
 
 
 class Course(NamedTuple):
-    """A series before and after the failure. None means that it is absent. It ends after `lasts` seconds."""
+    """A series before and after the failure. None means that it is absent.
+
+    It begins `age` seconds before the failure, and ends `lasts` seconds after it.
+    """
 
     labels: Labels
     before: Optional[Line]
     after: Optional[Line]
     lasts: float = math.inf
+    age: float = math.inf
 
 
 class Fired(NamedTuple):
@@ -154,8 +158,11 @@ def _format_course(course: Course, timing: Timing) -> str:
     if course.before is None:
         before = " ".join("_" * count)
     else:
-        start = Line(course.before.value - course.before.slope * timing.before, course.before.slope)
-        before = _format_line(start, timing.spacing, count)
+        # The rules must see the healthy series at least once.
+        age = min(timing.before, max(course.age, timing.step + timing.spacing))
+        present = int(age // timing.spacing)
+        start = Line(course.before.value - course.before.slope * present * timing.spacing, course.before.slope)
+        before = "_ " * (count - present) + _format_line(start, timing.spacing, present)
     if course.after is None or not course.lasts:
         return f"{before} stale"
     if course.lasts <= timing.after:

@@ -28,6 +28,8 @@ class LoadedRule:
     duration: float
     labels: Labels
     group: int
+    group_name: str
+    file: str
     interval: float
     limit: int
     error: str
@@ -153,6 +155,8 @@ def _parse_rule(rule: Mapping[str, Any], number: int, group: Mapping[str, Any]) 
         duration=rule.get("duration") or 0,
         labels=rule.get("labels") or {},
         group=number,
+        group_name=group.get("name") or "",
+        file=group.get("file") or "",
         interval=group.get("interval") or 60,
         limit=group.get("limit") or 0,
         error=rule.get("lastError") or "",

@@ -100,6 +100,10 @@ class Copier:
                 rates[identify({**sample.labels, "__name__": name})] = sample.value
         return [Series(one.labels, self._continue(one, rates.get(identify(one.labels), 0))) for one in samples]
 
+    def read_number(self, expression: str) -> float:
+        """Return the only value of a query, or 0. Raises AlertingError."""
+        return next((sample.value for sample in self._query(expression) if math.isfinite(sample.value)), 0)
+
     def _continue(self, sample: Sample, rate: float) -> Line:
         """Return the healthy course. The time of a job's last run keeps its age, but a start or an expiry is fixed."""
         name = sample.labels["__name__"]

@@ -15,9 +15,11 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from ...base.errors import AlertingError
-from ..prometheus.api import Target, parse_duration
+from ..prometheus.api import Target
 from ..prometheus.matchers import Labels, matches, require
+from .past import read_past
 from .promtool import Course, Fired, Promtool, Timing
+from .query_offset import find_query_offset
 from .rulebook import LoadedRule
 from .series import Copier, Effect, Series, identify
 from .stack import Monitor
@@ -40,6 +42,8 @@ class Firing(NamedTuple):
         earliest: the shortest time to the firing.
         lasts: the time until it resolves although the failure continues.
         is_scraped: whether this server scrapes the series itself, so that their delay is known.
+        variations: the sets of labels in which the rule's alerts for other series differ from this one.
+        has_unknown_offset: whether the delays may lack a query_offset.
     """
 
     monitor: Monitor
@@ -48,6 +52,8 @@ class Firing(NamedTuple):
     earliest: float
     lasts: float
     is_scraped: bool
+    variations: set[frozenset[str]]
+    has_unknown_offset: bool
 
 
 def list_horizons(limit: float) -> list[float]:
@@ -144,8 +150,10 @@ class Simulation:
     def _confirm(self, alert: LoadedRule, screened_at: float) -> list[Firing]:
         chain = self._monitor.rulebook.add_sources([alert], self._targets)
         failing = self._copy(chain, all_targets=any(rule.inputs.counts_targets or rule.limit for rule in chain))
-        healthy = [Course(one.labels, one.before, one.before) for one in failing if one.before]
         history = sum(rule.inputs.history for rule in chain)
+        if past := read_past(self._copier, chain, failing):
+            failing, history = past.apply(failing), past.known
+        healthy = [Course(one.labels, one.before, one.before, age=one.age) for one in failing if one.before]
         # A condition that outlasts the memory of its rules stays true.
         held = min(alert.duration, _sum_memory(chain, failing) + _SETTLE_SECONDS)
         # With its whole history, an average can cross the threshold later than in the screening.
@@ -166,7 +174,12 @@ class Simulation:
                 )
             anyway = [one.labels for one in self._promtool.play(durations, healthy, timing)]
             if caused := [one for one in fired if one.labels not in anyway]:
-                return [self._describe(one, chain, durations[alert], timing) for one in caused]
+                return [self._describe(one, chain, failing, durations[alert], timing) for one in caused]
+        if past:
+            raise AlertingError(
+                "it compares with the past, and the job's present targets or the rules are too new. Assess again "
+                "later, or give the rule a fixed number, such as monitoring_rules_expected_targets."
+            )
         return []
 
     def _choose_timing(self, chain: Sequence[LoadedRule], history: float, after: float) -> Timing:
@@ -184,7 +197,9 @@ class Simulation:
     def _get_scrape_interval(self, alerts: Sequence[LoadedRule]) -> int:
         return math.ceil(min(max(target.interval for target in self._targets[alert]) for alert in alerts))
 
-    def _describe(self, fired: Fired, chain: Sequence[LoadedRule], held: float, timing: Timing) -> Firing:
+    def _describe(
+        self, fired: Fired, chain: Sequence[LoadedRule], courses: Sequence[Course], held: float, timing: Timing
+    ) -> Firing:
         alert, targets = fired.rule, self._targets[fired.rule]
         condition = max(0, fired.first - held)
         earliest = max(0, condition - timing.step) + alert.duration
@@ -192,16 +207,19 @@ class Simulation:
         if condition and has_range:
             # One sample of the copy stands for several real ones, of which an average needs the last.
             condition += timing.spacing - self._get_scrape_interval([alert])
-        offset = parse_duration(self._monitor.config.get("global", {}).get("rule_query_offset", "0s"))
+        offset = find_query_offset(self._monitor, chain)
         delays = {
             "scrape_interval and scrape_timeout": max(target.interval + target.timeout for target in targets),
-            "the rule's condition": condition + offset,
+            "the rule's condition": condition,
+            "query_offset": offset or 0,
             "evaluation_interval": self._monitor.rulebook.sum_intervals(chain),
             "the rule's 'for' duration": math.ceil(alert.duration / alert.interval) * alert.interval,
         }
         has_resolved = fired.last < timing.after
         lasts = fired.last - fired.first + held - alert.duration if has_resolved else math.inf
-        return Firing(self._monitor, fired.labels, delays, earliest, lasts, all(target.url for target in targets))
+        is_scraped = all(target.url for target in targets)
+        variations = _list_variations(fired, chain, courses)
+        return Firing(self._monitor, fired.labels, delays, earliest, lasts, is_scraped, variations, offset is None)
 
     def _copy(self, chain: Sequence[LoadedRule], *, all_targets: bool) -> list[Course]:
         counters = {selector for rule in chain for selector in rule.inputs.counters}
@@ -234,6 +252,19 @@ def _apply(effect: Effect, series: Series, courses: dict[frozenset[tuple[str, st
     labels = effect.relabel(series.labels)
     earlier = courses.get(identify(labels), Course(labels, None, None))
     courses[identify(labels)] = earlier._replace(after=effect.after(healthy), lasts=lasts)
+
+
+def _list_variations(fired: Fired, chain: Sequence[LoadedRule], courses: Sequence[Course]) -> set[frozenset[str]]:
+    """Compare an alert with each series that its rules select in the same way as a failing one."""
+    changed = [one.labels for one in courses if one.before != one.after]
+    selectors = {selector for rule in chain for selector in rule.inputs.selectors}
+    failing = [selector for selector in selectors if any(matches(selector, labels) for labels in changed)]
+    inherited = fired.labels.keys() - fired.rule.labels.keys()
+    variations = set()
+    for labels in (one.labels for one in courses):
+        if any(matches(selector, labels) for selector in failing):
+            variations.add(frozenset(name for name in inherited & labels.keys() if labels[name] != fired.labels[name]))
+    return variations - {frozenset()}
 
 
 def _sum_memory(chain: Sequence[LoadedRule], courses: Sequence[Course]) -> float:

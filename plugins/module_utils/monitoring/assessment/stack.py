@@ -115,6 +115,7 @@ class Monitor:
     unread_urls: list[str] = field(default_factory=list)
     link_problems: dict[Notifier, str] = field(default_factory=dict)
     config: Mapping[str, Any] = field(default_factory=dict)
+    version: str = ""
 
     def list_targets(self, kind: str) -> list[Target]:
         """Return the targets of a kind that this server scrapes itself."""
@@ -259,6 +260,7 @@ class Stack:
             discover(api),
             {(target.job, target.instance): target for target in targets},
             _split_pools(config),
+            version=api.get_version(),
         )
         self.monitors.append(monitor)
         return monitor

@@ -42,7 +42,7 @@ _RULE = {
 }
 _MAX_NAMED_TARGETS = 10
 _DATA = {
-    "groups": [{"file": str, "interval": float, "limit": int, "rules": [_RULE]}],
+    "groups": [{"name": str, "file": str, "interval": float, "limit": int, "rules": [_RULE]}],
     "activeTargets": [
         {
             "labels": {str: str},
@@ -55,6 +55,7 @@ _DATA = {
     "activeAlertmanagers": [{"url": str}],
     "result": [{"metric": {str: str}, "value": list}],
     "yaml": str,
+    "version": str,
     "reloadConfigSuccess": bool,
 }
 """Types of the fields that the client uses from the ``data`` of API responses."""
@@ -219,6 +220,13 @@ class Prometheus:
     def get_runtime(self) -> Mapping[str, Any]:
         """Return the runtime information, such as ``startTime``. Raises AlertingError."""
         return self._get("/api/v1/status/runtimeinfo")
+
+    def get_version(self) -> str:
+        """Return a version such as 3.5.0, or "" if the server does not show it."""
+        try:
+            return str(self._get("/api/v1/status/buildinfo").get("version") or "")
+        except AlertingError:
+            return ""
 
     def list_groups(self) -> list[Mapping[str, Any]]:
         """Return the rule groups in the format of the API. Raises AlertingError."""
