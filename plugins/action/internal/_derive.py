@@ -24,7 +24,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.al
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import rule_paths
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix, Note, OpenPoint
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, evaluate
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, evaluate, name_host
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inventory_input import list_unset, open_inventory
 
 _ROLES = ("alertmanager_routes", "fluent_bit", "host_detection", "monitoring_rules", "vault_canary", "watchdog")
@@ -65,7 +65,7 @@ class ActionModule(Action):
         except CustodesError as error:
             return {"failed": True, "msg": f"Cannot derive the settings from the inventory: {error}"}
         self._show(step, result)
-        run_state.report(*map(Note, result.notes), host=self._host)
+        run_state.report(*map(Note, result.notes), host=name_host(self._variables))
         # Check mode has not written a new CA file, and an agent refuses a configuration with a missing file.
         settings = derived.omit_ca_files(result.settings, self._missing_files)
         return {"changed": self._has_changed, "settings": settings, **result.private}
@@ -112,7 +112,7 @@ class ActionModule(Action):
         result = self._call("node_exporter", {})
         host = node_exporter.Observation(**result["observation"])
         node_exporter.check_installation(host)
-        run_state.report(*node_exporter.list_open_points(host), host=self._host)
+        run_state.report(*node_exporter.list_open_points(host), host=name_host(self._variables))
         return Derived(private={"has_exporter": host.is_running, **result["servers"]})
 
     def _derive_scraping(self) -> Derived:
@@ -141,7 +141,7 @@ class ActionModule(Action):
             # The scanner must not depend on the variables of other jobs.
             text = f"Host detection gets no checks of Vault and of the log backend: {error}"
             fix = Fix("Correct that, or set host_detection_infrastructure.")
-            run_state.report(OpenPoint(text, fix), host=self._host)
+            run_state.report(OpenPoint(text, fix), host=name_host(self._variables))
             return Derived()
         if not proposal.settings:
             return proposal

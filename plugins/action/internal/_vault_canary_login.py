@@ -23,7 +23,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.cli
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import auth
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import admin_login, run_state
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, evaluate, to_plain
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import (
+    Action,
+    evaluate,
+    name_host,
+    to_plain,
+)
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inventory_input import open_inventory
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, list_login_secrets
@@ -79,7 +84,7 @@ class ActionModule(Action):
             if not installed:
                 return {"problem": f"{self._hide(error)} The canary needs an unsealed Vault. {_ADVICE}"}
             text = f"The canary keeps its login, which was not compared with Vault: {self._hide(error)}"
-            run_state.report(Note(text), host=self._host)
+            run_state.report(Note(text), host=name_host(self._variables))
             return {"changed": False, **_describe(installed["role_id"], secret_id)}
         return {"changed": granted.changed, **_describe(granted.role_id, granted.secret_id or secret_id)}
 
@@ -91,7 +96,7 @@ class ActionModule(Action):
         except CustodesError as error:
             role = f"auth/{login.AUTH_MOUNT}/role/{login.get_role(self._host)}"
             text = f"The canary's login is not revoked: {self._hide(error)}"
-            run_state.report(OpenPoint(text, Fix(f"Delete {role} yourself.")), host=self._host)
+            run_state.report(OpenPoint(text, Fix(f"Delete {role} yourself.")), host=name_host(self._variables))
             return {"changed": False}
         return {"changed": True}
 
