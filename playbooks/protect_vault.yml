@@ -179,7 +179,7 @@
     - name: Clean up the hosts
       ansible.builtin.import_tasks: tasks/remove_code.yml
 
-    - name: Finish, unless the run has ended with a plan or a removal
+    - name: Prove a snapshot, unless the run has ended with a plan or a removal
       when: __vault_protect_prepared.continues | default(false)
       block:
         - name: Write the CronJob, and take a snapshot that contains the logins
@@ -199,9 +199,9 @@
           register: __vault_protect_proof
           no_log: true
 
-        - name: Write the recovery kit, and assess the cluster
-          custodes.security_dr._vault_protection_summary:
-            hosts: "{{ __vault_protect_prepared.hosts | list }}"
-            proof: "{{ __vault_protect_proof }}"
-          vars:
-            __vault_protect_controller_plan: "{{ __vault_protect_prepared.controller }}"
+    - name: Write the recovery kit, and show the result
+      custodes.security_dr._vault_protection_summary:
+        hosts: "{{ __vault_protect_prepared.hosts | default({}) | list }}"
+        proof: "{{ __vault_protect_proof }}"
+      vars:
+        __vault_protect_controller_plan: "{{ __vault_protect_prepared.controller | default({}) }}"

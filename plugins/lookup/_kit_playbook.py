@@ -38,13 +38,14 @@ from typing import Any
 from ansible import constants
 from ansible.errors import AnsibleError, AnsibleLookupError
 from ansible.plugins.lookup import LookupBase
-from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks.open_project import (
     advise_private_copy,
     is_open_project,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix, Note
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import VARIABLES
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.location import find_kit
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import evaluate
 
 _STORES = ("vault_store", "vault_recovery_store", "vault_secrets_store")
@@ -61,7 +62,7 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         return [f"custodes.security_dr.{terms[0]}"]
 
     def _check(self, kit: Path, playbook: str, variables: Mapping[str, Any]) -> None:
-        """A run that may work with the user's own arguments only gets a warning."""
+        """A run that may work with the user's own arguments only gets a note."""
         inventories = list(variables["ansible_inventory_sources"])
         if any(_is_in(kit, inventory) for inventory in inventories):
             may_work = self._can_decrypt(kit)
@@ -75,7 +76,8 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         )
         if not may_work:
             raise AnsibleLookupError(f"{problem} Nothing was changed. {advise_private_copy(kit)}")
-        Display().warning(f"{problem} This run may fail for that reason. {advise_private_copy(kit)}", formatted=True)
+        advice, _blank, command = advise_private_copy(kit).partition("\n\n")
+        run_state.report(Note(f"{problem} This run may fail for that reason.", Fix(advice, command.strip())))
 
     def _can_decrypt(self, kit: Path) -> bool:
         try:

@@ -12,7 +12,6 @@ from pathlib import Path
 from typing import Any
 
 from ansible.template import Templar
-from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit import VaultCipher
 from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit_info import (
     read_kit,
@@ -27,6 +26,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     FileError,
     KubectlError,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.facts import Unread
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.escrows import locate_escrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import discovery
@@ -36,6 +36,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.environment import read_options
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.selection import SHORT, VARIABLES
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import GROUPS
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.conflicts import explain_unread
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set, to_plain
@@ -147,8 +148,9 @@ class Finder:
         locked = stores(kit.get("vault_recovery_store"))
         found = discovery.replace_keys(locked, self._read("vault_store_credentials"), os.environ)
         if found and found != locked:
-            Display().warning(
+            text = (
                 "Without vault_kit_password, the assessment uses your own access to the store. It does not test the "
                 "kit's key, and cannot read an archived log."
             )
+            run_state.report(Note(text))
         return found

@@ -87,8 +87,8 @@ class CurrentKit:
         texts = (VaultCipher(self._templar, password).decrypt(content) for password in self._list_passwords(typed))
         return next(filter(None, texts), None)
 
-    def ask_takeover_keys(self, warn: Callable[[str], None]) -> dict[str, Any]:
-        """Return the secrets of a takeover. A gap is only a warning, because the data must come back in any case."""
+    def ask_takeover_keys(self, note: Callable[[str], None]) -> dict[str, Any]:
+        """Return the secrets of a takeover. A gap is only a note, because the data must come back in any case."""
         secrets = {}
         try:
             password = self.find_password()
@@ -103,7 +103,7 @@ class CurrentKit:
         except (FileError, AnsibleError) as error:
             problem = str(error)
         if problem:
-            warn(f"The takeover will be incomplete, so run protect_vault afterward. {problem}")
+            note(f"The takeover will be incomplete, so run protect_vault afterward. {problem}")
         return secrets
 
     def list_takeover_gaps(self, typed_password: str = "", *, has_writing_key: bool = False) -> list[Gap]:

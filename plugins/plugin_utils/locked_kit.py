@@ -11,7 +11,6 @@ from pathlib import Path
 from typing import Any
 
 from ansible.errors import AnsibleError
-from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit_info import (
     read_kit_hosts,
     read_kit_without_secrets,
@@ -22,7 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.copies import Edition, describe_edition
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.former_stores import HISTORY, read_records
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.location import find_kit
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.staleness import check_staleness
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.staleness import Staleness, check_staleness
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.for_kit.saved_agent import AGENT
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import read_stores
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, read_set
@@ -61,11 +60,12 @@ def read_former_records(task_vars: Mapping[str, Any], stores: Sequence[Mapping[s
     return {}
 
 
-def warn_of_old_kit(task_vars: Mapping[str, Any], stores: Sequence[Mapping[str, Any]]) -> None:
-    """Show a warning if the backups have left these stores, or if a newer kit exists."""
+def check_kit(task_vars: Mapping[str, Any], stores: Sequence[Mapping[str, Any]]) -> Staleness:
+    """Return whether the backups have left these stores, or a newer kit exists. The sentences have no secret."""
     found = check_staleness(stores, find_edition(task_vars), read_former_records(task_vars, stores))
-    for sentence in found.findings + found.unchecked:
-        Display().warning(hide(sentence, {"stores": stores}, []))
+    found.findings = [hide(sentence, {"stores": stores}, []) for sentence in found.findings]
+    found.unchecked = [hide(sentence, {"stores": stores}, []) for sentence in found.unchecked]
+    return found
 
 
 def read_agent_settings(path: Path) -> dict[str, Any]:

@@ -19,6 +19,7 @@ from ansible_collections.custodes.security_dr.plugins.filter.controller_connecti
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ProtectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import AUTH_SPEC, CONNECTION_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.recovery_kit import VAULT_CA
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.nodes import Host
@@ -43,7 +44,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pod
     SHORT,
     select_pods,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import wheels
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state, wheels
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import as_template
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit
@@ -128,7 +129,7 @@ class RunReader:
             raise ProtectionError(f"Cannot inspect {name}: {failure.get('msg')}")
         return Host(name, self._read_role_variables(name, _OF_HOST), result["host"])
 
-    def read_run(self, options: Mapping[str, Any], variables: Mapping[str, Any], *, check_mode: bool) -> Run:
+    def read_run(self, options: Mapping[str, Any], variables: Mapping[str, Any], consent: Consent) -> Run:
         """Return the input for the options of the step prepare, and the result of `read_variables`."""
         hosts, sites = {}, options.get("sites")
         outdated = sites["record"]["outdated"] if sites else ()
@@ -166,18 +167,19 @@ class RunReader:
             nodes=nodes,
             agents=list_inspected("agents"),
             testers=list_inspected("testers"),
-            check_mode=check_mode,
+            check_mode=consent.is_plan,
             second=second,
             kit=read_agent_settings(kit.path),
             kit_hosts=list(kit_hosts),
             is_in_kit=kit.is_inside,
             read_manifest=read_manifest,
+            consent=consent,
         )
 
 
 def add_packages(plans: Mapping[str, HostPlan], run: Run) -> None:
     """Add to each plan the Python packages that its host lacks."""
-    source = wheels.Source(uses_controller=True, check_mode=run.check_mode, warn=Display().warning)
+    source = wheels.Source(uses_controller=True, check_mode=run.check_mode, report=run_state.report)
     for host in {host.name: host for host in (*run.agents, *run.testers)}.values():
         if plan := plans.get(host.name):
             plan.packages = source.plan(plan, host.facts["python"], PackageSettings.read(Basis(host.variables)))

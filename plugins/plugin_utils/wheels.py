@@ -22,6 +22,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.fil
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.paths import make_directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.command_output import hide_in_output
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent.environment import (
     Python,
     normalize_name,
@@ -42,7 +43,7 @@ class Source:
 
     uses_controller: bool
     check_mode: bool
-    warn: Callable[[str], object]
+    report: Callable[[Note], object]
 
     def plan(self, host: HostPlan, python: Python | None, settings: PackageSettings) -> Packages:
         """Return the part of a host's plan that installs the packages for the rest of that plan."""
@@ -64,7 +65,7 @@ class Source:
         try:
             return Packages(wheels=download(missing, python))
         except FileError as error:
-            self.warn(f"{error} The hosts use their own package index instead.")
+            self.report(Note(f"{error} The hosts use their own package index instead."))
             self.uses_controller = False
             return with_pip
 

@@ -16,6 +16,7 @@ from contextlib import suppress
 from copy import deepcopy
 from dataclasses import replace
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
@@ -26,15 +27,18 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     VaultAuthError,
     VaultPermissionError,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent, RiskError
 from ansible_collections.custodes.security_dr.plugins.module_utils.services.config import read_config
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.job import assess
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import pki_metrics
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.job import run_job
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.deployment.first_runs import Verdict
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent.jobs import (
     ADDED_STORES,
     SPARE_SECRET_ID,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import restore_test
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.host_escrow import make_escrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import access, takeover
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import buckets
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.host import inspect_host
@@ -50,6 +54,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.preparation import Preparation
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.proving import proof
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.proving.key_shares import (
+    make_with_right_shares,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.removal import plan_removal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.run import Run
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.second_site import SecondSite
@@ -97,7 +104,7 @@ class User:
         self.cluster, self.root, self.kit, self.said = cluster, connect(cluster, cluster.root_token), {}, []
         self.bucket, self.questions = f"protect-{uuid.uuid4().hex[:8]}", []
         self.credentials = {"access_key": moto.access_key, "secret_key": moto.environment["AWS_SECRET_ACCESS_KEY"]}
-        self.s3, self.heartbeats = moto.s3(), []
+        self.s3, self.heartbeats, self.remarks = moto.s3(), [], []
         moto.create_bucket(self.bucket)
         self.url = f"s3://{self.bucket}/prod?endpoint_url={moto.endpoint}"
         self.host = inspect(cluster.nodes[0])
@@ -111,6 +118,7 @@ class User:
             self.questions.append(question)
             return next(answers, None)
 
+        self.remarks.clear()
         return Run(
             {"vault_store": self.url, **settings},
             {"url": self.root.connection.url},
@@ -123,7 +131,11 @@ class User:
             testers,
             check_mode=check_mode,
             second=second,
+            consent=Consent(settings.get, lambda question: ask(question, False), self.remarks.append, check_mode),
         )
+
+    def has_remark(self, words):
+        return any(words in remark.text for remark in self.remarks)
 
     def prepare(self, answers=(), token=None, changes=(), **options):
         run = replace(self.describe(answers, **options), **dict(changes))
@@ -270,6 +282,15 @@ def test_a_snapshot_is_proven_once_and_a_second_run_asks_only_for_the_password(u
     assert not proof.prove(third["proof"], LocalNode, {}).is_proven
     assert user.kit["vault_protect_previous_auth"] == [kit["vault_recovery_auth"]]
     assert user.kit["vault_protect_test_auth"] == kit["vault_protect_test_auth"]
+
+
+@pytest.mark.parametrize("is_root", [True, False], ids=["at once", "with the backup's login"])
+def test_a_wrong_unseal_share_is_asked_for_again(user, is_root):
+    first, second = user.cluster.keys[:2]
+    token = None if is_root else create_token(user, ADMINISTRATOR_POLICY)
+    result = user.protect(answers=[first, "5e" * 33, second], token=token)
+    assert "do not fit" in user.questions[-1]
+    assert result["proof"]["key_shares"] == [first, second]
 
 
 def test_each_login_does_its_job_and_nothing_else(user, tmp_path):
@@ -688,12 +709,13 @@ def test_only_the_secret_id_of_a_removed_node_is_destroyed(user):
     user.install(plan, renamed)
 
     smallest = create_token(user, access.format_rules({**access.ADMINISTRATOR, "custodes/*": "create read update"}))
-    notes = user.protect(token=smallest, changes={"kit_hosts": ["removed"]})["controller"]["notes"]
-    assert any("removed" in note for note in notes)
+    user.protect(token=smallest, changes={"kit_hosts": ["removed"]})
+    assert user.has_remark("removed")
     assert user.protect(check_mode=True)["changed"]
     assert user.is_valid(removed)
 
-    (note,) = (note for note in user.protect()["controller"]["notes"] if "secret_id_accessor=" in note)
+    user.protect()
+    (note,) = (note for note in map(str, user.remarks) if "secret_id_accessor=" in note)
     assert "backup-host" in note
     assert [user.is_valid(one) for one in (removed, renamed, separate)] == [False, True, True]
 
@@ -705,13 +727,15 @@ def test_a_new_key_is_asked_once_for_all_agents(user):
     assert sum("access_key" in question for question in user.questions) == 1
 
 
-def test_a_removal_needs_the_name_of_the_cluster_and_leaves_other_objects(user):
+def test_a_removal_needs_consent_and_leaves_other_objects(user):
     before, result = user.list_objects(), user.protect()
     name = result["controller"]["kit"]["cluster_name"]
-    for answers in ([], ["yes"]):
-        with pytest.raises(ProtectionError, match=name):
+    for answers in ([], ["no"], [name]):
+        with pytest.raises(RiskError, match=name):
             plan_removal(user.describe(answers), user.root)
-    for path in plan_removal(user.describe([name]), user.root).objects:
+    removal = plan_removal(user.describe(["yes"]), user.root)
+    assert plan_removal(user.describe(vault_protect_confirm=name), user.root) == removal
+    for path in removal.objects:
         user.root.request("DELETE", path)
     assert user.list_objects() == before
     assert plan_removal(user.describe(), user.root).objects == {}
@@ -728,7 +752,8 @@ def test_a_removal_needs_the_name_of_the_cluster_and_leaves_other_objects(user):
 
 @pytest.mark.extra
 def test_a_heartbeat_url_is_tested_and_its_absence_is_named(user):
-    assert any("Nobody is notified" in note for note in user.protect()["controller"]["notes"])
+    user.protect()
+    assert user.has_remark("Nobody is notified")
     with Receiver() as receiver:
         receiver.answer("wrong", status=404)
         user.heartbeats = [f"{receiver.http}/wrong", f"{receiver.http}/right"]
@@ -737,20 +762,18 @@ def test_a_heartbeat_url_is_tested_and_its_absence_is_named(user):
     agent = result["hosts"][user.host.name]["agent"]["settings"]
     assert agent["credentials"][agent["heartbeat"]["url_credential"]] == user.heartbeats[1]
     assert any("404" in line for line in user.said)
-    assert not any("Nobody is notified" in note for note in result["controller"]["notes"])
+    assert not user.has_remark("Nobody is notified")
 
 
 @pytest.mark.extra
 def test_the_kit_can_have_its_own_key(user):
     """The simulated S3 accepts any secret key."""
-
-    def is_warned(result):
-        return any("can also write" in note for note in result["controller"]["notes"])
-
-    assert is_warned(user.protect())
+    user.protect()
+    assert user.has_remark("can also write")
     own = {**user.credentials, "secret_key": "only-reads"}
-    for result in (user.protect(vault_kit_store_credentials=own), user.protect()):
-        assert not is_warned(result)
+    for variables in ({"vault_kit_store_credentials": own}, {}):
+        result = user.protect(**variables)
+        assert not user.has_remark("can also write")
         assert user.kit["vault_recovery_store"][0]["secret_key"] == own["secret_key"]
         assert user.credentials["secret_key"] not in json.dumps(user.kit)
         assert own["secret_key"] not in json.dumps(result["hosts"])
@@ -832,11 +855,11 @@ def test_the_default_encryption_is_never_the_seal_key(lab, monkeypatch, default_
     rule = {"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "aws:kms", "KMSMasterKeyID": default_key}}
     if default_key:
         moto.s3().put_bucket_encryption(Bucket=store["bucket"], ServerSideEncryptionConfiguration={"Rules": [rule]})
-    completed = buckets.prepare_bucket(store, seal_key, [], len)
+    completed = buckets.prepare_bucket(store, seal_key, [], len, print)
     assert (completed["region"], completed.get("kms_key_id")) == (moto.region, chosen)
     assert completed["server_side_encryption"] == ("aws:kms" if chosen else "AES256")
     with pytest.raises(ProtectionError, match="seal key"):
-        buckets.prepare_bucket({**store, "kms_key_id": "arn:aws:kms:r:1:key/seal"}, "seal", [], len)
+        buckets.prepare_bucket({**store, "kms_key_id": "arn:aws:kms:r:1:key/seal"}, "seal", [], len, print)
 
 
 def describe_bucket(server):
@@ -851,14 +874,28 @@ def test_a_real_s3_server_without_a_kms_accepts_the_chosen_options(tmp_path):
     server.start()
     try:
         options = describe_bucket(server)
-        store = open_store(buckets.prepare_bucket(options, "", [], len))
+        store = open_store(buckets.prepare_bucket(options, "", [], len, print))
         with store.writer("a-20260101T000000Z.snap") as writer:
             writer.write(b"data")
         assert store.check_protection("a-20260101T000000Z.snap") == []
         with pytest.raises(CustodesError, match="403"):
-            buckets.prepare_bucket({**options, "secret_key": "wrong-secret"}, "", [], len)
+            buckets.prepare_bucket({**options, "secret_key": "wrong-secret"}, "", [], len, print)
     finally:
         server.kill()
+
+
+def assert_that_a_wrong_recovery_share_is_asked_for_again(cluster, settings, store):
+    def make(request):
+        try:
+            return Verdict(make_escrow(settings, store, request, {})["name"])
+        except CustodesError as error:
+            return Verdict(str(error), has_failed=True)
+
+    first, second = cluster.keys[:2]
+    verdict = make_with_right_shares(
+        make, {"key_shares": [first, "5e" * 33], "threshold": 2}, Mock(side_effect=[second])
+    )
+    assert not verdict.has_failed, verdict.text
 
 
 @pytest.mark.extra
@@ -889,8 +926,10 @@ def test_with_auto_unseal_the_planned_restore_test_passes(lab, tmp_path):
     )
     values["node"].update({name: options[name] for name in ("vault_binary", "work_directory")})
     write_private(tmp_path / "test.json", json.dumps({**values, "state_directory": str(tmp_path)}).encode())
-    report = restore_test.run(restore_test.Settings.from_config(read_config(str(tmp_path / "test.json"), {})), {})
+    settings = restore_test.Settings.from_config(read_config(str(tmp_path / "test.json"), {}))
+    report = restore_test.run(settings, {})
     cluster.stop()
+    assert_that_a_wrong_recovery_share_is_asked_for_again(cluster, settings, result["controller"]["stores"][0])
     assert (report["problem"], report["warnings"]) == (None, [])
     assert proof.prove(result["proof"], LocalNode, {}).is_proven
 

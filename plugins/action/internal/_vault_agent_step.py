@@ -14,13 +14,12 @@ from typing import Any, cast
 
 from ansible.errors import AnsibleError, AnsibleFilterError
 from ansible.module_utils.basic import missing_required_lib
-from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.filter.site_state import site_state
 from ansible_collections.custodes.security_dr.plugins.filter.unit_documentation import unit_documentation
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, ProtectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.kit_record import OUTDATED
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.deployment.first_runs import make_escrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent.jobs import (
     SECRET_ID,
@@ -40,6 +39,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.hosts.login import AgentLogin
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.merge import drop_role_defaults
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.nodes import Host
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.proving.key_shares import (
+    make_with_right_shares,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.settings import (
     HostSettings,
     PackageSettings,
@@ -50,10 +52,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.cli
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.server import read_pod_server
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.statefulset import open_statefulset
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import GROUPS
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import admin_login, wheels
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import admin_login, run_state, wheels
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.bundle import BundleAction
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.pod_program import install_program
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox_channel import feed
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.uploads import uploaded
@@ -117,7 +120,7 @@ class ActionModule(BundleAction):
         # A virtual environment without pip is from protect_vault, and its host may reach no package index.
         packages = python["packages"] if python else {}
         prefers_controller = bool(packages) and "pip" not in packages
-        source = wheels.Source(prefers_controller, self._task.check_mode, Display().warning)
+        source = wheels.Source(prefers_controller, self._task.check_mode, run_state.report)
         return {"changed": False, "packages": asdict(source.plan(plan, python, self._package_settings))}
 
     def _grant(self) -> Result:
@@ -127,7 +130,8 @@ class ActionModule(BundleAction):
             raise ProtectionError("Cannot run this step: its result has secrets. Set no_log: true.")
         with self._log_in() as login:
             granted = login.grant(write=not self._task.check_mode)
-        return {**granted._asdict(), "notes": list(login.iter_warnings(granted))}
+        run_state.report(*login.iter_notes(granted))
+        return dict(granted._asdict())
 
     def _install(self) -> Result:
         granted = to_plain(self._get_result(Registered.GRANT)) if self._plan.agent else {}
@@ -148,11 +152,8 @@ class ActionModule(BundleAction):
                     login.settle(secret_id, is_installed=result["is_installed"])
             except ProtectionError as error:
                 result.update(failed=True, msg=f"{result.get('msg', '')} {self._hide(str(error))}".strip())
-        of_settings = plan.agent.warnings if plan.agent else ()
-        for warning in (*of_settings, *granted.get("notes", ()), *result.pop("notes", ())):
-            # protect_vault goes on to update the kit.
-            if self._role or OUTDATED not in warning:
-                Display().warning(warning)
+        if plan.agent:
+            run_state.report(*map(Note, plan.agent.notes))
         if self._role and (obstacle := result.get("sandbox_obstacle")):
             # Check mode has not installed bubblewrap.
             result.update(changed=True, failed=not self._task.check_mode)
@@ -173,6 +174,7 @@ class ActionModule(BundleAction):
             if self._role and plan.restore_test.settings.verify:
                 job["runs_test"] = True
         if plan.agent:
+            job["updates_kit"] = not self._role
             # All hosts share the AppRole, but only the first one reports a change to it.
             grants = (self._get_result(Registered.GRANT, host) for host in self._variables["ansible_play_hosts_all"])
             job["snapshot"] = self._renderer.build_job(
@@ -203,8 +205,9 @@ class ActionModule(BundleAction):
     def _make_escrow(self, request: Mapping[str, Any], test: restore_test.RestoreTest) -> Result:
         """The key shares must not be options of a module, which can reach the host's disk."""
         limits = describe_test_units(test.settings, is_on_node=bool(test.server)).limits
-        verdict = make_escrow(partial(feed, self._low_level_execute_command), request, limits)
-        return {**verdict._asdict(), "text": escape_line(hide(verdict.text, {}, [request["key_shares"]]))}
+        run = partial(feed, self._low_level_execute_command)
+        verdict = make_with_right_shares(partial(make_escrow, run, limits=limits), request, ask)
+        return {**verdict._asdict(), "text": escape_line(verdict.text)}
 
     def _list_provers(self) -> list[str]:
         proof = self._plan.proof

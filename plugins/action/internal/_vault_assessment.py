@@ -37,7 +37,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.in_process im
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude, list_inventories
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, list_login_secrets
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import Reader, get_start_warnings
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import Reader
 
 _INSPECTION = "__assess_agent"
 
@@ -59,7 +59,7 @@ class ActionModule(Action):
         try:
             settings = self._reader.read(AssessmentSettings)
             assessment = self._mask(self._assess(settings))["assessment"]
-            built = report.build_report(assessment, get_start_warnings(self._variables))
+            built = report.build_report(assessment)
             stem = Path(settings.directory, report.NAME)
             return conclude(built, assessment, stem, settings.fail_on, check_mode=self._task.check_mode)
         except (AnsibleError, CustodesError, OSError, ValueError) as error:

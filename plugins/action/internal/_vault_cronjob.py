@@ -16,6 +16,7 @@ from typing import Any
 from ansible.errors import AnsibleError
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, StoreError
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.merge import drop_role_defaults
@@ -29,6 +30,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.settings import PodSettings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import StoreSpec
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import (
     build_objects,
@@ -76,8 +78,7 @@ class ActionModule(Action):
             return {"failed": True, "msg": hide(str(error), variables, [])}
 
     def _write_manifest(self, cronjob: CronJob, objects: list[dict[str, Any]]) -> bool:
-        for warning in cronjob.warnings:
-            Display().warning(warning)
+        run_state.report(*map(Note, cronjob.notes))
         return self._write(cronjob.settings.manifest, format_manifest(objects), 0o644)
 
     def _write(self, path: str, text: str | None, mode: int) -> bool:
@@ -100,23 +101,25 @@ class ActionModule(Action):
         if needs_job:
             snapshot = job.run_job(kubectl)
             Display().display(f"A Job has stored {snapshot}.")
-            Display().display(_read_back(StoreSpec(work["controller"]["stores"][0]), snapshot))
+            _read_back(StoreSpec(work["controller"]["stores"][0]), snapshot)
         elif has_changed:
             job.mark_untested(kubectl)
         changes.append(job.prune(kubectl))
         return {"changed": any(changes), "snapshot": snapshot}
 
 
-def _read_back(options: StoreSpec, snapshot: str) -> str:
-    """Return the result. With a cloud identity, only the pod may have access. Raises CustodesError."""
+def _read_back(options: StoreSpec, snapshot: str) -> None:
+    """Verify the snapshot. With a cloud identity, only the pod may have access. Raises CustodesError."""
     if options.lacks_age_identity:
-        return "The controller cannot read it back without age_identity in vault_store."
+        run_state.report(Note("The controller cannot read the snapshot back without age_identity in vault_store."))
+        return
     try:
         store = open_store(options)
         store.list_snapshots()
     except StoreError as error:
-        return hide(f"The controller cannot read it back. {error}", dict(options), [])
+        run_state.report(Note(hide(f"The controller cannot read the snapshot back. {error}", dict(options), [])))
+        return
     # Not through base/: the directory is new and private.
     with tempfile.TemporaryDirectory(prefix="custodes-") as directory:
         fetch([store], Request.named(snapshot), Path(directory), 1, datetime.now(timezone.utc))
-    return f"The controller has read it back from {store.label}, and verified it."
+    Display().display(f"The controller has read it back from {store.label}, and verified it.")

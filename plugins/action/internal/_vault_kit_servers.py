@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note, OpenPoint
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.hosts import select_peers
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.kit_record import explain_missing_note
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.servers import (
@@ -17,6 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.ser
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import moves
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.for_kit import saved_servers
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.identity import identify
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered, collect_hosts
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit
@@ -54,13 +55,11 @@ class ActionModule(Action):
                 record = _note_moves(plan, record)
         except CustodesError as error:
             message = hide(str(error), plan, [plan["kit_password"], list_login_secrets(plan["connection"])])
-            problem = f"The kit lacks the current servers. {message}"
-            Display().warning(problem)
             for store in plan.get("former_stores", ()):
-                Display().warning(explain_missing_note(identify(store).label, "The kit is incomplete."))
-            return {"changed": False, "problem": problem}
+                run_state.report(OpenPoint(explain_missing_note(identify(store).label, "The kit is incomplete.")))
+            return {"changed": False, "problem": f"The kit lacks the current servers. {message}"}
         for gap in saved.list_gaps():
-            Display().warning(f"The saved servers are not complete. A recovery leaves this step to you: {gap}")
+            run_state.report(Note(f"The saved servers are not complete. A recovery leaves this step to you: {gap}"))
         return {"changed": written["changed"], "notes": written["notes"], "record": record, "unsaved": saved.unsaved}
 
 
@@ -70,9 +69,9 @@ def _note_moves(plan: dict[str, Any], record: dict[str, Any]) -> dict[str, Any]:
     if not former:
         return record
     if plan["agents"]:
-        record, warnings = moves.prepare_for_agents(former, plan["stores"], record)
+        record, problems = moves.prepare_for_agents(former, plan["stores"], record)
     else:
-        warnings = moves.write_from_controller(former, plan["stores"], record)[1]
-    for warning in warnings:
-        Display().warning(hide(warning, {"stores": former + plan["stores"]}, []))
+        problems = moves.write_from_controller(former, plan["stores"], record)[1]
+    for problem in problems:
+        run_state.report(OpenPoint(hide(problem, {"stores": former + plan["stores"]}, [])))
     return record

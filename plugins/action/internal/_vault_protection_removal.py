@@ -6,13 +6,12 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import asdict
 from typing import Any
 
 from ansible.errors import AnsibleError
 from ansible.module_utils.basic import missing_required_lib
-from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import load_remark
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.pods import job
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.pods.target import open_for_cronjob
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.removal import plan_removal
@@ -23,6 +22,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.cli
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import auth
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.run_reader import RunReader
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
@@ -46,11 +46,13 @@ class ActionModule(Action):
         reader, settings = RunReader(self._templar, task_vars or {}), {}
         try:
             settings = reader.read_variables(args["options"]["nodes"])
-            run = reader.read_run(args["options"], settings, check_mode=self._task.check_mode)
+            run = reader.read_run(args["options"], settings, self.open_consent(task_vars or {}))
             with auth.session(Connection.from_options(run.admin), run.admin) as client:
                 if args["plan"]:
                     return self._delete(run, client, args["plan"])
-                return {"changed": False, "plan": asdict(plan_removal(run, client))}
+                removal = plan_removal(run, client)
+            remarks = [remark.to_dict() for remark in removal.remarks]
+            return {"changed": False, "plan": {**vars(removal), "remarks": remarks}}
         except (CustodesError, AnsibleError, ValueError) as error:
             message = hide(str(error), settings, list_login_secrets(settings.get("vault_protect_vault", {})))
             state = "The removal is incomplete. Run this again." if args["plan"] else "Nothing was changed."
@@ -61,5 +63,5 @@ class ActionModule(Action):
             job.delete(open_for_cronjob(run), plan["resources"])
         for path in () if self._task.check_mode else plan["objects"]:
             client.request("DELETE", path)
-        Display().display("\n".join(plan["notes"]))
+        run_state.report(*map(load_remark, plan["remarks"]))
         return {"changed": bool(plan["objects"] or plan["resources"])}

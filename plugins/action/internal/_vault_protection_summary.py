@@ -6,14 +6,22 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import (
+    Fix,
+    Note,
+    OpenPoint,
+    Remark,
+    Report,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.terminal import Line, render_lines
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment import report
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.facts import Regions
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.job import assess
@@ -50,14 +58,18 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.assessment_in
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import read_edition
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import parse_manifest
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude, list_inventories, show
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import (
+    conclude,
+    conclude_without_report,
+    list_inventories,
+)
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import (
     hide,
     list_login_secrets,
     to_plain,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import Reader, get_start_warnings
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import Reader
 
 SPEC: dict[str, dict[str, Any]] = {
     "hosts": {"type": "list", "elements": "str", "required": True},
@@ -80,20 +92,24 @@ class ActionModule(Action):
         super().run(tmp, task_vars)
         allow_ssh(task_vars)
         self._args, self._variables = to_plain(self.validate_argument_spec(argument_spec=SPEC)[1]), task_vars or {}
+        if not self._variables["__vault_protect_prepared"].get("continues"):
+            # The run has ended with a plan or with a removal.
+            return conclude_without_report()
         planned = to_plain(self._templar.template(self._variables["__vault_protect_controller_plan"]))
         plan = self._plan = ControllerPlan(**planned)
         self._cronjob = to_plain(self._variables["__vault_protect_prepared"]["cronjob"])
-        backups, summary = self._find_state(), self._summarize()
-        result: dict[str, Any] = {"changed": False}
-        failures = list(summary.failures)
+        summary, assessment, stem, has_changed = self._summarize(), None, None, False
         try:
-            self._finish(backups, summary, result)
+            has_changed = self._write_kit(summary)
+            settings = Reader("protect_vault", self._templar, self._variables).read(ReportSettings)
+            assessment, stem = self._assess(settings), Path(settings.directory, report.NAME)
         except CustodesError as error:
-            failures.append(hide(str(error), planned, [plan.kit_password, list_login_secrets(plan.connection)]))
-        if failures:
-            problem = f"{' '.join(failures)} {backups.value}. Fix the cause, and run the playbook again."
-            result.update(failed=True, msg=problem)
-        return result
+            problem = hide(str(error), planned, [plan.kit_password, list_login_secrets(plan.connection)])
+            summary.remarks.append(OpenPoint(problem, Fix("Fix the cause, and run the playbook again.")))
+        try:
+            return {**self._conclude(summary, assessment, stem), "changed": has_changed}
+        except FileError as error:
+            return {"changed": has_changed, "failed": True, "msg": str(error)}
 
     def _find_state(self) -> Backups:
         if self._task.check_mode:
@@ -103,77 +119,75 @@ class ActionModule(Action):
         return Backups.SCHEDULED if self._plan.agents else Backups.NO_AGENT
 
     def _summarize(self) -> Summary:
-        summary = summarize(self._args["proof"], self._collect(Registered.INSTALL), self._collect(Registered.VERIFY))
+        installed, verified = self._collect(Registered.INSTALL), self._collect(Registered.VERIFY)
+        summary = summarize(self._args["proof"], installed, verified, expects_proof=self._plan.expects_proof)
         servers = to_plain(self._variables.get(Registered.SERVERS.value, {}))
-        summary.warnings += get_start_warnings(self._variables)
         if "problem" in servers:
-            summary.warnings.append(servers["problem"])
-        summary.warnings += [*describe_unsaved(servers), *servers.get("notes", ()), *self._plan.notes]
-        summary.remarks += self._plan.remarks
+            summary.remarks.append(OpenPoint(servers["problem"]))
+        summary.remarks += map(Note, [*describe_unsaved(servers), *servers.get("notes", ())])
         if self._find_state() is Backups.NOT_APPLIED and self._cronjob:
             summary.next_steps.append(CronJob.from_dict(self._cronjob).describe_next_step())
         return summary
 
-    def _finish(self, backups: Backups, summary: Summary, result: dict[str, Any]) -> None:
-        """Write the kit, and assess the cluster. The report and `result` have the steps that precede an error."""
-        assessment = None
-        try:
-            result["changed"] = self._write_kit(summary)
-            settings = Reader("protect_vault", self._templar, self._variables).read(ReportSettings)
-            assessment = self._assess(settings)
-        finally:
-            show(report_run(backups, summary, assessment))
-        page = report.build_report(assessment, get_start_warnings(self._variables))
-        stem = Path(settings.directory, report.NAME)
-        result["files"] = conclude(page, assessment, stem, check_mode=self._task.check_mode)["files"]
+    def _conclude(self, summary: Summary, assessment: dict[str, Any] | None, stem: Path | None) -> dict[str, Any]:
+        """The screen gets the report of the run, and the page the whole assessment. Raises FileError."""
+        of_run = report_run(self._find_state(), summary, assessment)
+        page = report.build_report(assessment) if assessment else of_run
+
+        def render(concluded: Report) -> Iterator[Line]:
+            return render_lines(replace(of_run, remarks=concluded.remarks))
+
+        page = replace(page, remarks=summary.remarks)
+        return conclude(page, assessment, stem, check_mode=self._task.check_mode, render=render)
 
     def _collect(self, step: Registered) -> Results:
         return {host: to_plain(step.read(self._variables, host)) for host in self._args["hosts"]}
 
     def _write_kit(self, summary: Summary) -> bool:
-        """Return whether the kit has changed, and add its notes to the summary."""
+        """Return whether the kit has changed, and add its remarks to the summary."""
         plan = self._plan
         kit = CurrentKit(self._templar, self._variables, plan.kit_directory)
         if self._cronjob:
-            result = self._write_with_namespace(kit, self._cronjob)
+            result = self._write_with_namespace(kit, self._cronjob, summary.remarks)
         else:
             result = kit.write(plan.kit_password, plan.kit, check_mode=self._task.check_mode)
-        summary.warnings += result["notes"]
-        summary.remarks.append(f"The recovery kit is in {result['path']}.")
+        summary.remarks += map(Note, result["notes"])
+        summary.achievements.append(f"The recovery kit is in {result['path']}.")
         summary.next_steps += map(Fix, kit.advise_on_copies(plan.kit_password, plan.kit_before))
         return bool(result["changed"])
 
-    def _write_with_namespace(self, kit: CurrentKit, job: Mapping[str, Any]) -> dict[str, Any]:
+    def _write_with_namespace(self, kit: CurrentKit, job: Mapping[str, Any], remarks: list[Remark]) -> dict[str, Any]:
         """Write the kit of pods, and then its record. The backups work without the saved namespace."""
         plan, check_mode = self._plan, self._task.check_mode
         version, nodes = pod_record.observe(plan.connection, may_log_in=not check_mode)
         try:
             manifest = Path(controller_path(job["settings"]["manifest"])).read_text("utf-8")
             old = recall_namespace(kit.path)
-            options, notes = saved_namespace.capture(plan.kit, manifest, job["secret"], old, parse_manifest, version)
+            options, found = saved_namespace.capture(plan.kit, manifest, job["secret"], old, parse_manifest, version)
         except (CustodesError, OSError) as error:
-            options, notes = plan.kit, [f"The kit lacks the current Helm release and CronJob. {error}"]
+            options, found = plan.kit, [OpenPoint(f"The kit lacks the current Helm release and CronJob. {error}")]
+        remarks += found
         result = kit.write(plan.kit_password, options, check_mode=check_mode)
         if "namespace" in options and not check_mode:
             record = pod_record.describe(options["namespace"], nodes)
             record["edition"] = read_edition(kit.path).describe()
-            has_changed, warnings = self._record(job, record)
+            has_changed, problems = self._record(job, record)
             result["changed"] |= has_changed
             stores = {"stores": plan.stores + plan.former_stores}
-            notes += [hide(f"Warning: {warning}", stores, [job["secret"]["stringData"]]) for warning in warnings]
+            remarks += [OpenPoint(hide(problem, stores, [job["secret"]["stringData"]])) for problem in problems]
         elif not check_mode:
             reason = "The kit is incomplete."
-            notes += [explain_missing_note(identify(store).label, reason) for store in plan.former_stores]
-        return {**result, "notes": [*result["notes"], *notes]}
+            remarks += [OpenPoint(explain_missing_note(identify(store).label, reason)) for store in plan.former_stores]
+        return result
 
     def _record(self, job: Mapping[str, Any], record: dict[str, Any]) -> tuple[bool, list[str]]:
         plan = self._plan
         if not (job["applies"] and job["settings"]["verify"]):
             return moves.write_from_controller(plan.former_stores, plan.stores, record)
-        request, warnings = moves.prepare_for_agents(plan.former_stores, plan.stores, record)
+        request, problems = moves.prepare_for_agents(plan.former_stores, plan.stores, record)
         kubectl = open_kubectl(plan.connection["kubernetes"], job["settings"]["namespace"])
         has_changed, of_job = pod_record.write_with_job(kubectl, request)
-        return has_changed, warnings + of_job
+        return has_changed, problems + of_job
 
     def _assess(self, settings: ReportSettings) -> dict[str, Any]:
         plan, variables = self._plan, self._variables

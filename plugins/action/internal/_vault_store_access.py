@@ -12,14 +12,14 @@ from functools import partial
 from typing import Any
 
 from ansible.errors import AnsibleError
-from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_step import is_outside_store
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, StoreError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.store_access import VARIABLE, StoreAccess
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.options import is_url, parse_stores
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import warn_of_old_kit
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import check_kit
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set
 
@@ -44,7 +44,8 @@ class ActionModule(Action):
         try:
             chosen = _choose(variables, args["snapshot"], args["required"])
             if args["checks_kit"]:
-                warn_of_old_kit(task_vars or {}, chosen.get(_STORE) or _read_stores(variables, _STORE))
+                found = check_kit(task_vars or {}, chosen.get(_STORE) or _read_stores(variables, _STORE))
+                run_state.report(*found.notes)
             return {"changed": False, "variables": chosen}
         except (AnsibleError, CustodesError, ValueError) as error:
             return {"changed": False, "variables": {}, "problem": str(error)}
@@ -58,7 +59,7 @@ def _choose(variables: Mapping[str, Any], snapshot: str, is_required: bool) -> d
         is_required=is_required and not has_other_source,
         environ=os.environ,
         ask=partial(ask, is_secret=True),
-        warn=Display().warning,
+        report=run_state.report,
     )
     chosen = {_STORE: access.choose(_read_stores(variables, _STORE), _read_stores(variables, "vault_store"))}
     for name in (_OTHERS, "vault_escrow_stores"):

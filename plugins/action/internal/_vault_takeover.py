@@ -18,6 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     CustodesError,
     ProtectionError,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import OpenPoint
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit import namespace
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.copies import Edition
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.staleness import (
@@ -35,6 +36,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import TAKEOVER_KEYS
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import read_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.own_objects import RECOVERY
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit
@@ -88,6 +90,7 @@ class ActionModule(Action):
             raise ProtectionError(takeover.Gap.PASSWORD.value)
         keys = request.get("store_credentials") or {}, request.get("kit_store_credentials") or {}
         work = takeover.plan_takeover(run, kit.read(password)["variables"], *keys)
+        run_state.report(*work.remarks)
         planned = [plan.agent.settings.objective for plan in work.hosts.values() if plan.agent]
         objectives = planned or [agent.objective for agent in run.installed_agents]
         archives_log = any(objective.log for objective in objectives)
@@ -104,7 +107,7 @@ class ActionModule(Action):
             "kit_directory": str(kit.path),
             "kit_password": password,
             "connection": {**run.admin, **login},
-            "notes": [*work.notes, *updated["notes"]],
+            "notes": updated["notes"],
             "problem": f"{work.problem} {updated['problem']}".strip(),
         }
 
@@ -132,10 +135,8 @@ class ActionModule(Action):
             problem = hide(str(error), request, [objects[0]["stringData"]])
             return {**updated, "problem": f"{problem} {updated['problem']}".strip()}
         if not updated["problem"]:
-            warnings = _record_pods(options, read_edition(kit.path), request, objects[0]["metadata"]["namespace"])
-            updated["notes"] += [
-                hide(f"Warning: {warning}", request, [objects[0]["stringData"]]) for warning in warnings
-            ]
+            problems = _record_pods(options, read_edition(kit.path), request, objects[0]["metadata"]["namespace"])
+            run_state.report(*(OpenPoint(hide(problem, request, [objects[0]["stringData"]])) for problem in problems))
         return {**updated, "changed": True, "snapshot": snapshot}
 
     def _update(
@@ -185,13 +186,13 @@ class ActionModule(Action):
 def _record_pods(
     kit: Mapping[str, Any], edition: Edition, request: Mapping[str, Any], cronjob_namespace: str
 ) -> list[str]:
-    """Return warnings. The new pods have new Raft IDs, so the previous record would call the kit outdated."""
+    """Return the problems. The new pods have new Raft IDs, so the previous record would call the kit outdated."""
     route = {name: request[name] for name in ("kubernetes", "ca_cert", "tls_server_name") if request[name]}
     connection = controller_connection({"url": request["urls"][0], **route}, environment=False)
     login = kit["variables"].get(LOGINS[RECOVERY], {})
     nodes = pod_record.observe({**connection, **login}, may_log_in=False)[1]
     kubectl = open_kubectl(request["kubernetes"], cronjob_namespace)
     record = pod_record.describe(kit["namespace"], nodes)
-    warnings = pod_record.write_with_job(kubectl, {**record, "edition": edition.describe()})[1]
+    problems = pod_record.write_with_job(kubectl, {**record, "edition": edition.describe()})[1]
     # A CronJob that was saved before 1.4.0 has an agent that refuses the edition.
-    return pod_record.write_with_job(kubectl, record)[1] if warnings else []
+    return pod_record.write_with_job(kubectl, record)[1] if problems else []

@@ -16,6 +16,7 @@ from ansible.errors import AnsibleError
 from ansible.module_utils.basic import missing_required_lib
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import new_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, ProtectionError
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.history import History
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.preparation import Preparation
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.proving import pod_proof, proof
@@ -24,13 +25,14 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import HVAC_IMPORT_ERROR
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import auth
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import transfers
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state, transfers
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import (
+    check_kit,
     read_agent_settings,
-    warn_of_old_kit,
 )
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.run_reader import RunReader, add_packages
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox_channel import Channel
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
@@ -79,7 +81,7 @@ class ActionModule(Action):
 
     def _prove(self, request: Mapping[str, Any]) -> proof.Verdict:
         if request.get("pods"):
-            return pod_proof.prove(request, self, os.environ)
+            return pod_proof.prove(request, self, os.environ, ask)
         if not request.get("runs_on_host"):
             return proof.prove(request, self, os.environ)
         try:
@@ -97,10 +99,10 @@ class ActionModule(Action):
         reader = RunReader(self._templar, self._variables)
         try:
             given = reader.read_variables(options["nodes"])
+            consent = self.open_consent(self._variables)
             if CurrentKit(self._templar, self._variables).is_inside:
-                of_kit = read_set(self._variables["hostvars"]["localhost"], ["vault_recovery_store"])
-                warn_of_old_kit(self._variables, list(map(dict, read_stores(of_kit.get("vault_recovery_store")))))
-            run = ask_for_token(reader.read_run(options, given, check_mode=self._task.check_mode))
+                self._require_current_kit(consent)
+            run = ask_for_token(reader.read_run(options, given, consent))
             token = run.admin.get("token")
             reader.kit.require_lasting_place()
             with auth.session(Connection.from_options(run.admin), run.admin) as client:
@@ -114,6 +116,15 @@ class ActionModule(Action):
             message = _hide(str(error), given, [token, preparation.interview.secrets if preparation else []])
             state = f"These steps are done: {'; '.join(done)}." if done else "Nothing was changed."
             return {"changed": bool(done), "problem": f"{message.replace(' Nothing was changed.', '')} {state}"}
+
+    def _require_current_kit(self, consent: Consent) -> None:
+        """An old kit would give the agents its old stores and settings."""
+        of_kit = read_set(self._variables["hostvars"]["localhost"], ["vault_recovery_store"])
+        found = check_kit(self._variables, list(map(dict, read_stores(of_kit.get("vault_recovery_store")))))
+        if found.risks:
+            consent.require(*found.risks)
+        else:
+            run_state.report(*found.notes)
 
     def read_history(self, directory: str) -> History | None:
         """See `proof.Node`."""

@@ -13,6 +13,7 @@ import re
 from pathlib import Path
 
 from ..base.host import exporter
+from ..report.model import Note, OpenPoint, Remark
 from .desired_state import UNITS_DIRECTORY, DesiredState, Host
 from .service_files import find_hidden
 
@@ -24,24 +25,24 @@ _SETTING = f"{exporter.UNIT_OPTION}={exporter.DEFAULT_DIRECTORY}\n"
 _DEFAULT_MOUNT = rf'(?m)^((?:ReadWrite|Bind)Paths="?-){os.path.dirname(exporter.DEFAULT_DIRECTORY)}(?="?$)'
 
 
-def follow_exporter(desired: DesiredState, host: Host) -> tuple[DesiredState, list[str]]:
-    """Return the state with the exporter's directory in place of the default, and warnings. Raises ServiceError."""
+def follow_exporter(desired: DesiredState, host: Host) -> tuple[DesiredState, list[Remark]]:
+    """Return the state with the exporter's directory in place of the default, and remarks. Raises ServiceError."""
     if not desired.config.get("metrics_file"):
         return desired, []
     proc = str(host.path("/proc"))
     directories = exporter.find_directories(proc)
     is_unread = not directories and bool(exporter.list_exporters(proc))
-    # Host detection has its own warning, which also considers its webhooks.
-    warnings = [_NO_DIRECTORY] if is_unread and desired.command != "detect" else []
+    # Host detection reports this itself, and also considers its webhooks.
+    notes: list[Remark] = [Note(_NO_DIRECTORY)] if is_unread and desired.command != "detect" else []
     if os.path.dirname(desired.config["metrics_file"]) != exporter.DEFAULT_DIRECTORY:
-        return desired, warnings
+        return desired, notes
     directory = exporter.choose_directory(directories, _read_earlier_choice(desired, host))
     if directory == exporter.DEFAULT_DIRECTORY:
-        return desired, warnings
+        return desired, notes
     if obstacle := _find_obstacle(directory, desired.units[desired.service]):
         problem = f"Prometheus gets no metrics of {desired.service}: node_exporter reads {directory}, {obstacle}."
-        return desired, [problem]
-    return _redirect(desired, directory), warnings
+        return desired, [OpenPoint(problem)]
+    return _redirect(desired, directory), notes
 
 
 def _read_earlier_choice(desired: DesiredState, host: Host) -> str:

@@ -38,6 +38,7 @@ from ..base.host.python_version import has_python
 from ..base.renamed import AGENT_UNITS
 from ..base.times import to_unix_time
 from ..base.untrusted import load_json
+from ..report.model import Note, OpenPoint, Remark
 from . import needs as agent_needs
 from . import program
 from .desired_state import (
@@ -80,14 +81,14 @@ class Outcome(NamedTuple):
         diff: each file's content before and after the change, without secrets.
         report: the report from the last run, or None if there is none.
         ran: whether the service was started to verify a change or to repeat a failed run.
-        warnings: systemd's warnings about the units, and those about node_exporter.
+        remarks: those about the units, and about node_exporter.
     """
 
     changes: list[str]
     diff: list[dict[str, str]]
     report: Optional[dict[str, Any]]
     ran: bool
-    warnings: list[str]
+    remarks: list[Remark]
 
 
 class Service:
@@ -108,7 +109,7 @@ class Service:
         self.host = Host(root)
         self._run, self._check_mode = run, check_mode
         self._changes: list[str] = []
-        self._warnings: list[str] = []
+        self._remarks: list[Remark] = []
 
     def check(self) -> None:
         """Raise ServiceError if this host cannot run the service. This changes nothing."""
@@ -123,8 +124,8 @@ class Service:
     def install(self, build_agent: program.Builder, *, verify: bool = True) -> Outcome:
         """Install, configure, start and test-run the service. Raises ServiceError and FileError."""
         self.check()
-        self.desired, warnings = follow_exporter(self.desired, self.host)
-        self._warnings += warnings
+        self.desired, remarks = follow_exporter(self.desired, self.host)
+        self._remarks += remarks
         desired, agent = self.desired, self.host.read(self.desired.path)
         interpreter = desired.interpreter or program.parse_interpreter(agent) or PYTHON
         all_files = self._build_files(agent, interpreter, build_agent)
@@ -146,7 +147,7 @@ class Service:
         self._remove_earlier_units(move_overrides=True)
         report, ran = self._verify_service(units, all_files, changed=bool(self._changes)) if verify else (None, False)
         diffs = [build_diff(file.path, file.before, file.after) for file in changed_files]
-        return Outcome(list(dict.fromkeys(self._changes)), diffs, report, ran, self._warnings)
+        return Outcome(list(dict.fromkeys(self._changes)), diffs, report, ran, self._remarks)
 
     def _build_files(self, agent: bytes, interpreter: str, build_agent: program.Builder) -> list[File]:
         return build_desired_files(self.host, self.desired, agent, build_agent(interpreter))
@@ -221,7 +222,7 @@ class Service:
             for kind in ("timer", "service") if move_overrides else ():
                 source, target = (f"{UNITS_DIRECTORY}/{name}.{kind}.d" for name in (earlier, successor))
                 if self._exists(source) and self._exists(target):
-                    self._warnings.append(f"{source} no longer applies. Move its settings to {target}.")
+                    self._remarks.append(OpenPoint(f"{source} no longer applies. Move its settings to {target}."))
                 elif self._exists(source):
                     self._apply_change(f"{source} moved to {target}", self._move, source, target)
             # The service comes last, because an interrupted run recognizes the units by it.
@@ -364,7 +365,7 @@ class Service:
         if code != 0 or ignored:
             text = "\n".join(ignored or output) or (out + err).strip()
             raise ServiceError(f"systemd rejects these units: {text[-1500:]}\nNothing was changed.")
-        self._warnings += output
+        self._remarks += map(Note, output)
 
     def _query(self, command: Sequence[str]) -> tuple[int, str]:
         return self._run(command, {})[:2]

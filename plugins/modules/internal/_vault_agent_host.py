@@ -125,7 +125,8 @@ def main() -> None:
             )
         names = ("changes", "diff", "has_changed_test", "sandbox_obstacle", "snapshot")
         result = {name: getattr(deployment, name) for name in names}
-        return {**result, "changed": bool(deployment.changes), "notes": deployment.warnings, "is_installed": True}
+        module.report(*deployment.remarks)
+        return {**result, "changed": bool(deployment.changes), "is_installed": True}
 
     module.run(lambda: verify(job) if step == "verify" else deploy())
 

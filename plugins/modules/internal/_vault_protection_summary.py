@@ -11,7 +11,8 @@ module: _vault_protection_summary
 short_description: (Internal) Write the recovery kit, and show what protect_vault has achieved
 description:
   - This module is private to the playbook C(protect_vault), and can change in any release.
-  - It ends with an assessment, and fails if a restore test or an escrow snapshot has failed.
+  - It ends with an assessment, and fails if the run has an open point.
+  - After a plan or a removal, it only shows the remarks.
   - Its plan has secrets, so it is in the variable C(__vault_protect_controller_plan), and not an option.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:

@@ -26,7 +26,7 @@ attributes:
     support: full
 options:
   checks_kit:
-    description: Warns if a store says that the backups have moved, or that a newer kit exists.
+    description: Adds a note if a store says that the backups have moved, or that a newer kit exists.
     type: bool
     default: true
   required:

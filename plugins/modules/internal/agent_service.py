@@ -180,6 +180,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fle
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.state import records
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify.receivers import list_warnings
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
 from ansible_collections.custodes.security_dr.plugins.module_utils.services import service
 from ansible_collections.custodes.security_dr.plugins.module_utils.services.desired_state import (
     DesiredState,
@@ -227,8 +228,9 @@ def main() -> None:
             result = installer.uninstall(purge=options["purge"], job_files=records.BY_DIRECTORY)
         else:
             result = installer.install(zipapp.build, verify=options["verify"])
-        for warning in (*result.warnings, *(() if absent else list_warnings(options["config"]))):
-            module.warn(warning)
+        module.report(*result.remarks)
+        if not absent:
+            module.report(*map(Note, list_warnings(options["config"])))
         changed = {"changed": bool(result.changes), "changes": result.changes, "diff": result.diff, "ran": result.ran}
         return {**changed, **summarize_report(result.report)}
 

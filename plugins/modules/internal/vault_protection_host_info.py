@@ -86,8 +86,6 @@ def main() -> None:
 
     def action() -> dict[str, Facts]:
         facts = inspect_host(module.params, module.run_program)
-        if problem := facts["server"].get("config_problem"):
-            module.warn(problem)
         return {"host": facts if module.hides_output else hide_secrets(facts)}
 
     module.run(action)

@@ -18,3 +18,7 @@
   custodes.security_dr._vault_agent_step:
     step: install
     role: vault_restore_test
+
+- name: Fail if a point is open
+  custodes.security_dr._report:
+    end: role

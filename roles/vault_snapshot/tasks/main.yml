@@ -45,3 +45,7 @@
         step: verify
         role: vault_snapshot
       when: groups['vault_site_b'] | default([]) | length > 0
+
+- name: Fail if a point is open
+  custodes.security_dr._report:
+    end: role

@@ -160,12 +160,12 @@ def lose_credentials(estate: Estate) -> Verdict:
         verdict = replace(verdict, fix=fixes.protect_elsewhere(**LOCK))
     if not verdict.fix or verdict.fix not in map(fixes.lock, estate.stores):
         return verdict
-    caution = f"The command locks each new snapshot for {LOCK['object_lock_days']} days, and nobody can lift that lock."
+    effect = f"The command locks each new snapshot for {LOCK['object_lock_days']} days, and nobody can lift that lock."
     if "s3://" in verdict.fix:
-        caution += " The backup's credentials need s3:PutObjectRetention."
+        effect += " The backup's credentials need s3:PutObjectRetention."
     if verdict.fix.startswith("aws "):
-        caution += " The command uses the aws CLI."
-    return replace(verdict, why=f"{verdict.why} {caution}")
+        effect += " The command uses the aws CLI."
+    return replace(verdict, why=f"{verdict.why} {effect}")
 
 
 def _restore_after_theft(estate: Estate, store: Backups, _snapshot: Snapshot, restore: Verdict) -> Verdict:

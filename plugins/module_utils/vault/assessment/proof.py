@@ -66,7 +66,7 @@ def find_escrow_proof(estate: Estate, escrow: Snapshot) -> Trial | None:
 
 
 def find_rotation(estate: Estate) -> str:
-    """Return the warning about a rotated seal key, or ""."""
+    """Return the sentence about a rotated seal key, or ""."""
     return describe_rotation(get_passport(_summarize_today(estate)))
 
 

@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from typing import Any
 
 from ...report.model import Evidence, Fix, Level, Notice, Report, Row, Scale, Section, Verdict
@@ -25,12 +25,12 @@ _HEADLINES = {
 _UNRECORDED = "a part of the cluster that this assessment has not recorded"
 
 
-def build_report(assessment: Mapping[str, Any], warnings: Sequence[str] = (), *, is_brief: bool = False) -> Report:
+def build_report(assessment: Mapping[str, Any], *, is_brief: bool = False) -> Report:
     """Return the report. A brief one leaves the needed keys, and most findings about the PKI, to the page."""
     verdicts = [disaster["verdict"] for disaster in assessment["disasters"]]
     outcome = max(verdicts, key=SCALE.rank)
     headline = Verdict(_HEADLINES[outcome], SCALE.levels[outcome])
-    attention = [Notice(warning) for warning in warnings]
+    attention = []
     if problem := assessment["cluster"]["problem"]:
         # Otherwise, a wrong address would pass fail_on=fails: it makes every verdict unknown.
         outcome, headline = FAILS, Verdict("Cannot assess the cluster", Level.BAD)

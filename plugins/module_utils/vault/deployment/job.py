@@ -13,11 +13,13 @@ from functools import cache
 
 from ...base.disk.install import build_diff
 from ...base.disk.paths import set_up_directory
+from ...report.model import Note, Remark
 from ...services.desired_state import CONFIG_DIRECTORY, UNITS_DIRECTORY, DesiredState, File, Host
 from ...services.program import AGENT, Builder
 from ...services.service import CommandRunner, Outcome, Service
 from ...vault_api.sites.record import write_site
 from ..backup.restore_note import RestoreNote, write_note
+from ..catalog.kit_record import OUTDATED
 from ..node.agent import environment
 from ..node.agent.files import SavedFile, restore_files
 from ..node.agent.jobs import SECRET_ID, Job, RestoreTestJob
@@ -45,7 +47,7 @@ class Deployment:
     root: str = "/"
     changes: list[str] = field(default_factory=list)
     diff: list[dict[str, str]] = field(default_factory=list)
-    warnings: list[str] = field(default_factory=list)
+    remarks: list[Remark] = field(default_factory=list)
     has_changed_test: bool = False
     sandbox_obstacle: str = ""
     snapshot: str = ""
@@ -78,6 +80,8 @@ class Deployment:
             snapshot = SnapshotService(job["snapshot"], self.run, self.root, check_mode=self.check_mode)
             self._add(snapshot.deploy(build_agent, has_changed=bool(self.changes)))
             self.snapshot = snapshot.stored
+            if job.get("updates_kit"):
+                self.remarks = [remark for remark in self.remarks if OUTDATED not in remark.text]
         if test := job.get("restore_test"):
             files = (test["config"], test["credentials"], test["units"])
             desired = DesiredState("restore-test", AGENT, environment.INTERPRETER, *files)
@@ -128,7 +132,7 @@ class Deployment:
     def _add(self, outcome: Outcome) -> None:
         self.changes += outcome.changes
         self.diff += outcome.diff
-        self.warnings += outcome.warnings
+        self.remarks += outcome.remarks
 
     def _write_public_files(self, files: Mapping[str, str]) -> None:
         host = Host(self.root)
@@ -150,9 +154,10 @@ class Deployment:
             return
         if not test["config"]["node"].get("isolation_ensured_by"):
             if not self.check_mode:
-                changes, warnings = install_bubblewrap(self.run)
+                changes, problems = install_bubblewrap(self.run)
                 self.changes += changes
-                self.warnings += warnings
+                # The caller judges the missing sandbox.
+                self.remarks += map(Note, problems)
             self.sandbox_obstacle = find_obstacle()
         is_prepared = not self.check_mode or Host(self.root).path(service.desired.config_file).exists()
         if self.sandbox_obstacle:

@@ -107,7 +107,7 @@ class SnapshotService(Service):
             raise ServiceError(
                 f"The agent is installed, but {service} has failed: {journal or error}{self._describe_restrictions()}"
             )
-        self._warnings += map(str, remarks)
+        self._remarks += remarks
 
     def _create_user(self) -> None:
         if _find_user() is None:

@@ -194,7 +194,7 @@ class Content:
 
     Attributes:
         certificates: the content of each CA file, by its name in the kit.
-        warnings: things that the kit lacks.
+        notes: things that the kit lacks.
 
     Raises:
         ConfigError, FileError, StoreError: the request cannot give a working kit, or has a secret that no kit may hold.
@@ -203,7 +203,7 @@ class Content:
     def __init__(self, request: Request) -> None:
         self.request = request
         self.certificates: dict[str, bytes] = {}
-        self.warnings: list[str] = []
+        self.notes: list[str] = []
         self.entry_points = (*(SITE_ENTRY_POINTS if request.site_b else ()), *ENTRY_POINTS)
         self.hosts = {name: dict(self._select(name, variables)) for name, variables in request.hosts.items()}
         self.stores = [
@@ -213,7 +213,7 @@ class Content:
         self._check()
         stores = self.stores if len(self.stores) > 1 else self.stores[0]
         self.variables: dict[str, Any] = self._convert("", {**request.variables, "vault_recovery_store": stores})
-        self.warnings += describe_access(self.stores[0], "of the store")
+        self.notes += describe_access(self.stores[0], "of the store")
 
     def _check(self) -> None:
         has_other_nodes = any(self.request.variables.get(f"vault_recovery_{name}") for name in ("nodes", "kubernetes"))
@@ -232,7 +232,7 @@ class Content:
             if (value := variables.get(name)) is None:
                 continue
             if find_inline_secrets(str(value)) or "sshpass" in str(value):
-                self.warnings.append(f"The kit omits {name} of {host}, because it has a secret. Set it with -e.")
+                self.notes.append(f"The kit omits {name} of {host}, because it has a secret. Set it with -e.")
             elif name == "vault_product":
                 yield name, str(value).lower()
             elif name in _SSH_ARGUMENTS:
@@ -250,9 +250,9 @@ class Content:
         if option["path"] in ("none", os.devnull):
             return option[0]
         path = os.path.abspath(option["path"])
-        warning = f"SSH needs {path}, which is not in the kit. Keep a copy of that file."
-        if warning not in self.warnings:
-            self.warnings.append(warning)
+        note = f"SSH needs {path}, which is not in the kit. Keep a copy of that file."
+        if note not in self.notes:
+            self.notes.append(note)
         return f"-F {shlex.quote(path)}"
 
     def _convert(self, name: str, value: Any) -> Any:
@@ -288,7 +288,7 @@ class Content:
                 options["ca_cert"] = self._add_certificates(LOG_CA, str(source))
             except FileError:
                 # The backups matter more than the review.
-                self.warnings.append(f"The kit lacks the CA of a log backend, because {source} has no readable one.")
+                self.notes.append(f"The kit lacks the CA of a log backend, because {source} has no readable one.")
         return options
 
     def _add_certificates(self, name: str, source: str) -> Template:

@@ -136,14 +136,14 @@ def write_kit(path: Path, request: Request, cipher: Cipher, source: Path, *, che
                     _replace_collection(path, collection)
                 remove_tree(path / UPDATE)
                 for name in pending:
-                    content.warnings += _keep_edited(path, name, recorded.get(name))
+                    content.notes += _keep_edited(path, name, recorded.get(name))
                 for name, data in pending.items():
                     if name == PUBLIC_VARIABLES and existing and VARIABLES in pending:
                         # The two files refer to each other. Meanwhile, one complete file overrides the other.
                         _write(path / VARIABLES, cipher.encrypt(content.format_variables()).encode())
                     _write(path / name, data)
     changes = [*pending, *(["collections"] if is_outdated else [])]
-    return {"changed": bool(changes), "path": str(path), "files": sorted(changes), "notes": content.warnings}
+    return {"changed": bool(changes), "path": str(path), "files": sorted(changes), "notes": content.notes}
 
 
 def record_ca_files(path: Path, names: Iterable[str]) -> None:

@@ -354,7 +354,7 @@ def _list_needs(content: Content, saved: SavedServers, namespace: SavedNamespace
         yield "For a failover, the programs and files that your vault_failover_command uses."
     if not content.variables.get("vault_recovery_ca_cert"):
         yield "If the nodes use TLS, their CA certificate in this machine's trust store."
-    yield from content.warnings
+    yield from content.notes
 
 
 def _describe_audit_logs(content: Content) -> str:

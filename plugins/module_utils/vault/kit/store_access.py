@@ -6,12 +6,13 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
 from ...base.errors import ConfigError, StoreError
 from ...base.hiding.secret_values import clean_secrets
+from ...report.model import Note
 from ..backup.recovery_kit import drop_backup_options
 from ..catalog.copies import isolate_store
 from ..stores import open_store
@@ -40,7 +41,7 @@ class StoreAccess:
     is_required: bool
     environ: Mapping[str, str]
     ask: Callable[[str], str | None]
-    warn: Callable[[str], None]
+    report: Callable[[Note], None]
     _replacements: dict[tuple[object, ...], Options] = field(default_factory=dict)
     _refusals: list[str] = field(default_factory=list)
 
@@ -94,30 +95,29 @@ class StoreAccess:
         refusal = _find_refusal(store)
         if not refusal:
             return store
-        self.warn(refusal)
-        for key in self._iter_other_keys(store, exported):
-            renewed = _with_key(store, key)
-            if problem := _find_refusal(renewed):
-                self.warn(f"The other key is refused too. {problem}")
-            else:
-                self._replacements[old_key] = key
-                return renewed
+        self.report(Note(refusal))
+        if exported is not None and not _find_refusal(_with_key(store, exported)):
+            # An exported key comes after the kit's, because it may be meant for the KMS.
+            self.report(Note("This run uses the cloud credentials in the environment instead of the kit's key."))
+            return self._replace_key(store, exported, old_key)
+        problem = refusal
+        while self.is_required and (typed := self._ask_key(store, problem)):
+            problem = _find_refusal(_with_key(store, typed))
+            if not problem:
+                return self._replace_key(store, typed, old_key)
         self._refusals.append(refusal)
         return store
 
-    def _iter_other_keys(self, store: Options, exported: Options | None) -> Iterator[Options]:
-        # An exported key comes after the kit's, because it may be meant for the KMS.
-        if exported is not None:
-            self.warn("Trying the cloud credentials in the environment instead.")
-            yield exported
-        while self.is_required and (typed := self._ask_key(store)):
-            yield typed
+    def _replace_key(self, store: Options, key: Options, old_key: tuple[object, ...]) -> Options:
+        self._replacements[old_key] = key
+        return _with_key(store, key)
 
-    def _ask_key(self, store: Options) -> Options:
+    def _ask_key(self, store: Options, reason: str = "") -> Options:
         key = {}
         bucket = store.get("bucket") or store.get("container")
         for name in QUESTIONS[store["type"]]:
-            key[name] = (self.ask(f"Enter the {name} for the bucket {bucket}, or nothing to skip it") or "").strip()
+            question = f"Enter the {name} for the bucket {bucket}, or nothing to skip it"
+            key[name] = (self.ask(f"{reason}\n{question}" if reason and not key else question) or "").strip()
             if not key[name]:
                 return {}
         return clean_secrets(key)

@@ -64,7 +64,7 @@ def install_package(
 def install_bubblewrap(
     run: Callable[[Sequence[str], Mapping[str, str]], tuple[int, str, str]],
 ) -> tuple[list[str], list[str]]:
-    """Return the changes and the warnings. A host may reach no mirror, and the caller then reports that."""
+    """Return the changes and the problems. A host may reach no mirror, and the caller then reports that."""
     if shutil.which("bwrap"):
         return [], []
     try:

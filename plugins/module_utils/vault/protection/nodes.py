@@ -14,6 +14,7 @@ from urllib.parse import urlsplit
 
 from ...base.errors import ProtectionError, VaultConfigError
 from ...net.addresses import normalize_address
+from ...report.model import Fix, Note, OpenPoint, Remark
 from ...vault_api.client import VaultClient
 from ...vault_api.nodes.health import NodeHealth, read_health
 from ...vault_api.route import Route
@@ -84,7 +85,7 @@ def read_members(client: VaultClient) -> list[dict[str, Any]]:
 def find_nodes(
     client: VaultClient,
     hosts: Sequence[Host],
-    notes: list[str],
+    remarks: list[Remark],
     peers: Sequence[Mapping[str, Any]],
     members: Sequence[Mapping[str, Any]],
     *,
@@ -120,7 +121,11 @@ def find_nodes(
         problem = f"The cluster has {len(peers)} nodes, but the inventory has {len(hosts)} of them."
         if not any(node.http_status == 200 for node in nodes.values()):
             raise ProtectionError(f"{problem} None of them is the leader, which takes the snapshots. Add the others.")
-        notes.append(f"{problem} While another node is the leader, no snapshot is taken. Add the other nodes.")
+        fix = Fix("Run protect_vault with an inventory of all nodes, or remove a lost node from the Raft peers.")
+        if sum(peer["voter"] for peer in peers) > len(hosts):
+            remarks.append(OpenPoint(f"{problem} While another node is the leader, no snapshot is taken.", fix))
+        else:
+            remarks.append(Note(f"{problem} The kit cannot install the others.", fix))
     return Nodes(nodes, tls_server_name)
 
 

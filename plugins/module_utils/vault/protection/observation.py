@@ -13,6 +13,7 @@ from datetime import datetime, timezone
 from typing import Any, TypeVar
 
 from ...base.errors import CustodesError, ProtectionError, VaultAuthError, VaultPermissionError
+from ...report.model import Note, Remark
 from ...services.needs import FAPOLICYD_ADVICE
 from ...vault_api.client import VaultClient
 from ...vault_api.failures import check_raft
@@ -90,7 +91,7 @@ class Cluster:
     peer_count: int
     server: Server
     audit_logs: Sequence[str]
-    notes: Sequence[str]
+    remarks: Sequence[Remark]
     voters: Sequence[str] = ()
     pod_obstacle: str = "no pod was read"
 
@@ -179,7 +180,7 @@ def check_run(run: Run, client: VaultClient) -> None:
     """Raise CustodesError if the hosts, the cluster or the token cannot do what protect_vault needs."""
     check_hosts(run)
     if restricted := [host.name for host in run.agents if host.facts.get("has_fapolicyd")]:
-        run.say(f"WARNING: On {', '.join(restricted)}, {FAPOLICYD_ADVICE}")
+        run.report(Note(f"On {', '.join(restricted)}, {FAPOLICYD_ADVICE}"))
     check_namespace(client)
     health = read_health(client, use_token=False)
     if not health.serving:
@@ -190,13 +191,13 @@ def check_run(run: Run, client: VaultClient) -> None:
 
 def observe_cluster(run: Run, reader: Reader) -> Cluster:
     """Return the facts, and point the reader to the leader. Raises CustodesError."""
-    client, notes = reader.admin, list[str]()
+    client, remarks = reader.admin, list[Remark]()
     health = read_health(client, use_token=False)
     peers = reader.read(read_peers) or []
     nodes: dict[str, NodeHealth] = {}
     if run.nodes:
         members = _read_members(reader)
-        nodes, name = find_nodes(client, run.nodes, notes, peers, members, may_be_outdated=run.is_in_kit)
+        nodes, name = find_nodes(client, run.nodes, remarks, peers, members, may_be_outdated=run.is_in_kit)
         if name != client.connection.tls_server_name:
             # The operator's own address may be a load balancer with another certificate.
             connection = replace(client.connection, url=nodes[run.nodes[0].name].url, tls_server_name=name)
@@ -210,16 +211,17 @@ def observe_cluster(run: Run, reader: Reader) -> Cluster:
     seal_type = (health.seal or {}).get("type")
     for host in run.nodes:
         if problem := host.facts["server"].get("config_problem"):
-            notes.append(f"The seal and the plugins of {host.name} are unknown. {problem}")
+            remarks.append(Note(f"The seal and the plugins of {host.name} are unknown. {problem}"))
     if any(host.facts["server"].get("has_auto_join") for host in run.nodes):
-        notes.append(
+        text = (
             "The nodes use auto_join. If an auto scaling group replaces a node, the new one has no agent, and the kit "
-            "has the old address. Run this playbook after each replacement."
+            "has the old address. After each replacement, run protect_vault with an inventory of the current nodes."
         )
+        remarks.append(Note(text))
     servers = (host.facts["server"] for host in run.nodes)
     server = next((server for server in servers if seal_type in server.get("seals", {})), Server())
     voters = [peer["node_id"] for peer in peers if peer["voter"]]
-    cluster = Cluster(health, nodes, len(peers), server, reader.read(list_audit_logs) or [], notes, voters)
+    cluster = Cluster(health, nodes, len(peers), server, reader.read(list_audit_logs) or [], remarks, voters)
     if not run.is_in_pods:
         return cluster
     server, obstacle = observe_pod(run.admin["kubernetes"], health.product, os.environ)

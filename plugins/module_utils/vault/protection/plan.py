@@ -9,8 +9,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import Enum, auto
 
+from ...report.model import Note, OpenPoint, Remark
+from ...report.risks import Risk, Setting
 from ...settings.declaration import Options
 from ...settings.parsers import to_bool
+from ...vault_api.login.key_shares import find_key_shares
 from ..assessment.fixes import format_span
 from ..backup.schedule import HOUR, get_interval
 from ..catalog.escrows import Fit
@@ -21,11 +24,11 @@ from .for_kit.saved_agent import HEARTBEAT, POD_HEARTBEAT
 from .nodes import Host
 from .observation import Cluster, Protection
 from .pods.target import Target
-from .proving.placement import Place, Placement
+from .proving.placement import Place, Placement, wants_restore_test
 from .proving.sandbox_place import SandboxPlace
-from .run import Run
+from .run import CONFIRM, Run
 
-_GIVE_SHARES = "Enter them at the prompt, or set vault_key_shares"
+_GIVE_SHARES = "Enter them at the prompt, or set vault_key_shares. To go without, set it to []"
 
 
 class ShareUse(Enum):
@@ -44,6 +47,7 @@ class Answers:
         kit_key: the credentials with which the kit reads the first store, or {} for those of the agent.
         test_nodes: the options of the restored node of each tester that can run the test.
         target: the place of the CronJob.
+        skips_shares: the user has answered the question for the key shares with nothing.
     """
 
     password: str
@@ -53,6 +57,7 @@ class Answers:
     target: Target = field(default_factory=Target)
     heartbeat_url: str = ""
     key_shares: Sequence[str] = ()
+    skips_shares: bool = False
 
 
 @dataclass(frozen=True, repr=False)
@@ -99,6 +104,20 @@ class Plan:
         return not self.answers.key_shares and not self.run.check_mode
 
     @property
+    def _declines_shares(self) -> bool:
+        given = self.run.settings.key_shares
+        return self.answers.skips_shares or (given is not None and not find_key_shares(given))
+
+    @property
+    def expects_proof(self) -> bool:
+        """Whether this run has to end with a proven snapshot. It has, unless the user has decided otherwise."""
+        run = self.run
+        has_backups = run.is_in_pods or bool(run.agents)
+        if run.check_mode or not has_backups or not takes_snapshot(run, self.cluster):
+            return False
+        return not self._declines_shares if self.cluster.is_shamir else wants_restore_test(run)
+
+    @property
     def missing_for_proof(self) -> str:
         """Why this run cannot prove a snapshot, or ""."""
         if not self.cluster.is_shamir:
@@ -113,7 +132,7 @@ class Plan:
         if not self.needs_escrow:
             return ""
         if not self.cluster.threshold:
-            return "the cluster has no recovery keys. The table below has the command that creates them"
+            return "the cluster has no recovery keys. The assessment has the command that creates them"
         if self.placement.place is Place.NOWHERE and not self.run.is_in_pods:
             return "no host runs the restore test. Use the playbook escrow_vault_snapshot"
         if not self.placement.provers:
@@ -166,6 +185,13 @@ class Plan:
         """Return the plan for the user. `former` has the labels of the stores that get no more backups."""
         title = f"Plan for {self.cluster.health.cluster_name} ({self.cluster.seal_type}):"
         return "\n  - ".join([title, *self._iter_steps(former), *weakenings])
+
+    def iter_risks(self, weakenings: Sequence[str]) -> Iterator[Risk]:
+        """Yield the harms of this plan."""
+        if weakenings:
+            setting = Setting(CONFIRM, str(self.cluster.health.cluster_name))
+            yield Risk("weaker_store", f"The plan would {'. It would '.join(weakenings)}.", setting=setting)
+        yield from self.answers.target.risks
 
     def _iter_steps(self, former: Sequence[str]) -> Iterator[str]:
         run, stores = self.run, self.answers.stores
@@ -221,36 +247,33 @@ class Plan:
         schedule = f"every {unit if count == 1 else f'{count} {unit}s'}"
         return schedule if self.run.objective.log else f"{schedule}, so that at most {format_span(rpo)} are lost"
 
-    def iter_remarks(self) -> Iterator[str]:
-        """Yield the facts for the final report that need no attention."""
-        if self.cluster.is_shamir:
-            yield (
-                "The proof needs key shares, so no schedule repeats it. To repeat it, run this playbook with "
-                "-e vault_protect_prove_again=true."
-            )
-
-    def iter_notes(self) -> Iterator[str]:
-        """Yield the facts that need attention after the run."""
-        yield from self.notes
-        yield from self.answers.target.warnings
-        yield from self.cluster.notes
-        yield from self.placement.notes
+    def iter_remarks(self) -> Iterator[Remark]:
+        """Yield the open points and the notes that are known before the hosts are changed."""
+        yield from self.cluster.remarks
+        yield from map(Note, (*self.notes, *self.answers.target.notes, *self.placement.notes))
         for store in self.answers.stores:
             if store.is_directory:
-                yield (
+                yield Note(
                     f"{store.label} is a directory on each node. Unless it is a mount from another "
                     "machine, the snapshots are lost with the nodes. A recovery needs this directory, or a copy, at "
                     "the same path on the controller."
                 )
+        if self.cluster.is_shamir:
+            yield Note(
+                "The proof needs key shares, so no schedule repeats it. To repeat it, run this playbook with "
+                "-e vault_protect_prove_again=true."
+            )
         if self.missing_for_escrow:
-            yield f"No current escrow snapshot protects you from the loss of the seal key: {self.missing_for_escrow}."
+            expects_escrow = self.expects_proof and self.cluster.threshold > 0 and not self._declines_shares
+            text = f"No current escrow snapshot protects you from the loss of the seal key: {self.missing_for_escrow}."
+            yield OpenPoint(text) if expects_escrow else Note(text)
         if not self.is_watched:
-            yield (
+            yield Note(
                 "Nobody is notified if the backups stop, unless your Prometheus has the rules of deploy_monitoring. "
-                "Run this playbook again, and enter a heartbeat URL."
+                "To use a heartbeat service, set vault_snapshot_heartbeat to {url: ...}, and run this playbook again."
             )
         if self.answers.stores[0].has_credentials and not self.answers.kit_key:
-            yield (
+            yield Note(
                 "The kit has the agent's key, which can also write and delete snapshots. To give it a key that only "
                 "reads, run this playbook with -e vault_kit_store_credentials=ask."
             )

@@ -8,17 +8,21 @@ from __future__ import annotations
 import os
 import platform
 import shutil
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 
-from ...base.errors import ProtectionError, VaultError
+from ...base.errors import CustodesError, ProtectionError, VaultError
+from ...report.model import Note
 from ...settings.declaration import Options
 from ...vault_api.client import VaultClient
 from ...vault_api.login import approle
 from ...vault_api.own_objects import AUTH_MOUNT, RECOVERY, RESTORE_TEST, SNAPSHOT, get_role_path
 from ...vault_api.products import OPENBAO
+from ..assessment.cluster import read_present_keys
 from ..sandbox import bubblewrap as sandbox
+from ..snapshot.key_check import shares_match
 from ..stores.spec import StoreSpec
 from . import access, own_connection
 from .access import Logins
@@ -43,9 +47,10 @@ from .plan import Answers, Plan, ShareUse, find_source, takes_snapshot
 from .pods.plan import CronJob, ProtectedCronJob
 from .pods.target import Target, choose_target
 from .proving import proof
+from .proving.key_shares import correct_shares
 from .proving.placement import Placement, choose_placement
 from .proving.sandbox_place import SandboxPlace, place_shamir_proof
-from .questions import Interview, confirm
+from .questions import Interview
 from .run import Run
 from .work import ControllerPlan, HostPlan, Work
 
@@ -71,6 +76,7 @@ class Preparation:
         self.done: list[str] = []
         self._run, self._reader = run, Reader(client, may_log_in=not run.check_mode)
         self._tester_problems: dict[str, str] = {}
+        self._key_check = ""
 
     def run(self) -> Work:
         """Return the work that remains. Raises CustodesError."""
@@ -81,11 +87,13 @@ class Preparation:
         weakenings = self._list_weakenings(plan, work)
         former = [StoreSpec(store).label for store in work.controller.former_stores]
         self._run.say(plan.describe(weakenings, former))
-        if self._run.check_mode:
-            return work
-        if weakenings:
-            confirm(self._run, "weaken the backups as the plan says", str(plan.cluster.health.cluster_name))
-        return self._apply(plan)
+        self._run.require(*plan.iter_risks(weakenings))
+        if not self._run.check_mode:
+            plan = self._apply(plan)
+            logins = self._issue_logins(plan)
+            work = self._describe(plan, logins, self._read_logins_since(logins))
+        self._run.report(*plan.iter_remarks())
+        return work
 
     def _observe(self) -> Plan:
         run, reader = self._run, self._reader
@@ -136,7 +144,7 @@ class Preparation:
         problem = f"There is no terminal for the questions. Set {'; '.join(unanswered)}."
         if not (self._run.check_mode and is_enough_for_a_plan):
             raise ProtectionError(problem)
-        self._run.say(problem)
+        self._run.report(Note(problem))
         unanswered.clear()
 
     def _list_weakenings(self, plan: Plan, work: Work) -> list[str]:
@@ -195,10 +203,21 @@ class Preparation:
         if question := _SHARE_QUESTIONS.get(plan.share_use):
             if plan.sandbox.host:
                 question += f" on {plan.sandbox.host.name}"
-            answers = replace(answers, key_shares=self.interview.ask_key_shares(question, plan.cluster.threshold or 1))
+            are_right = partial(self._are_unseal_shares, plan.cluster)
+            shares = self.interview.ask_key_shares(question, plan.cluster.threshold or 1, are_right)
+            answers = replace(answers, key_shares=shares or (), skips_shares=shares is None)
         return replace(plan, answers=answers)
 
-    def _apply(self, plan: Plan) -> Work:
+    def _are_unseal_shares(self, cluster: Cluster, shares: Sequence[str]) -> bool | None:
+        """Return None if that is unknown. Before the first run, only few administrators may read a snapshot."""
+        if cluster.is_shamir and not self._key_check:
+            with suppress(CustodesError):
+                keys = self._reader.read(read_present_keys)
+                self._key_check = keys["key_check"] if keys else ""
+        return shares_match(shares, self._key_check)
+
+    def _apply(self, plan: Plan) -> Plan:
+        """Create the objects in Vault. Return the plan with the facts that only the backup's login can read."""
         run, reader = self._run, self._reader
         for change in plan.changes:
             access.apply(reader.admin, change)
@@ -209,11 +228,16 @@ class Preparation:
             log_archive.check(run, cluster)
             placement = self._place_restore_test(cluster, plan.protection, plan.answers.stores[0])
             plan = replace(plan, cluster=cluster, placement=placement)
-        logins = self._issue_logins(plan)
-        times = [
-            access.read_login_time(reader.admin, role, logins[role]) or 0 for role in logins.keys() - {access.SPARE}
-        ]
-        return self._describe(plan, logins, max(times))
+        if plan.share_use is ShareUse.PROOF and plan.answers.key_shares:
+            are_right = partial(self._are_unseal_shares, plan.cluster)
+            shares = correct_shares(plan.answers.key_shares, plan.cluster.threshold or 1, are_right, run.ask)
+            self.interview.secrets += shares
+            plan = replace(plan, answers=replace(plan.answers, key_shares=shares))
+        return plan
+
+    def _read_logins_since(self, logins: Logins) -> int:
+        roles = logins.keys() - {access.SPARE}
+        return max(access.read_login_time(self._reader.admin, role, logins[role]) or 0 for role in roles)
 
     def _issue_logins(self, plan: Plan) -> Logins:
         """Return all logins. The kit gets new logins and a new log key immediately, in case the run fails."""
@@ -265,8 +289,7 @@ class Preparation:
             rpo=run.objective.seconds,
             nodes=[host.name for host in run.nodes],
             agents=[host.name for host in run.agents],
-            notes=list(plan.iter_notes()),
-            remarks=list(plan.iter_remarks()),
+            expects_proof=plan.expects_proof,
             former_stores=self._list_former_stores(plan, hosts, job),
         )
         return Work(

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -29,15 +29,6 @@ def ask_for_token(run: Run) -> Run:
         return run
     token = (run.ask("Token of an administrator of Vault", True) or "").strip()
     return replace(run, admin=run.admin | {"token": token}) if token else run
-
-
-def confirm(run: Run, purpose: str, cluster: str) -> None:
-    """Raise ProtectionError unless the user types the name of the cluster, or has set it in vault_protect_confirm."""
-    answer = run.settings.confirm or run.ask(f"To {purpose}, type the cluster's name ({cluster})", False)
-    if answer is None:
-        raise ProtectionError(f"There is no terminal to confirm. To {purpose}, add -e vault_protect_confirm={cluster}.")
-    if answer.strip() != cluster:
-        raise ProtectionError(f"The confirmation is not the cluster's name, {cluster}.")
 
 
 class Interview:
@@ -97,13 +88,23 @@ class Interview:
             raise ProtectionError("The two passwords differ. Run this again.")
         return str(password), run.read_kit(str(password), cluster_id)["variables"]
 
-    def ask_key_shares(self, purpose: str, threshold: int) -> list[str]:
-        """Return enough key shares, or none. Raises VaultConfigError for an invalid variable."""
+    def ask_key_shares(
+        self, purpose: str, threshold: int, are_right: Callable[[Sequence[str]], bool | None]
+    ) -> list[str] | None:
+        """Return enough key shares, or none. None means an empty first answer. Raises VaultConfigError."""
+        answers: list[str | None] = []
+
+        def ask(question: str) -> str | None:
+            answers.append(self.ask(question))
+            return answers[-1]
+
         given = self._run.settings.key_shares
         if given is None:
-            given = collect_shares(self.ask, f"{purpose}.", threshold)
+            given = collect_shares(ask, f"{purpose}.", threshold, are_right)
         shares = parse_key_shares(given, KEY_SHARES)
         self.secrets += shares
+        if answers == [""]:
+            return None
         return shares if len(shares) >= threshold else []
 
     def ask_heartbeat(self, stores: Sequence[StoreSpec]) -> str:

@@ -9,6 +9,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 
 from ...base.errors import KubectlError, ProtectionError
+from ...report.model import Note, OpenPoint, Remark
+from ...report.risks import Risk, Setting
 from ...settings.parsers import to_bool
 from ...vault_api.client import VaultClient
 from ...vault_api.login import approle
@@ -21,8 +23,7 @@ from .observation import check_hosts, check_namespace
 from .pods import job
 from .pods.manifest import NAME
 from .pods.target import open_for_cronjob
-from .questions import confirm
-from .run import Run
+from .run import CONFIRM, Run
 
 _KEPT = "The snapshots and the recovery kit stay, and the kit still recovers those snapshots."
 
@@ -35,13 +36,13 @@ class Removal:
         hosts: the value of vault_snapshot_name, for each host that has an agent or a restore test.
         objects: the description of each object, by the path that deletes it.
         resources: the objects in Kubernetes, as KIND/NAME.
-        notes: what the user must know or do afterwards.
+        remarks: those that apply after the removal.
     """
 
     hosts: dict[str, str] = field(default_factory=dict)
     objects: dict[str, str] = field(default_factory=dict)
     resources: list[str] = field(default_factory=list)
-    notes: list[str] = field(default_factory=list)
+    remarks: list[Remark] = field(default_factory=list)
 
 
 def plan_removal(run: Run, client: VaultClient) -> Removal:
@@ -56,7 +57,7 @@ def plan_removal(run: Run, client: VaultClient) -> Removal:
     steps = _add_cronjob(removal, run) if run.is_in_pods else []
     cluster = str(read_health(client, use_token=False).cluster_name)
     if not (removal.hosts or removal.objects or removal.resources):
-        removal.notes.append(f"{cluster} has no agent and no object that protect_vault would remove.")
+        removal.remarks.append(Note(f"{cluster} has no agent and no object that protect_vault would remove."))
         return removal
     needed = {path: "delete sudo" if path.startswith("sys/auth/") else "delete" for path in removal.objects}
     if needed:
@@ -65,8 +66,9 @@ def plan_removal(run: Run, client: VaultClient) -> Removal:
     steps += [f"Delete {name}" for name in removal.objects.values()]
     run.say("\n  - ".join([f"Plan to END THE BACKUPS of {cluster}. {_KEPT}", *steps]))
     if not run.check_mode:
-        confirm(run, "end the backups", cluster)
-        removal.notes += _iter_next_steps(run, cluster)
+        text = f"This ends the backups of {cluster}."
+        run.require(Risk("end_backups", text, setting=Setting(CONFIRM, cluster), is_purpose=True))
+        removal.remarks += _iter_next_steps(run, cluster)
     return removal
 
 
@@ -79,17 +81,17 @@ def _add_cronjob(removal: Removal, run: Run) -> list[str]:
     """Return the lines of the plan."""
     by_hand = "Delete the snapshot CronJob of protect_vault, its ConfigMaps and its Secret yourself."
     if run.settings.apply is not None and not to_bool(run.settings.apply):
-        removal.notes.append(by_hand)
+        removal.remarks.append(Note(by_hand))
         return []
     kubectl = open_for_cronjob(run)
     try:
         installed = job.list_installed(kubectl)
     except (KubectlError, ProtectionError) as error:
-        removal.notes.append(f"{by_hand} {error}")
+        removal.remarks.append(OpenPoint(f"{by_hand} {error}"))
         return []
     removal.resources = installed
     if installed and f"secret/{NAME}" not in installed:
-        removal.notes.append("The CronJob's Secret stays, because it may be your own. Delete it if nothing needs it.")
+        removal.remarks.append(Note("The CronJob's Secret stays, because it may be your own. Delete an unused one."))
     return [f"Delete in {kubectl.describe_place()}: {', '.join(installed)}"] if installed else []
 
 
@@ -104,7 +106,7 @@ def _add_logins(removal: Removal, client: VaultClient) -> None:
     roles = access.list_if_allowed(client, f"auth/{AUTH_MOUNT}/role") or set()
     if others := sorted(roles - {*ROLES, access.SETUP}):
         removal.objects.update({get_role_path(role): f"the login {role}" for role in ROLES if role in roles})
-        removal.notes.append(f"auth/{AUTH_MOUNT}/ stays, because it has other roles: {', '.join(others)}.")
+        removal.remarks.append(Note(f"auth/{AUTH_MOUNT}/ stays, because it has other roles: {', '.join(others)}."))
     else:
         removal.objects[f"sys/auth/{AUTH_MOUNT}"] = f"the auth method auth/{AUTH_MOUNT}/, with all its logins"
 
@@ -122,14 +124,15 @@ def _add_canary(removal: Removal, client: VaultClient) -> None:
         return
     secrets = access.list_if_allowed(client, f"{KV_MOUNT}/metadata")
     if secrets and secrets != {"canary"}:
-        removal.notes.append(f"The mount {KV_MOUNT}/ stays, because it has other secrets than the canary.")
+        removal.remarks.append(Note(f"The mount {KV_MOUNT}/ stays, because it has other secrets than the canary."))
         return
     content = "ALL its secrets, which this token cannot list" if secrets is None else "the canary"
     removal.objects[f"sys/mounts/{KV_MOUNT}"] = f"the mount {KV_MOUNT}/, with {content}"
 
 
-def _iter_next_steps(run: Run, cluster: str) -> Iterator[str]:
-    yield f"{cluster} has no backups now. {_KEPT}"
-    yield "Remove the heartbeat check and the alerts of these backups, if you have any."
+def _iter_next_steps(run: Run, cluster: str) -> Iterator[Remark]:
+    yield Note(f"{cluster} has no backups now. {_KEPT}")
+    yield Note("Remove the heartbeat check and the alerts of these backups, if you have any.")
     if run.second and (outdated := run.second.sites["record"]["outdated"]):
-        yield f"The outdated hosts {', '.join(outdated)} keep their agents. Run this again when they are back."
+        text = f"The outdated hosts {', '.join(outdated)} keep their agents. Run this again when they are back."
+        yield OpenPoint(text)

@@ -6,10 +6,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import Any
 
+from ...report.model import Remark
+from ...report.risks import Consent, Risk
 from ...settings.declaration import Basis, Kept, Options, Variables
 from ..backup.objective import Objective
 from ..stores.spec import StoreSpec, read_stores
@@ -20,6 +22,7 @@ from .nodes import Host
 from .second_site import SecondSite
 from .settings import DEFAULT_RPO, HostSettings, PodSettings, RestoreTestSettings, RunSettings
 
+CONFIRM = "vault_protect_confirm"
 _IN_KIT = Kept.KIT | Kept.KIT_ALWAYS
 
 
@@ -40,6 +43,7 @@ class Run:
         is_in_kit: the run has the variables of the kit instead of the user's, and they may be outdated.
         adds_services: False if a node without a restore test gets none.
         read_manifest: returns the objects in a file of the controller, or [].
+        consent: also takes the remarks of the run.
     """
 
     variables: Variables
@@ -58,6 +62,20 @@ class Run:
     is_in_kit: bool = False
     adds_services: bool = True
     read_manifest: Callable[[str], list[Options]] = lambda _path: []
+    consent: Consent = field(default_factory=Consent)
+
+    def require(self, *risks: Risk) -> None:
+        """Return if the operator accepts the risks. vault_protect_confirm may belong only to the group vault."""
+
+        def read(name: str) -> object:
+            return self.settings.confirm if name == CONFIRM else self.consent.read(name)
+
+        replace(self.consent, read=read).require(*risks)
+
+    def report(self, *remarks: Remark) -> None:
+        """Add remarks to the result of the run."""
+        for remark in remarks:
+            self.consent.report(remark)
 
     @property
     def host_names(self) -> list[str]:

@@ -10,9 +10,8 @@ from dataclasses import dataclass, field, replace
 from enum import Enum
 from typing import Any, NamedTuple
 
-from ...report.model import Fix, Level, Notice, Report, Section, Verdict
-from ..assessment.estate import UNKNOWN
-from ..assessment.report import SCALE, build_report
+from ...report.model import Fix, Level, Note, Notice, OpenPoint, Remark, Report, Section, Verdict
+from ..assessment.report import build_report
 
 Results = Mapping[str, Mapping[str, Any]]
 
@@ -32,15 +31,12 @@ class Summary:
 
     Attributes:
         is_proven: whether a restore has proven a snapshot.
-        failures: the tests for which the run fails.
-        warnings: the other facts that need attention.
-        remarks: the facts that need none.
+        achievements: the work that is done.
     """
 
     is_proven: bool
-    failures: list[str]
-    warnings: list[str]
-    remarks: list[str]
+    achievements: list[str] = field(default_factory=list)
+    remarks: list[Remark] = field(default_factory=list)
     next_steps: list[Fix] = field(default_factory=list)
 
 
@@ -52,7 +48,7 @@ class TakeoverSummary(NamedTuple):
     notes: list[str]
 
 
-def summarize(controller: Mapping[str, Any], installed: Results, verified: Results) -> Summary:
+def summarize(controller: Mapping[str, Any], installed: Results, verified: Results, *, expects_proof: bool) -> Summary:
     """Return the verdicts.
 
     Args:
@@ -63,46 +59,31 @@ def summarize(controller: Mapping[str, Any], installed: Results, verified: Resul
     escrows = [result["escrow"] for result in verified.values() if "escrow" in result]
     verdicts = [*(proofs or [controller]), *_list_log_proofs(verified), *escrows]
     is_proven = any(not proof["has_failed"] for proof in proofs) if proofs else bool(controller.get("is_proven"))
-    summary = Summary(is_proven, failures=[], warnings=_describe_obstacles(installed), remarks=[])
+    summary = Summary(is_proven, remarks=list(map(OpenPoint, _describe_obstacles(installed))))
     for verdict in verdicts:
-        if verdict["has_failed"]:
-            summary.failures.append(verdict["text"])
-        elif verdict is controller and not is_proven:
-            summary.warnings.append(verdict["text"])
+        is_missing = verdict is controller and not is_proven
+        if verdict["has_failed"] or (is_missing and expects_proof):
+            summary.remarks.append(OpenPoint(verdict["text"]))
+        elif is_missing:
+            summary.remarks.append(Note(verdict["text"]))
         else:
-            summary.remarks.append(verdict["text"])
+            summary.achievements.append(verdict["text"])
     return summary
 
 
 def report_run(backups: Backups, summary: Summary, assessment: Mapping[str, Any] | None) -> Report:
-    """Return the final report. `assessment` is None if the run has failed before it had one."""
-    warnings = list(dict.fromkeys([*summary.failures, *summary.warnings]))
+    """Return the final report, without the remarks. `assessment` is None if the run has failed before it had one."""
     if assessment:
-        report = build_report(assessment, warnings, is_brief=True)
+        report = build_report(assessment, is_brief=True)
     else:
-        report = Report(
-            title="protect_vault",
-            headline=Verdict("The run has failed before the end of its assessment", Level.BAD),
-            summary="see the error below",
-            scope=[],
-            attention=list(map(Notice, warnings)),
-            sections=[],
-            next_steps=[],
-            scale=SCALE,
-            outcome=UNKNOWN,
-        )
-    headline = _build_headline(backups, summary, report.headline)
-    of_run = Section("This run", notices=list(map(Notice, summary.remarks)))
-    return replace(report, headline=headline, sections=[of_run, *report.sections], next_steps=summary.next_steps)
-
-
-def _build_headline(backups: Backups, summary: Summary, assessed: Verdict) -> Verdict:
-    if summary.failures:
-        return Verdict(f"{backups.value}. A proof or the escrow snapshot has failed", Level.BAD)
+        report = Report("protect_vault", Verdict("The cluster is not assessed", Level.NEUTRAL))
     proof = "A restore is proven" if summary.is_proven else "This run has proven no restore"
     is_complete = summary.is_proven and backups in (Backups.SCHEDULED, Backups.CHECKED)
-    level = Level.DOUBTFUL if assessed.level is Level.GOOD and not is_complete else assessed.level
-    return Verdict(f"{backups.value}. {proof}. {assessed.text}", level)
+    assessed = report.headline
+    level = Level.NEUTRAL if assessed.level is Level.GOOD and not is_complete else assessed.level
+    headline = Verdict(f"{backups.value}. {proof}. {assessed.text}", level)
+    of_run = Section("This run", notices=list(map(Notice, summary.achievements)))
+    return replace(report, headline=headline, sections=[of_run, *report.sections], next_steps=summary.next_steps)
 
 
 def _list_log_proofs(verified: Results) -> list[Mapping[str, Any]]:

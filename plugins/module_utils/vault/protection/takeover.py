@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 
 from ...base.errors import ProtectionError
 from ...base.hiding.secret_values import clean_secrets
+from ...report.model import Note, OpenPoint, Remark
 from ...settings.declaration import Options
 from ...vault_api.connection import Connection
 from ...vault_api.login.history import LoginHistory
@@ -59,7 +60,7 @@ class Takeover(NamedTuple):
 
     kit: Options
     hosts: dict[str, HostPlan]
-    notes: list[str]
+    remarks: list[Remark]
     problem: str
 
 
@@ -122,21 +123,21 @@ def plan_takeover(run: Run, kit: Mapping[str, Any], writing_key: Options, readin
     protection = Protection(logins, [], _read_logins_since(run), None, None, lacks_canary=False)
     placement = choose_placement(run, cluster, answers.stores[0], {})
     plan = Plan(run, cluster, protection, answers, [], placement)
-    notes = [*cluster.notes, *placement.notes, *_describe_lost_stores(plan)]
+    remarks = [*cluster.remarks, *map(Note, placement.notes), *map(Note, _describe_lost_stores(plan))]
     try:
-        hosts, problem = _plan_hosts(_drop_impossible_archive(plan, notes)), ""
+        hosts, problem = _plan_hosts(_drop_impossible_archive(plan, remarks)), ""
     except ProtectionError as error:
         hosts, problem = {}, str(error)
-    return Takeover(describe_kit(plan, logins, connection, hosts), hosts, notes, problem)
+    return Takeover(describe_kit(plan, logins, connection, hosts), hosts, remarks, problem)
 
 
-def _drop_impossible_archive(plan: Plan, notes: list[str]) -> Plan:
+def _drop_impossible_archive(plan: Plan, remarks: list[Remark]) -> Plan:
     """New servers whose log cannot be read must still get their snapshots."""
     run = plan.run
     obstacles = "; ".join(log_archive.iter_server_obstacles(run, plan.cluster)) if run.objective.log else ""
     if not obstacles:
         return plan
-    notes.append(f"The Raft log is not archived, so up to {DEFAULT_RPO} can be lost: {obstacles}.")
+    remarks.append(OpenPoint(f"The Raft log is not archived, so up to {DEFAULT_RPO} can be lost: {obstacles}."))
     return replace(plan, run=replace(run, variables=dict(run.variables, vault_rpo=DEFAULT_RPO)))
 
 

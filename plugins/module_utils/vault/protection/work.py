@@ -116,7 +116,7 @@ class ControllerPlan:
         kit: the options of vault_recovery_kit, without the path and the password.
         connection: the options with which the controller reaches the leader and logs in.
         rpo: the objective in seconds.
-        notes, remarks: lines for the user. Only the notes need attention.
+        expects_proof: a run that proves no restore has an open point.
         nodes, agents: the hosts with a running server, and those with a snapshot agent.
         kit_before: the fingerprint of the kit before this run, or {} if it is new.
         former_stores: the stores that get no more backups after this run.
@@ -129,12 +129,11 @@ class ControllerPlan:
     stores: list[Options]
     escrow_stores: list[Options]
     rpo: float | None
-    notes: list[str]
+    expects_proof: bool
     nodes: list[str] = field(default_factory=list)
     agents: list[str] = field(default_factory=list)
     kit_before: dict[str, str] = field(default_factory=dict)
     former_stores: list[Options] = field(default_factory=list)
-    remarks: list[str] = field(default_factory=list)
 
 
 @dataclass(frozen=True, repr=False)

@@ -8,6 +8,7 @@ from dataclasses import asdict
 import pytest
 import yaml
 from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit_info import read_kit_hosts
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import VARIABLES
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.servers import SavedServers
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.questions import ask_for_token
@@ -56,7 +57,7 @@ def test_the_environment_wins_only_over_the_kits_own_ca(kit, variables, monkeypa
     variables["hostvars"]["a"] = {"inspection": {"host": {}}, **HOSTS["vault-1"]}
     monkeypatch.setattr(RunReader, "_read_role_variables", lambda _self, host, _names: variables["hostvars"][host])
     options = {"nodes": ["a"], "agents": [], "testers": [], "facts": "inspection"}
-    site = RunReader(None, variables).read_run(options, {"vault_recovery_ca_cert": variable}, check_mode=False)
+    site = RunReader(None, variables).read_run(options, {"vault_recovery_ca_cert": variable}, Consent())
     assert (site.admin["ca_cert"], site.settings.kit_directory) == (str(kit.path / used), str(kit.path))
 
 

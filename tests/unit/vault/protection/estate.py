@@ -17,6 +17,7 @@ from types import SimpleNamespace
 from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit_info import read_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl import Kubectl
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import heartbeat
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.history import EMPTY
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.directory import write_kit
@@ -87,18 +88,20 @@ def get_url(name):
 
 
 class Estate:
-    """`files` has what the last run has given to each host or to the namespace, and `said` what it has shown."""
+    """`files` has what the last run has given to each host or to the namespace, `said` and `remarks` what it has shown."""
 
     def __init__(self, directory: Path, monkeypatch):
         self.directory, self.kit_path = directory, directory / "vault-kit"
         self.facts = {name: describe_blank_host(name) for name in ADDRESSES}
         self.files, self.said, self.applied, self.written, self.issued = {}, [], [], [], []
+        self.remarks = []
         self.seal = "awskms"
         for owner, name, simulation in (
             (preparation, "check_run", lambda *_arguments: None),
             (preparation, "observe_cluster", self._observe),
             (preparation, "plan_cleanup", lambda *_arguments: Cleanup([], [])),
             (takeover, "_observe", self._observe),
+            (preparation.Preparation, "_are_unseal_shares", lambda *_arguments: None),
             (access, "plan_objects", lambda *_arguments, **_options: []),
             (access, "issue_login", self._issue_login),
             (access, "read_login_time", lambda _client, _name, login: 100 if login else None),
@@ -146,6 +149,7 @@ class Estate:
             return next((answer for word, answer in answers.items() if word in question), None)
 
         self.said.clear()
+        self.remarks.clear()
         nodes = self._list_hosts(nodes, variables)
         return Run(
             {"vault_kit_password": "password", **variables},
@@ -158,6 +162,7 @@ class Estate:
             nodes,
             self._list_hosts(testers, variables),
             read_manifest=lambda _path: self.written,
+            consent=Consent(variables.get, lambda question: ask(question, False), self.remarks.append),
         )
 
     def _prepare(self, run):

@@ -9,10 +9,10 @@ from unittest.mock import Mock
 import pytest
 from ansible_collections.custodes.security_dr.plugins.action.internal import _vault_protection_summary as action
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix, Level
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix, Note, OpenPoint
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.proving.proof import Verdict
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.work import ControllerPlan
-from lab.reports import as_words
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from unit.vault.assessment.test_assessment import assess
 
 PROVEN = Verdict("Proven.", is_proven=True)
@@ -20,63 +20,65 @@ APPLY = Fix("Run:", "kubectl apply")
 
 
 @pytest.fixture
-def finish(monkeypatch, tmp_path):
-    """Return a function that runs the action, and returns its result and its report."""
-    shown, written = [], {"changed": True, "path": "/kit", "notes": ["A gap of the kit."]}
+def finish(monkeypatch, tmp_path, capsys):
+    """Return a function that runs the action, and returns its result and its screen."""
+    written = {"changed": True, "path": "/kit", "notes": ["A gap of the kit."]}
     kit = Mock(**{"write.return_value": written, "advise_on_copies.return_value": ["Copy the kit."]})
-    monkeypatch.setattr(action, "show", shown.append)
+    monkeypatch.setattr(run_state, "_locate", lambda: tmp_path / "run.json")
     monkeypatch.setattr(action, "allow_ssh", Mock())
     monkeypatch.setattr(action, "CurrentKit", Mock(return_value=kit))
     monkeypatch.setattr(action, "Reader", Mock(**{"return_value.read.return_value.directory": str(tmp_path)}))
     monkeypatch.setattr(action.CronJob, "from_dict", lambda _job: Mock(describe_next_step=lambda: APPLY))
 
-    def run(proof=PROVEN, agents=("a",), cronjob=None, obstacle="", error=None, check_mode=False):
-        plan = ControllerPlan({}, "", "sesame", {}, [], [], None, ["A gap."], agents=agents, remarks=["A remark."])
+    def run(proof=PROVEN, agents=("a",), obstacle="", error=None, check_mode=False, expects_proof=True, **prepared):
+        plan = ControllerPlan({}, "", "sesame", {}, [], [], None, expects_proof, agents=agents)
         task = Mock(check_mode=check_mode, async_val=0, args={"hosts": list(agents), "proof": proof._asdict()})
         module = action.ActionModule(task, Mock(), Mock(), Mock(), Mock(template=lambda value: value), Mock())
         module._assess = Mock(return_value=assess(), side_effect=error)
         module._write_with_namespace = kit.write
         variables = {
             "__vault_protect_controller_plan": asdict(plan),
-            "__vault_protect_prepared": {"cronjob": cronjob},
+            "__vault_protect_prepared": {"cronjob": None, "continues": True, **prepared},
             "hostvars": {"localhost": {}, "a": {"__vault_snapshot_install": {"sandbox_obstacle": obstacle}}},
         }
-        return module.run(task_vars=variables), shown.pop()
+        run_state.report(Note("An earlier note."))
+        return module.run(task_vars=variables), " ".join(capsys.readouterr().out.split())
 
     return run
 
 
 @pytest.mark.parametrize(
-    ("run", "words", "level"),
+    ("run", "words", "fails"),
     [
-        ({}, "are scheduled", Level.GOOD),
-        ({"agents": [], "cronjob": {"applies": True}}, "are scheduled", Level.GOOD),
-        ({"agents": [], "cronjob": {"applies": False}}, "not applied", Level.DOUBTFUL),
-        ({"agents": []}, "no snapshot agent", Level.DOUBTFUL),
-        ({"check_mode": True}, "changed nothing", Level.GOOD),
-        ({"proof": Verdict("Not proven.")}, "no restore", Level.DOUBTFUL),
-        ({"proof": Verdict("Not proven.", has_failed=True)}, "has failed", Level.BAD),
+        ({}, "are scheduled", False),
+        ({"agents": [], "cronjob": {"applies": True}}, "are scheduled", False),
+        ({"agents": [], "cronjob": {"applies": False}}, "not applied", False),
+        ({"agents": []}, "no snapshot agent", False),
+        ({"check_mode": True}, "changed nothing", False),
+        ({"proof": Verdict("Not proven."), "expects_proof": False}, "Notes: - Not proven.", False),
+        ({"proof": Verdict("Not proven.")}, "Open points: - Not proven.", True),
+        ({"proof": Verdict("Broken.", has_failed=True), "expects_proof": False}, "Open points: - Broken.", True),
+        ({"obstacle": "no bubblewrap"}, "Open points: - Neither a restore test", True),
     ],
 )
-def test_the_headline_claims_only_what_the_run_has_done(finish, run, words, level):
-    result, report = finish(**run)
-    assert words in report.headline.text
-    assert report.headline.level is level
-    assert result.get("failed", False) == (level is Level.BAD)
-    assert (APPLY in report.next_steps) == (words == "not applied")
-
-
-def test_a_missing_proof_and_an_obstacle_need_attention_but_a_remark_does_not(finish):
-    _result, report = finish(Verdict("Not proven."), obstacle="no bubblewrap")
-    attention = " ".join(notice.text for notice in report.attention)
-    assert "Not proven." in attention
-    assert "no bubblewrap" in attention
-    assert "A remark." not in attention
+def test_the_result_stands_once_and_claims_only_what_the_run_has_done(finish, run, words, fails):
+    result, screen = finish(**run)
+    assert words in screen
+    assert result.get("failed", False) == fails
+    assert [screen.count(text) for text in ("DISASTERS", "An earlier note.", "A gap of the kit.")] == [1, 1, 1]
+    assert (APPLY.command in screen) == (words == "not applied")
 
 
 def test_a_failed_assessment_loses_no_note(finish):
-    result, report = finish(error=FileError("The disk is full."))
-    assert (result["failed"], result["changed"], report.headline.level) == (True, True, Level.BAD)
-    assert "The disk is full." in result["msg"]
-    for note in ("Proven.", "A gap.", "A gap of the kit.", "A remark.", "/kit", "Copy the kit."):
-        assert note in as_words(report)
+    result, screen = finish(error=FileError("The disk is full."))
+    assert (result["failed"], result["changed"]) == (True, True)
+    for text in ("The disk is full.", "Proven.", "An earlier note.", "A gap of the kit.", "/kit", "Copy the kit."):
+        assert text in screen
+
+
+@pytest.mark.parametrize(("remark", "fails"), [(Note("The rest."), False), (OpenPoint("The rest."), True)])
+def test_a_plan_or_a_removal_ends_with_its_remarks(finish, remark, fails):
+    run_state.report(remark)
+    result, screen = finish(continues=False)
+    assert (result.get("failed", False), result["changed"]) == (fails, False)
+    assert "The rest." in screen

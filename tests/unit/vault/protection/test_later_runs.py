@@ -12,7 +12,7 @@ import re
 from copy import deepcopy
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ProtectionError
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import RiskError
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Kept
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.for_kit import kit_options
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.pods.manifest import get_volumes
@@ -184,15 +184,15 @@ def test_another_spelling_of_the_store_keeps_its_protection_and_the_key_of_the_k
         ({"url": "s3://other", **KEY}, "replaces s3://backups/prod.*lock.*age"),
     ],
 )
-def test_a_weaker_store_needs_the_name_of_the_cluster(estate, protect, store, loss):
+def test_a_weaker_store_needs_consent(estate, protect, store, loss):
     protect(FIRST)
     before, weaker = deepcopy((estate.files, estate.kit)), {"vault_store": {"url": URL, **store}}
-    for answers in ({}, {"weaken": "yes"}):
-        with pytest.raises(ProtectionError, match="prod"):
-            protect(weaker, **answers)
+    for given, answers in (({}, {}), ({}, {"WEAKEN": "no"}), ({"vault_protect_confirm": "other"}, {})):
+        with pytest.raises(RiskError, match=loss):
+            protect(weaker | given, **answers)
     assert re.search(f"WEAKEN.*{loss}", estate.said[-1])
     assert (estate.files, estate.kit) == before
-    protect(weaker, weaken="prod")
+    protect(weaker, WEAKEN="yes")
     assert estate.files != before[0]
     assert_that_nothing_changes(estate, protect)
 
@@ -206,9 +206,11 @@ def test_a_stronger_store_needs_no_confirmation(protect, store):
 def test_after_the_loss_of_all_agents_the_kit_keeps_the_protection_of_the_store(estate):
     before = list_destinations(estate.protect(FIRST))
     estate.facts = {name: describe_blank_host(name) for name in ADDRESSES}
-    with pytest.raises(ProtectionError, match="vault_protect_confirm"):
+    with pytest.raises(RiskError, match="-e vault_protect_confirm=prod"):
         estate.protect({"vault_store": {"url": URL, "object_lock_days": 1}})
     assert list_destinations(estate.protect({"vault_store": URL})) == before
+    weaker = estate.protect({"vault_store": {"url": URL, "object_lock_days": 1}, "vault_protect_confirm": "prod"})
+    assert list_destinations(weaker)[0]["object_lock_days"] == 1
 
 
 def test_a_default_follows_a_new_objective_and_a_choice_stays_until_it_is_emptied(estate):

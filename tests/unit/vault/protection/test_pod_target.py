@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test the question and the warnings about the CronJob's namespace. kubectl is simulated."""
+"""Test the question and the risk in the CronJob's namespace. kubectl is simulated."""
 
 from __future__ import annotations
 
@@ -56,17 +56,17 @@ def test_applies_only_after_a_yes_or_with_the_variable(answer, applies):
     assert choose(answer, vault_protect_apply=str(not applies)).applies != applies
 
 
-@pytest.mark.parametrize(("path", "warnings"), [("", 1), ("/prod", 1), ("/prod/", 1), ("/chart/", 0), ("2/prod", 0)])
-def test_warns_if_the_charts_agent_shares_the_prefix(objects, path, warnings):
+@pytest.mark.parametrize(("path", "risks"), [("", 1), ("/prod", 1), ("/prod/", 1), ("/chart/", 0), ("2/prod", 0)])
+def test_a_prefix_that_the_charts_agent_shares_is_a_risk(objects, path, risks):
     objects["configmap"] = {"data": {"S3_URI": f"s3://backups{path}"}}
-    assert len(choose().warnings) == warnings
+    assert len(choose().risks) == risks
 
 
 def test_does_not_overwrite_the_charts_cronjob(objects):
     objects["cronjob"] = make_cronjob("bao-snapshot")
     with pytest.raises(ProtectionError, match="belongs to another tool"):
         choose("yes")
-    assert "belongs to another tool" in choose("no").warnings[0]
+    assert "belongs to another tool" in choose("no").notes[0]
 
 
 def test_an_installed_image_stays_until_the_variable_is_emptied(objects):

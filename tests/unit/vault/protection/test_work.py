@@ -23,6 +23,8 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results
 from unit.vault.protection.estate import carry
 
 TEST = specify_for_role({"vault_restore_test_stores": ["/srv/backups"]})
+SHARE = "5e" * 32
+ESCROW = {"key_shares": [SHARE], "threshold": 1}
 
 
 def run_step(step, plan, host="a", **installed):
@@ -64,12 +66,12 @@ def test_a_host_installs_only_the_parts_of_its_plan():
     ],
 )
 def test_the_provers_run_the_test_and_only_one_gets_the_key_shares(proof, installed, provers, escrow_host):
-    plan = HostPlan(restore_test=TEST, proof=HostProof(["a", "b"], escrow={"key_shares": ["sesame"]}, **proof))
+    plan = HostPlan(restore_test=TEST, proof=HostProof(["a", "b"], escrow=ESCROW, **proof))
     results = {host: run_step("verify", plan, host, **installed) for host in "ab"}
     inputs = {host: result.pop("stdin", "") for host, result in results.items()}
     assert [host for host, result in results.items() if result.get("job", {}).get("proves")] == provers
-    assert [host for host, text in inputs.items() if "sesame" in text] == [escrow_host]
-    assert "sesame" not in json.dumps(results)
+    assert [host for host, text in inputs.items() if SHARE in text] == [escrow_host]
+    assert SHARE not in json.dumps(results)
 
 
 @pytest.mark.parametrize(

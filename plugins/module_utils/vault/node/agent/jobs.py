@@ -59,6 +59,7 @@ class Job(TypedDict, total=False):
         site_record: the fields of the site record, for a host that has none.
         restore_note: the fields of a `RestoreNote` without its time, which the first snapshot needs.
         runs_test: run the restore test after a change of it.
+        updates_kit: the run goes on to update the recovery kit, so an outdated one needs no note.
     """
 
     python: str
@@ -69,6 +70,7 @@ class Job(TypedDict, total=False):
     restore_test: RestoreTestJob
     restore_note: dict[str, Any]
     runs_test: bool
+    updates_kit: bool
 
 
 class FirstRuns(TypedDict, total=False):

@@ -11,6 +11,7 @@ from contextlib import suppress
 from typing import Any, cast
 
 from ....base.errors import ProtectionError, RefusedError, S3Error, StoreError
+from ....report.model import Note
 from ....settings.declaration import Options
 from ...stores import open_store
 from ...stores.credentials import has_credentials
@@ -28,13 +29,20 @@ _OTHER_ACCOUNT = (
 )
 
 
-def prepare_bucket(store: Options, seal_key: str, installed: Sequence[Options], say: Callable[[str], None]) -> Options:
+def prepare_bucket(
+    store: Options,
+    seal_key: str,
+    installed: Sequence[Options],
+    say: Callable[[str], None],
+    report: Callable[[Note], None],
+) -> Options:
     """Return the options of an S3 store with its region and encryption, after a test upload that stores nothing.
 
     Args:
         seal_key: the AWS KMS key of Vault's seal, "?" if it is unknown, or "" for another type of seal.
         installed: the options with which agents already write to this store. Only changed options are tested.
-        say: shows the IAM policy for a bucket on AWS, and each choice that the user would not expect.
+        say: shows the IAM policy for a bucket on AWS.
+        report: takes a note on a choice that the user would not expect.
 
     Raises:
         ProtectionError: the store would be encrypted with the seal key.
@@ -60,8 +68,8 @@ def prepare_bucket(store: Options, seal_key: str, installed: Sequence[Options], 
             _try_upload(store)
         return store
     chosen = _choose_encryption(store, list_choices(store, default_key or "", may_be_seal_key))
-    if warning := _describe_fallback(chosen, default_key, may_be_seal_key):
-        say(warning)
+    if fallback := _describe_fallback(chosen, default_key, may_be_seal_key):
+        report(Note(fallback))
     return chosen
 
 
@@ -133,7 +141,7 @@ def _describe_fallback(store: Options, default_key: str | None, may_be_seal_key:
     """Return why the snapshots do not use the default key of their bucket, or ""."""
     if store["server_side_encryption"] != "AES256" or default_key == "":
         return ""
-    start = f"WARNING: The snapshots in {identify(store).label} are encrypted with AES256"
+    start = f"The snapshots in {identify(store).label} are encrypted with AES256"
     advice = "add server_side_encryption=aws:kms and kms_key_id to vault_store"
     if default_key is None:
         return f"{start}, because the bucket's default encryption cannot be read. To use a KMS key, {advice}."

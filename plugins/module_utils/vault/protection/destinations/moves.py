@@ -34,36 +34,36 @@ def list_former(earlier: Sequence[StoreSpec], current: Sequence[StoreSpec]) -> l
 def prepare_for_agents(
     former: Sequence[Options], stores: Sequence[Options], record: Options
 ) -> tuple[Options, list[str]]:
-    """Write the notes that need a key, which the agents no longer have. Return their request, and warnings.
+    """Write the notes that need a key, which the agents no longer have. Return their request, and the problems.
 
     Only an agent reaches a directory, or has the role of its machine. Its request has no secret.
 
     Args:
         record: the arguments of `describe_kit`.
     """
-    for_agents, warnings = [], []
+    for_agents, problems = [], []
     for store in map(StoreSpec, former):
         if list_with_keys(store, stores):
-            warnings += _leave_note(store, stores, describe_kit(**record))
+            problems += _leave_note(store, stores, describe_kit(**record))
         else:
             for_agents.append({name: value for name, value in store.items() if not find_inline_secrets(str(value))})
-    return {**record, "former_stores": for_agents}, warnings
+    return {**record, "former_stores": for_agents}, problems
 
 
 def write_from_controller(
     former: Sequence[Options], stores: Sequence[Options], record: Options
 ) -> tuple[bool, list[str]]:
-    """Write the notes and the record in a run without an agent. Return whether the record has changed, and warnings."""
+    """Write the notes and the record in a run without an agent. Return whether the record has changed, and problems."""
     described = describe_kit(**record)
-    warnings = []
+    problems = []
     # The notes come first, because a former store may be a current one under another name.
     for store in map(StoreSpec, former):
-        warnings += _leave_note(store, stores, described)
+        problems += _leave_note(store, stores, described)
     try:
-        has_changed, problems = write_everywhere(map(open_store, stores), described, time.time())
+        has_changed, errors = write_everywhere(map(open_store, stores), described, time.time())
     except FileError as error:
-        has_changed, problems = False, [str(error)]
-    return has_changed, warnings + [f"{NO_RECORD} {problem}" for problem in problems]
+        has_changed, errors = False, [str(error)]
+    return has_changed, problems + [f"{NO_RECORD} {error}" for error in errors]
 
 
 def _leave_note(former: StoreSpec, stores: Sequence[Options], record: KitRecord) -> list[str]:

@@ -144,7 +144,7 @@ class StoreChoice:
         if store["type"] == "s3":
             seal_key = cluster.seal_options.get("kms_key_id", "?") if cluster.seal_type == "awskms" else ""
             in_use = [dict(one) for one in self._installed + self._own if store.find_in([one])]
-            store = StoreSpec(buckets.prepare_bucket(dict(store), seal_key, in_use, self._run.say))
+            store = StoreSpec(buckets.prepare_bucket(dict(store), seal_key, in_use, self._run.say, self._run.report))
         else:
             buckets.check_lock(dict(store))
         opened = open_store(store)

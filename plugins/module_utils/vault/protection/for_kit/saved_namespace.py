@@ -12,6 +12,7 @@ from typing import Any
 from ....base.errors import KubectlError
 from ....net import helm
 from ....net.kubernetes_objects import get_field, name_object
+from ....report.model import Note, OpenPoint, Remark
 from ....settings.declaration import Options
 from ....vault_api.pods.statefulset import open_statefulset
 from ...kit.namespace import CHART, SECRET, VALUES, SavedNamespace
@@ -40,8 +41,8 @@ _IN_EVERY_NAMESPACE = ("ServiceAccount/default", "ConfigMap/kube-root-ca.crt")
 
 def capture(
     kit: Options, manifest: str, secret: Options, earlier: SavedNamespace | None, parse: helm.Parse, version: str
-) -> tuple[Options, list[str]]:
-    """Return the options `kit` with the namespace, and notes for the user. Raises CustodesError.
+) -> tuple[Options, list[Remark]]:
+    """Return the options `kit` with the namespace, and remarks. Raises CustodesError.
 
     Args:
         manifest, secret: those of the CronJob.
@@ -65,27 +66,29 @@ def capture(
         kit={name: value for name, value in kit.items() if name != "variables"},
         version=version or (earlier.version if earlier else ""),
     )
-    private, notes = {SECRET: withhold_key(secret, kit["variables"])}, []
+    private = {SECRET: withhold_key(secret, kit["variables"])}
+    remarks: list[Remark] = []
     try:
         if saved.release and (revisions := helm.read_revisions(pods.kubectl, saved.release)):
-            release, warnings = choose_revision(pods.kubectl, revisions, parse)
+            release, differences = choose_revision(pods.kubectl, revisions, parse)
             saved = _add_release(saved, release, list_needs([live], parse(release["manifest"])))
             if not saved.obstacle:
-                warnings += check_rendering(pods.kubectl, saved.release, release, parse)
-            saved = replace(saved, warnings=warnings)
+                differences += check_rendering(pods.kubectl, saved.release, release, parse)
+            saved = replace(saved, warnings=differences)
             private.update({CHART: release["chart"], VALUES: release.get("config") or {}})
     except KubectlError as error:
         saved = replace(saved, obstacle=f"Its Helm release is not saved: {error}")
         if earlier and earlier.release == saved.release and not earlier.obstacle:
             saved = replace(saved, obstacle="", chart=earlier.chart, needs=earlier.needs, urls=earlier.urls)
             saved = replace(saved, warnings=earlier.warnings, version=earlier.version)
-            notes.append(f"The kit keeps the Helm release of an earlier run: {error}")
-    notes += [f"Warning: {warning}" for warning in saved.warnings]
+            remarks.append(OpenPoint(f"The kit keeps the Helm release of an earlier run: {error}"))
+    remarks += map(Note, saved.warnings)
     if saved.obstacle:
-        notes.append(f"The kit cannot install the server, so its page says what to deploy first. {saved.obstacle}")
+        remarks.append(Note(f"The kit cannot install the server. Its page says what to deploy first. {saved.obstacle}"))
     if needs := ", ".join(sorted({*saved.needs, *saved.cronjob_needs})):
-        notes.append(f"The kit does not hold these objects, so keep them outside of Kubernetes and Vault: {needs}.")
-    return {**kit, "namespace": saved, "private_files": private}, notes
+        text = f"The kit does not hold these objects, so keep them outside of Kubernetes and Vault: {needs}."
+        remarks.append(Note(text))
+    return {**kit, "namespace": saved, "private_files": private}, remarks
 
 
 def _add_release(saved: SavedNamespace, release: Mapping[str, Any], needs: list[str]) -> SavedNamespace:

@@ -45,12 +45,12 @@ class HostAgent:
 
     settings: HostSettings
     data_directory: str = ""
-    warnings: list[str] = field(default_factory=list)
+    notes: list[str] = field(default_factory=list)
 
     @classmethod
     def from_dict(cls, values: Mapping[str, Any]) -> HostAgent:
         """Return the specification that Ansible has carried between tasks."""
-        return cls(HostSettings.from_dict(values["settings"]), values["data_directory"], values["warnings"])
+        return cls(HostSettings.from_dict(values["settings"]), values["data_directory"], values["notes"])
 
     @property
     def lacks_login(self) -> bool:
@@ -75,7 +75,7 @@ def specify_for_role(host: Host, peers: Sequence[InstalledAgent], now: datetime)
     agent = complete(host, HostSettings.read(basis), peers, now)
     expects_store = host.variables.get("vault_store") and "vault_snapshot_destinations" not in host.variables
     if expects_store and keeps_default_directory(basis):
-        agent.warnings.append(
+        agent.notes.append(
             f"The agent keeps its directory {get_default_directory(basis)}, and ignores vault_store. "
             "To change the store, set vault_snapshot_destinations."
         )

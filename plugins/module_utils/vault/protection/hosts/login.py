@@ -9,6 +9,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from ....base.errors import ProtectionError, VaultError
+from ....report.model import Note
 from ....vault_api.connection import Connection
 from ....vault_api.login import approle, auth
 from ....vault_api.login.snapshot_access import Access, Grant, grant, retire_others
@@ -41,23 +42,23 @@ class AgentLogin:
                 "and run this again."
             ) from error
 
-    def iter_warnings(self, granted: Grant) -> Iterator[str]:
+    def iter_notes(self, granted: Grant) -> Iterator[Note]:
         """Yield the weaknesses of the secret ID."""
         access = self._access
         if not access.role:
             return
         if not (access.bound_cidrs or access.secret_id_cidrs):
-            yield (
+            yield Note(
                 "The agent's secret ID works from any address, because the address that Vault sees is not known. Set "
                 "vault_snapshot_bound_cidrs to the networks of the hosts, or of their NAT gateways or load balancers."
             )
         if not access.secret_id_ttl:
-            yield (
+            yield Note(
                 "The secret IDs of the agents never expire, because only a run of Ansible can replace them. If you run "
                 "it on a schedule, set vault_snapshot_secret_id_ttl to at least three times the interval."
             )
         if granted.secret_id_expires_at:
-            yield (
+            yield Note(
                 f"The secret ID of {access.holder.partition(' ')[0]} expires at {granted.secret_id_expires_at}, and "
                 "backups fail after that time. To replace it, run this again in the second half of its lifetime."
             )

@@ -236,6 +236,7 @@ def _plan_proof(plan: Plan) -> HostProof:
     store = plan.answers.stores[0]
     escrow = {
         "key_shares": list(plan.answers.key_shares),
+        "threshold": plan.cluster.threshold,
         "audit_config": plan.cluster.server.get("audit_config", ""),
         "lock": {name: store[name] for name in ("object_lock_mode", "object_lock_days") if store.get(name)},
     }

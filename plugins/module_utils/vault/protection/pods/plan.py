@@ -41,14 +41,14 @@ class CronJob:
     """
 
     settings: PodSettings
-    warnings: list[str]
+    notes: list[str]
     secret: Options = field(default_factory=dict)
     applies: bool = False
 
     @classmethod
     def from_dict(cls, values: Mapping[str, Any]) -> CronJob:
         """Return the specification that Ansible has carried between tasks."""
-        return cls(PodSettings.from_dict(values["settings"]), values["warnings"], values["secret"], values["applies"])
+        return cls(PodSettings.from_dict(values["settings"]), values["notes"], values["secret"], values["applies"])
 
     @property
     def secret_file(self) -> str:

@@ -33,7 +33,7 @@ def describe(saved: SavedNamespace, nodes: dict[str, str]) -> Options:
 
 
 def write_with_job(kubectl: Kubectl, record: Options) -> tuple[bool, list[str]]:
-    """Return whether a store has changed, and warnings. With a cloud identity, only a pod can write to the stores."""
+    """Return whether a store has changed, and problems. With a cloud identity, only a pod can write to the stores."""
     arguments = ["kit-record", f"--record={json.dumps(record)}"]
     try:
         line = job.run_agent(kubectl, arguments, r'(\{"changed": .*)', "has not written the record")

@@ -20,18 +20,18 @@ _FLUX_LABELS = ".metadata.labels.helm.toolkit.fluxcd.io/"
 
 
 def choose_revision(kubectl: Kubectl, revisions: Sequence[Options], parse: helm.Parse) -> tuple[Options, list[str]]:
-    """Return the revision that is closest to the server's objects, and warnings. Raises CustodesError."""
+    """Return the revision that is closest to the server's objects, and notes. Raises CustodesError."""
     newest = revisions[-1]
     if len(revisions) == 1:
         return newest, []
     # In a tie, the oldest wins, because Kubernetes may have refused an object of a later one.
     chosen = max(revisions, key=lambda revision: _rate(kubectl, parse(revision["manifest"])))
-    warning = (
+    note = (
         f"Revision {newest['version']} of the Helm release has the status {newest['info']['status']}, and may be "
         f"partly applied. The kit has revision {chosen['version']}, which is closest to the StatefulSet and the "
         "ConfigMaps in the cluster. Finish or roll back the upgrade, and run protect_vault again."
     )
-    return chosen, [warning]
+    return chosen, [note]
 
 
 def _rate(kubectl: Kubectl, objects: Sequence[Options]) -> int:
@@ -43,7 +43,7 @@ def _rate(kubectl: Kubectl, objects: Sequence[Options]) -> int:
 
 
 def check_rendering(kubectl: Kubectl, name: str, release: Options, parse: helm.Parse) -> list[str]:
-    """Return a warning unless the chart and the values give the release's objects. It names no value."""
+    """Return a note unless the chart and the values give the release's objects. It names no value."""
     if helm.is_wrapped(release["chart"]):
         return ["The release is from a rehearsal, and lacks a part of its chart. Run 'helm upgrade' with your chart."]
     try:
@@ -57,11 +57,11 @@ def check_rendering(kubectl: Kubectl, name: str, release: Options, parse: helm.P
     shown = ", ".join(paths[:_MAX_FIELDS])
     if len(paths) > _MAX_FIELDS:
         shown += f", and {len(paths) - _MAX_FIELDS} more"
-    warning = (
+    note = (
         f"The kit's chart and values differ from the installed release in {shown}. A recovery runs no post-renderer. "
         "If you use one, move its patches into the values, or deploy the server yourself before a recovery."
     )
-    return [warning]
+    return [note]
 
 
 def _list_fields(objects: Sequence[Options]) -> set[tuple[str, str]]:

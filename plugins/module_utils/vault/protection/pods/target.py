@@ -12,8 +12,10 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from ....base.errors import KubectlError, ProtectionError
-from ....net.kubectl import Kubectl, ask_to_apply
+from ....net.kubectl import Kubectl
 from ....net.kubernetes_objects import get_field
+from ....report.model import Fix
+from ....report.risks import Risk, confirm
 from ....settings.declaration import Options
 from ....settings.parsers import to_bool
 from ...backup.objective import Deployed
@@ -42,8 +44,9 @@ class Target:
     applies: bool = False
     variables: Options = field(default_factory=dict)
     deployed: Deployed = field(default_factory=Deployed)
-    warnings: Sequence[str] = ()
+    notes: Sequence[str] = ()
     service: str = ""
+    risks: Sequence[Risk] = ()
 
     def iter_steps(self, *, runs_job: bool) -> Iterator[str]:
         """Yield the lines of the plan."""
@@ -51,7 +54,6 @@ class Target:
             yield f"Apply the CronJob in {self.place}" + (", and test a change with one Job" if runs_job else "")
         elif self.place:
             yield f"Only write the CronJob's files. To apply them in {self.place}, set vault_protect_apply=true"
-        yield from self.warnings
 
 
 def open_kubectl(pods: Mapping[str, Any], namespace: object = "") -> Kubectl:
@@ -71,14 +73,15 @@ def choose_target(run: Run, interview: Interview, stores: Sequence[StoreSpec]) -
     place = kubectl.describe_place()
     applies = _ask_to_apply(run, interview, place)
     stores = list(stores) + run.list_own_destinations()
-    warnings = _check_chart_agent(kubectl, run.admin["kubernetes"], stores)
+    notes: list[str] = []
+    risks = _check_chart_agent(kubectl, run.admin["kubernetes"], stores, notes)
     try:
         objects = job.read_objects(kubectl)
     except (KubectlError, ProtectionError) as error:
         if applies and not run.check_mode:
             raise
         # To write the files, the user needs no access to the CronJob.
-        warnings.append(f"Warning: Cannot read the installed CronJob. {error}")
+        notes.append(f"Cannot read the installed CronJob. {error}")
         objects, applies = [], False
     deployed = manifest.read_deployed(objects)
     variables = run.merge_cronjob(manifest.read_variables(objects[0], deployed) if objects else {})
@@ -89,11 +92,11 @@ def choose_target(run: Run, interview: Interview, stores: Sequence[StoreSpec]) -
         question = "Image of the CronJob, with the packages for Google, Azure or age"
         # Without a terminal, only check mode goes on.
         variables[IMAGE] = interview.require(IMAGE, question) or IMAGE
-    service = _choose_service(run, warnings)
-    return Target(place, applies, variables, deployed, warnings, service)
+    service = _choose_service(run, notes)
+    return Target(place, applies, variables, deployed, notes, service, risks)
 
 
-def _choose_service(run: Run, warnings: list[str]) -> str:
+def _choose_service(run: Run, notes: list[str]) -> str:
     """Return the leader's Service if it can select a pod, which takes service_registration. Else that of all pods."""
     pods = run.admin["kubernetes"]
     kubectl, active = open_kubectl(pods), f"{pods['statefulset']}-active"
@@ -102,7 +105,7 @@ def _choose_service(run: Run, warnings: list[str]) -> str:
         service = kubectl.get("service", active, schema=dict)
         pod = kubectl.get("pod", host.partition(".")[0], schema=dict)
     except KubectlError as error:
-        warnings.append(f"Warning: Cannot check that the Service {active} leads to a pod. {error}")
+        notes.append(f"Cannot check that the Service {active} leads to a pod. {error}")
         return active
     selector = get_field(service, "spec", "selector") or {}
     labels = get_field(pod, "metadata", "labels") or {}
@@ -116,20 +119,24 @@ def _ask_to_apply(run: Run, interview: Interview, place: str) -> bool:
         return to_bool(run.settings.apply)
     if run.check_mode:
         return True
-    return ask_to_apply(partial(interview.ask, is_secret=False), "the snapshot CronJob", place)
+    offer = f"Apply the snapshot CronJob in {place}? With no, this only writes its files."
+    return bool(confirm(partial(interview.ask, is_secret=False), offer))
 
 
-def _check_chart_agent(kubectl: Kubectl, pods: Mapping[str, str], stores: Sequence[StoreSpec]) -> list[str]:
+def _check_chart_agent(
+    kubectl: Kubectl, pods: Mapping[str, str], stores: Sequence[StoreSpec], notes: list[str]
+) -> list[Risk]:
     """The snapshot agent of OpenBao's chart deletes every old object at its S3_URI."""
     kubectl = replace(kubectl, namespace=pods["namespace"])
     try:
         configmap = kubectl.get("configmap", f"{pods['statefulset']}-snapshot", schema=dict) or {}
     except KubectlError as error:
-        return [f"Warning: Cannot check whether the chart has a snapshot agent of its own. {error}"]
+        notes.append(f"Cannot check whether the chart has a snapshot agent of its own. {error}")
+        return []
     uri = configmap.get("data", {}).get("S3_URI", "").rstrip("/")
-    return [
-        f"Warning: The chart's own snapshot agent deletes old objects in {uri}, which includes {label}. "
-        "Set snapshotAgent.enabled=false in the Helm values, or give that agent a separate prefix."
-        for label in sorted({store.label for store in stores})
-        if uri and f"{label}/".startswith(f"{uri}/")
-    ]
+    shared = sorted({store.label for store in stores if uri and f"{store.label}/".startswith(f"{uri}/")})
+    if not shared:
+        return []
+    text = f"The chart's own snapshot agent deletes old objects in {uri}, which includes {', '.join(shared)}."
+    fix = Fix("Set snapshotAgent.enabled=false in the Helm values, or give that agent a separate prefix.")
+    return [Risk("chart_agent_deletes_snapshots", text, fix)]

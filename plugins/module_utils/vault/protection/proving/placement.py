@@ -80,6 +80,14 @@ def _select_provers(run: Run, placement: Placement) -> Placement:
     return placement.without_proof("vault_restore_test_verify is false")
 
 
+def wants_restore_test(run: Run) -> bool:
+    """Return False if the user's settings leave no host on which this run may restore a snapshot."""
+    if not (run.testers or run.settings.test_on_nodes):
+        return False
+    tests = [run.read_restore_test(host) for host in run.testers or run.agents]
+    return not tests or any(test.verify and test.state != "absent" for test in tests)
+
+
 def find_refusal(run: Run, host: Host) -> str:
     """Return the setting with which the user keeps the restore test off a host, or ""."""
     return "vault_restore_test_state is absent" if run.read_restore_test(host).state == "absent" else ""

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from contextlib import ExitStack
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -16,6 +17,7 @@ from ....base.text_files import select_certificates
 from ....vault_api.own_objects import CANARY
 from ....vault_api.pods.server import read_pod_server
 from ....vault_api.pods.statefulset import open_statefulset
+from ...deployment import first_runs
 from ...proof import restore_test
 from ...proof.host_escrow import make_escrow
 from ...sandbox import bubblewrap as sandbox
@@ -24,6 +26,7 @@ from ...sandbox.pod_loan import Loan, copy_programs, open_program_directory
 from ...stores import open_store
 from ..host import Server
 from . import proof
+from .key_shares import Ask, make_with_right_shares
 from .proof import Verdict
 
 
@@ -48,7 +51,7 @@ def observe_pod(pods: Mapping[str, Any], product: str | None, environ: Mapping[s
     return settings, obstacle and f"the controller {obstacle}"
 
 
-def prove(request: Mapping[str, Any], controller: proof.Node, environ: Mapping[str, str]) -> Verdict:
+def prove(request: Mapping[str, Any], controller: proof.Node, environ: Mapping[str, str], ask: Ask) -> Verdict:
     """Return the verdict of `proof.prove` with a pod's program and seal, followed by that of the escrow."""
     with ExitStack() as stack:
         try:
@@ -59,18 +62,22 @@ def prove(request: Mapping[str, Any], controller: proof.Node, environ: Mapping[s
             node = loan.add_seal(stack, loan.add_programs(NodeOptions(), directory), environ)
         except (CustodesError, OSError) as error:
             return Verdict(f"Not proven: {error}", has_failed=True)
-        verdicts = [proof.prove(request, controller, environ, node)]
+        verdict = proof.prove(request, controller, environ, node)
         if request["escrow"]:
-            verdicts.append(_make_escrow(request, node, directory, environ))
-    text = mask_values(" ".join(one.text for one in verdicts), loan.secrets)
-    return Verdict(text, verdicts[0].is_proven, any(one.has_failed for one in verdicts))
+            make = partial(_make_escrow, request["store"], node, directory, environ)
+            escrow = make_with_right_shares(make, request["escrow"], ask)
+            verdict = Verdict(
+                f"{verdict.text} {escrow.text}", verdict.is_proven, verdict.has_failed or escrow.has_failed
+            )
+    return verdict._replace(text=mask_values(verdict.text, loan.secrets))
 
 
-def _make_escrow(request: Mapping[str, Any], node: NodeOptions, directory: Path, environ: Mapping[str, str]) -> Verdict:
-    store = request["store"]
+def _make_escrow(
+    store: Mapping[str, Any], node: NodeOptions, directory: Path, environ: Mapping[str, str], request: Mapping[str, Any]
+) -> first_runs.Verdict:
     try:
         settings = restore_test.Settings([open_store(store)], node, [CANARY], 100, directory / "state", None)
-        name = make_escrow(settings, store, request["escrow"], environ)["name"]
+        name = make_escrow(settings, store, request, environ)["name"]
     except (CustodesError, OSError) as error:
-        return Verdict(f"No escrow snapshot was made: {error}", has_failed=True)
-    return Verdict(f"Escrow snapshot: {name}. With the recovery key shares, it opens every later snapshot.")
+        return first_runs.Verdict(f"No escrow snapshot was made: {error}", has_failed=True)
+    return first_runs.Verdict(f"Escrow snapshot: {name}. With the recovery key shares, it opens every later snapshot.")

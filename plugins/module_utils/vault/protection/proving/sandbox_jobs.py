@@ -58,9 +58,9 @@ def _survey(host: SandboxHost, _options: Options) -> Options:
 def _equip(host: SandboxHost, options: Options) -> Options:
     changes: list[str] = []
     if host.is_node:
-        changes, warnings = install_bubblewrap(_run_with_environment)
+        changes, problems = install_bubblewrap(_run_with_environment)
         if obstacle := find_obstacle():
-            raise RestoredNodeError(" ".join([f"Cannot set up the sandbox: {obstacle}.", *warnings]))
+            raise RestoredNodeError(" ".join([f"Cannot set up the sandbox: {obstacle}.", *problems]))
     if "wheels" in options:
         changes += install_wheels(options["wheels"], INTERPRETER, run_program)
     return {"changed": bool(changes)}
