@@ -71,5 +71,5 @@
         env: "{{ lab_estate.environment }}"
         answers: "{{ item }}"
       # The second run fails if it asks.
-      loop: [{To end the backups: prod}, {}]
+      loop: [{Type yes to continue: "yes"}, {}]
       when: lab_extra

@@ -15,7 +15,7 @@ options:
   _terms:
     description:
       - V(sources) for the option of the review, which has secrets, or V(summary) for lines without them.
-      - V(kit_advice) for a line if the recovery kit on the controller lacks a backend of the inventory.
+      - V(kit_advice) for the backends of the inventory that the kit on the controller lacks. The run also gets a note.
     type: list
     elements: str
     required: true
@@ -34,6 +34,7 @@ _raw:
   elements: list
 """
 
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
@@ -45,9 +46,13 @@ from ansible_collections.custodes.security_dr.plugins.filter.controller_path imp
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import audit_sources
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.audit_sources import KIT_VARIABLE
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.commands import format_playbooks
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix, Note
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import evaluate
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.audit_shipping import read_shipping
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import choose_directory
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import list_inventories
 
 
 class LookupModule(LookupBase):  # type: ignore[misc]
@@ -57,7 +62,7 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         """Return one list."""
         of_inventory, problems = read_shipping(variables)
         if terms[0] == "kit_advice":
-            return [_advise_on_kit(Path(controller_path(choose_directory(variables))), of_inventory)]
+            return [_advise_on_kit(variables, of_inventory)]
         of_kit = evaluate(self._templar, KIT_VARIABLE) if KIT_VARIABLE in variables else None
         shipping = audit_sources.merge(of_inventory, of_kit)
         backends = audit_sources.list_sources(shipping)
@@ -71,16 +76,26 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         return [[*lines, *problems]]
 
 
-def _advise_on_kit(path: Path, shipping: audit_sources.Shipping) -> list[str]:
+def _advise_on_kit(variables: Mapping[str, Any], shipping: audit_sources.Shipping) -> list[str]:
     """Only protect_vault has the kit's password, so it must add the backends that the inventory has gained since."""
+    path = Path(controller_path(choose_directory(variables)))
     try:
         saved = read_public_variables(path).get(KIT_VARIABLE, {})
     except FileError:
         return []
     known = {backend["url"] for backend in saved.get("backends", ())}
-    if all(backend["url"] in known for backend in shipping["backends"]):
-        return []
-    return [f"The recovery kit {path} lacks a log backend, which review_lost_window needs. Run protect_vault again."]
+    missing = [backend["name"] for backend in shipping["backends"] if backend["url"] not in known]
+    if missing:
+        text = f"The recovery kit {path} lacks a log backend, which review_lost_window needs: {', '.join(missing)}."
+        advice = (
+            "The kit's protect-vault.yml cannot add it, because only your inventory has it. "
+            "With an administrator's token, and with the secrets that you have passed to this run, run:"
+        )
+        command = format_playbooks(
+            "protect_vault", inventory=list_inventories(variables), vault_kit_directory=str(path)
+        )
+        run_state.report(Note(text, Fix(advice, command)))
+    return missing
 
 
 def _list_copies(*, has_backends: bool) -> list[dict[str, str]]:

@@ -19,11 +19,16 @@ from ansible_collections.custodes.security_dr.plugins.action.internal.vault_reco
     VaultCipher,
     build_request,
 )
-from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit_info import read_kit
+from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit_info import (
+    read_kit,
+    read_public_variables,
+)
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks import runner
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import audit_sources
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.commands import format_playbooks
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix, Note
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit import copies
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.directory import open_kit, write_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.location import find_kit
@@ -144,6 +149,16 @@ class CurrentKit:
         in_kit = read_kit(self.path, cipher, options["cluster_id"])["variables"]
         shipping = audit_sources.merge(current, in_kit.get(audit_sources.KIT_VARIABLE))
         return {audit_sources.KIT_VARIABLE: shipping} if shipping["backends"] else {}, problems
+
+    def advise_on_backends(self) -> list[Note]:
+        """Return a note if a run inside the kit has left it without log backends. Raises FileError."""
+        if not self.is_inside or audit_sources.KIT_VARIABLE in read_public_variables(self.path):
+            return []
+        text = "The kit has no log backend for review_lost_window, and the kit's own inventory cannot name one."
+        command = format_playbooks("protect_vault", inventory=["INVENTORY"], vault_kit_directory=str(self.path))
+        return [
+            Note(text, Fix("If the nodes ship their logs, run this outside of the kit, with your inventory:", command))
+        ]
 
     def advise_on_copies(self, password: str, before: Mapping[str, str]) -> list[str]:
         """Return what the user must do with the copies that have the fingerprint `before`. Raises CustodesError."""

@@ -36,10 +36,13 @@ def test_a_kit_that_would_be_lost_is_refused_before_the_first_change(world, vari
 @pytest.fixture(scope="module")
 def protected(world):
     """On a terminal, this run asks for a heartbeat and for the key shares."""
-    return check(world.run_job("protect_vault", **LASTING, **world.protection))
+    return world.run_job("protect_vault", **LASTING, **world.protection)
 
 
-def test_the_protection_skips_the_optional_questions(world, protected):
+def test_the_protection_asks_nothing_and_leaves_only_the_proof_open(world, protected):
+    assert protected.rc != 0
+    assert "The run has 1 open point" in world.read_events()
+    assert "unseal key shares" in world.read_events()
     assert world.list_snapshots()
     assert_events_have_no_secret(world)
 

@@ -37,6 +37,7 @@ def test_takes_over_files_that_were_applied_by_hand_and_removes_them(kubernetes,
         variables = {
             "vault_kubernetes": namespace,
             "vault_kit_password": "the password",
+            "vault_key_shares": [],
             "vault_store": f"s3://{lab.moto.create_bucket('protected')}/prod?endpoint_url={lab.moto.endpoint}",
             "vault_store_credentials": {"access_key": lab.moto.access_key, "secret_key": lab.moto.secret_key},
         }

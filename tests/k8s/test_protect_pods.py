@@ -83,7 +83,7 @@ def protect_twice(operator, moto):
     )
     assert count_changes(first)
     assert "Proven" in first.output, first.output
-    assert "Warning:" not in first.output, first.output
+    assert not re.search("The kit.s chart|Cannot (check|read|record)", first.output), first.output
     assert any("/escrow/" in key for key in list_snapshots(moto)), first.output
     second = operator.protect()
     assert not count_changes(second), second.output

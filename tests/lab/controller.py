@@ -39,7 +39,8 @@ def _replace_code(world):
 
 
 def _run_job(world, playbook):
-    variables = world.protection if playbook == "protect_vault" else world.answers
+    protection = {**world.protection, "vault_key_shares": []}
+    variables = protection if playbook == "protect_vault" else world.answers
     return check(world.run_job(playbook, **LASTING, **variables)).output
 
 

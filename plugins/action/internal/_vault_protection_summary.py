@@ -151,6 +151,7 @@ class ActionModule(Action):
             result = self._write_with_namespace(kit, self._cronjob, summary.remarks)
         else:
             result = kit.write(plan.kit_password, plan.kit, check_mode=self._task.check_mode)
+            summary.remarks += [] if self._task.check_mode else kit.advise_on_backends()
         summary.remarks += map(Note, result["notes"])
         summary.achievements.append(f"The recovery kit is in {result['path']}.")
         summary.next_steps += map(Fix, kit.advise_on_copies(plan.kit_password, plan.kit_before))

@@ -96,8 +96,13 @@ password and enough key shares can read every secret.
 The kit's login to Vault {login}.
 A playbook that writes to a running cluster therefore asks for your token.
 {spare}{store_key}
-Run `protect-vault.yml` after a change of the Vault version, the nodes, the store or the CA. It updates this directory,
+Run `protect-vault.yml` after a change of the Vault version, the store or the CA. It updates this directory,
 and reports when you must replace your copies. Put your own variables in `group_vars/all/local.yml`, which it keeps.
+
+That playbook knows only the kit's inventory. After a change of the nodes or of the log backends, run this command
+outside of the kit, with your own inventory:
+
+    ansible-playbook -i INVENTORY custodes.security_dr.protect_vault -e vault_kit_directory=KIT
 """
 _SANDBOX = """\
 `prove-vault.yml` and the restore of a deleted secret to the running cluster ask for key shares. They restore a snapshot

@@ -42,6 +42,17 @@ def test_the_kit_knows_its_password_until_a_rekey(kit):
     assert (kit.list_takeover_gaps(), kit.list_takeover_gaps("new")) == ([Gap.PASSWORD], [Gap.SPARE_LOGIN])
 
 
+def test_a_run_inside_the_kit_says_that_it_cannot_add_a_log_backend(kit, variables):
+    (note,) = kit.advise_on_backends()
+    assert f"vault_kit_directory={kit.path}" in note.fix.command
+    variables["hostvars"]["vault-1"] = {
+        **HOSTS["vault-1"],
+        "fluent_bit_primary": {"type": "opensearch", "host": "a.test"},
+    }
+    kit.write("password", asdict(REQUEST))
+    assert kit.advise_on_backends() == []
+
+
 def test_the_server_corrects_the_inventory_but_not_the_users_command(kit, variables):
     own = {"vault_recovery_stop_command": "drain-and-stop"}
     outdated = describe_server("https://old:8200", {"service": "old", "node_id": "old"})

@@ -62,7 +62,7 @@ def run(kit, *arguments):
 
 
 @pytest.mark.parametrize("playbook", ["recover-vault.yml", "protect-vault.yml"])
-def test_the_playbook_warns_that_the_backups_have_moved_back(kit, playbook):
+def test_the_playbook_reports_that_the_backups_have_moved_back(kit, playbook):
     assert "The backups have moved back" in run(kit, playbook)
 
 

@@ -75,10 +75,8 @@ def test_an_installed_image_stays_until_the_variable_is_emptied(objects):
 
 
 def test_asks_for_an_image_only_for_compiled_packages():
-    assert (choose("own").variables.get(IMAGE), choose("own", {**STORE, "type": "gcs"}).variables[IMAGE]) == (
-        None,
-        "own",
-    )
+    assert choose("own", vault_protect_apply=False).variables.get(IMAGE) is None
+    assert choose("own", {**STORE, "type": "gcs"}, vault_protect_apply=False).variables[IMAGE] == "own"
 
 
 @pytest.mark.parametrize(

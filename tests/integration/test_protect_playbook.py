@@ -1,0 +1,91 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Type the commands that lead to protect_vault. The node is real and gets no agent, and the bucket is simulated."""
+
+import json
+import re
+import subprocess
+
+import pytest
+import yaml
+from lab.operator_shell import create_home
+
+PROTECT = "ansible-playbook -i inventory.yml custodes.security_dr.protect_vault"
+BACKEND = {"type": "opensearch", "host": "localhost", "port": 9200}
+"""The kit only saves this address."""
+ADVISE = """
+- hosts: localhost
+  gather_facts: false
+  tasks:
+    - set_fact: {lacks: "{{ lookup('custodes.security_dr._audit_sources', 'kit_advice') }}"}
+    - custodes.security_dr._report: {end: job}
+"""
+
+
+class Operator:
+    def __init__(self, lab, cluster, home):
+        self.home, self.kit, moto = home, home / "the kit", lab.moto
+        self.environment = create_home(home, has_collection=True) | {
+            "VAULT_ADDR": cluster.addresses[0],
+            "VAULT_CACERT": str(cluster.ca_file),
+            "VAULT_TOKEN": cluster.root_token,
+            "AWS_ACCESS_KEY_ID": "dummy",
+            "AWS_SECRET_ACCESS_KEY": "dummy",
+        }
+        (home / "inventory.yml").write_text(lab.inventory(cluster).read_text())
+        (home / "password").write_text("the password")
+        (home / "advise.yml").write_text(ADVISE)
+        (home / "group_vars/all").mkdir(parents=True)
+        self.set(
+            "vault",
+            vault_store=f"s3://{moto.create_bucket('advised')}/prod?endpoint_url={moto.endpoint}",
+            vault_store_credentials={"access_key": moto.access_key, "secret_key": moto.secret_key},
+            vault_kit_password="the password",
+            vault_snapshot_hosts=[],
+        )
+
+    def set(self, file, **variables):
+        (self.home / f"group_vars/all/{file}.yml").write_text(json.dumps(variables))
+
+    def run(self, command, cwd=None, exit_code=0):
+        pipes = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
+        shell = ["sh", "-c", command]
+        finished = subprocess.run(shell, cwd=cwd or self.home, env=self.environment, text=True, check=False, **pipes)
+        assert finished.returncode == exit_code, finished.stdout
+        return finished.stdout
+
+    def list_backends(self):
+        variables = yaml.safe_load((self.kit / "group_vars/all/cluster.yml").read_text())
+        return [backend["url"] for backend in variables.get("vault_kit_audit_shipping", {}).get("backends", ())]
+
+
+@pytest.fixture(scope="module")
+def operator(lab, tmp_path_factory):
+    cluster = lab.cluster("advised", nodes=1, awskms=False)
+    cluster.initialize(wait_voters=False)
+    operator = Operator(lab, cluster, tmp_path_factory.mktemp("advised") / "home")
+    operator.first_screen = operator.run(f"""{PROTECT} -e '{{"vault_kit_directory": "the kit"}}'""")
+    yield operator
+    cluster.stop()
+
+
+def test_a_run_without_a_heartbeat_succeeds_and_shows_its_result_once(operator):
+    screen = operator.first_screen
+    assert [screen.count(text) for text in ("DISASTERS", "Notes:", "Nobody is notified", "WARNING")] == [1, 1, 1, 0]
+
+
+def test_the_printed_command_adds_the_log_backends_to_the_kit(operator):
+    operator.set("logs", fluent_bit_primary=BACKEND)
+    advise = """ansible-playbook -i inventory.yml advise.yml -e '{"vault_kit_directory": "the kit"}'"""
+    (command,) = re.findall(r"(?m)^ +(ansible-playbook .*)", operator.run(advise))
+    assert operator.list_backends() == []
+    operator.run(command)
+    assert len(operator.list_backends()) == 1
+    assert "protect_vault" not in operator.run(advise)
+
+
+def test_a_removal_without_a_terminal_prints_the_setting_that_works(operator):
+    removal = f"{PROTECT} -e vault_protect_state=absent"
+    setting = re.search(r"add: (-e vault_protect_confirm=[\w-]+)", operator.run(removal, exit_code=2))[1]
+    assert "has no backups now" in operator.run(f"{removal} {setting}")
