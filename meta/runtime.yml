@@ -79,8 +79,6 @@ plugin_routing:
       action_plugin: custodes.security_dr.internal._reporting
     internal.trust_store_configmap:
       action_plugin: custodes.security_dr.internal._reporting
-    internal.vault_protection_host_info:
-      action_plugin: custodes.security_dr.internal._reporting
     alert_receiver_info:
       action_plugin: custodes.security_dr.internal._reporting
     ca_issuer:

@@ -29,13 +29,12 @@
       register: __custodes_start
       tags: always
 
-    - name: Note that the recovery kit lacks a backend
-      custodes.security_dr._report:
-        note: "{{ __log_pipeline_kit_advice | join(' ') }}"
-      vars:
-        __log_pipeline_kit_advice: "{{ lookup('custodes.security_dr._audit_sources', 'kit_advice') }}"
+    # The lookup adds the note, which has a command.
+    - name: Find the backends that the recovery kit lacks
+      ansible.builtin.set_fact:
+        __log_pipeline_not_in_kit: "{{ lookup('custodes.security_dr._audit_sources', 'kit_advice') }}"
       run_once: true # noqa: run-once[task]
-      when: fluent_bit_state | default('present') != 'absent' and __log_pipeline_kit_advice | length > 0
+      when: fluent_bit_state | default('present') != 'absent'
 
 - name: Deploy the log pipeline
   # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.

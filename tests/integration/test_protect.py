@@ -202,7 +202,7 @@ class User:
         }
         login = access.issue_login(self.root, "snapshot")
         report = run_job({**config, "vault": {**vault, **login}, "state_directory": str(directory)}, {})
-        assert report.ok, report.problem
+        assert report.outcome.is_success, report.outcome.explain()
         return report
 
     def list_objects(self):
@@ -296,7 +296,7 @@ def test_a_wrong_unseal_share_is_asked_for_again(user, is_root):
 def test_each_login_does_its_job_and_nothing_else(user, tmp_path):
     user.root.request("POST", "app/data/db", json={"data": {"password": "secret"}})
     result = user.protect()
-    assert not any("permission" in warning.lower() for warning in user.back_up(result, tmp_path).warnings)
+    assert not any("permission" in str(remark).lower() for remark in user.back_up(result, tmp_path).remarks)
     recovery = user.log_in(user.kit["vault_recovery_auth"])
     assert check_secret(recovery, CANARY).readable
     assert recovery.request("GET", "app/metadata/db")["data"]["current_version"]
@@ -507,7 +507,7 @@ class Pki:
             labels = dict(re.findall(r'(\w+)="(.*?)"', text))
             key = " ".join(filter(None, map(labels.get, ("mount", "issuer", "role"))))
             samples.setdefault(name, {})[key] = float(value)
-        return [warning for warning in report.warnings if "PKI" in warning], samples
+        return [remark for remark in report.remarks if "PKI" in remark.text], samples
 
     def assess(self, login):
         findings = assess(self.user.root.connection, login, {})["findings"]

@@ -58,9 +58,13 @@ class ActionModule(Action):
             for store in plan.get("former_stores", ()):
                 run_state.report(OpenPoint(explain_missing_note(identify(store).label, "The kit is incomplete.")))
             return {"changed": False, "problem": f"The kit lacks the current servers. {message}"}
+        for host, reason in saved.unsaved.items():
+            # The host's own step has reported a server that no kit can hold.
+            if not results[host].get("reason"):
+                run_state.report(OpenPoint(f"The kit lacks this server. {reason}"), host=host)
         for gap in saved.list_gaps():
             run_state.report(Note(f"The saved servers are not complete. A recovery leaves this step to you: {gap}"))
-        return {"changed": written["changed"], "notes": written["notes"], "record": record, "unsaved": saved.unsaved}
+        return {"changed": written["changed"], "notes": written["notes"], "record": record}
 
 
 def _note_moves(plan: dict[str, Any], record: dict[str, Any]) -> dict[str, Any]:

@@ -40,7 +40,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
     Backups,
     Results,
     Summary,
-    describe_unsaved,
     report_run,
     summarize,
 )
@@ -124,7 +123,7 @@ class ActionModule(Action):
         servers = to_plain(self._variables.get(Registered.SERVERS.value, {}))
         if "problem" in servers:
             summary.remarks.append(OpenPoint(servers["problem"]))
-        summary.remarks += map(Note, [*describe_unsaved(servers), *servers.get("notes", ())])
+        summary.remarks += map(Note, servers.get("notes", ()))
         if self._find_state() is Backups.NOT_APPLIED and self._cronjob:
             summary.next_steps.append(CronJob.from_dict(self._cronjob).describe_next_step())
         return summary

@@ -9,6 +9,7 @@ import base64
 import os
 from collections.abc import Mapping
 from dataclasses import asdict
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -70,10 +71,11 @@ class ActionModule(Action):
                 return self._prepare(options)
             verdict = self._prove({**options, "key_shares": []} if self._task.check_mode else options)
             shares = options["key_shares"] or options.get("escrow", {}).get("key_shares")
-            text = _hide(verdict.text, options["store"], [shares, options["login"].get("secret_id")])
+            redact = partial(_hide, options=options["store"], secrets=[shares, options["login"].get("secret_id")])
             return {
                 **verdict._asdict(),
-                "text": text,
+                "text": redact(verdict.text),
+                "remarks": [{**remark, "text": redact(remark["text"])} for remark in verdict.remarks],
                 "changed": verdict.is_proven and bool(shares or options.get("pods")),
             }
         finally:

@@ -12,7 +12,6 @@ import shutil
 import subprocess
 import time
 from collections import deque
-from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import IO, Any, ClassVar, Optional
@@ -129,12 +128,6 @@ class Kubectl:
             f"{text.rstrip('.?')}.{advice}",
             reason,
         )
-
-
-def ask_to_apply(ask: Callable[[str], Optional[str]], objects: str, place: str) -> bool:
-    """Return whether the operator agrees. `ask` returns None if there is no terminal, which means no."""
-    answer = ask(f"Apply {objects} in {place}? With no, this only writes its files (yes/no)") or ""
-    return answer.strip().lower() in ("y", "yes")
 
 
 def explain_failure(output: str, role: str) -> tuple[str, str, str]:

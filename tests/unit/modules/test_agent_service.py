@@ -67,11 +67,9 @@ def test_hides_webhook_secrets_but_not_findings(run: Runner, host: FakeHost) -> 
 
 
 @pytest.mark.parametrize(("kind", "count"), [("opsgenie", 1), ("jsm", 0)])
-def test_warns_that_opsgenie_ends(run, monkeypatch, kind, count):
-    warnings = []
-    monkeypatch.setattr(AnsibleModule, "warn", lambda _self, text: warnings.append(text))
-    run(config={"delivery": {"destinations": [{"name": "pager", "type": kind, "token": "t0ken"}]}})
-    assert sum("pager" in text and "jsm" in text for text in warnings) == count
+def test_notes_that_opsgenie_ends(run, kind, count):
+    result = run(config={"delivery": {"destinations": [{"name": "pager", "type": kind, "token": "t0ken"}]}})
+    assert sum("pager" in one["text"] and "jsm" in one["text"] for one in result.get("remarks", ())) == count
 
 
 def test_does_not_log_secrets_on_the_host(run: Runner, monkeypatch: pytest.MonkeyPatch, host: FakeHost) -> None:

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.exporter import DEFAULT_DIRECTORY
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import OpenPoint
 from ansible_collections.custodes.security_dr.plugins.module_utils.services.desired_state import DesiredState, Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.services.metrics_directory import follow_exporter
 from ansible_collections.custodes.security_dr.plugins.module_utils.services.service import Service
@@ -59,7 +60,7 @@ def test_an_installed_service_follows_the_exporter_and_stays_while_it_is_down(in
     assert install(COMMUNITY)[0] == COMMUNITY
     for read in (COMMUNITY, None):
         directory, outcome = install(read)
-        assert (directory, outcome.changes, outcome.warnings) == (COMMUNITY, [], [])
+        assert (directory, outcome.changes, outcome.remarks) == (COMMUNITY, [], [])
     assert install(DEFAULT_DIRECTORY)[0] == DEFAULT_DIRECTORY
 
 
@@ -75,8 +76,8 @@ def test_the_directory_that_a_release_has_found_stays_while_the_exporter_is_down
     old = json.loads((samples / "detect.json").read_text())
     config = {**old, "metrics_file": f"{DEFAULT_DIRECTORY}/host_detection.prom"}
     desired = DesiredState("detect", "", None, config, {}, {service: "[Service]\n", "custodes-detection.timer": ""})
-    upgraded, warnings = follow_exporter(desired, Host(str(tmp_path)))
-    assert (upgraded.config, warnings) == (old, [])
+    upgraded, remarks = follow_exporter(desired, Host(str(tmp_path)))
+    assert (upgraded.config, remarks) == (old, [])
     assert f"\nReadWritePaths=-{COMMUNITY}\n" in upgraded.units[service]
 
 
@@ -94,11 +95,12 @@ def test_a_setting_wins_until_it_is_removed(install, setting):
         ("/etc/cron.d", "User=nobody\n", "vault_snapshot_metrics_directory"),
     ],
 )
-def test_an_exporter_without_a_usable_directory_causes_one_warning(install, read, options, fix):
+def test_an_exporter_without_a_usable_directory_causes_one_remark(install, read, options, fix):
     directory, outcome = install(read, options=options)
     assert directory == DEFAULT_DIRECTORY
-    assert [fix in warning for warning in outcome.warnings] == [True]
-    assert install(read, "", options)[1].warnings == []
+    assert [fix in remark.text for remark in outcome.remarks] == [True]
+    assert isinstance(outcome.remarks[0], OpenPoint) == bool(read)
+    assert install(read, "", options)[1].remarks == []
 
 
 @pytest.fixture

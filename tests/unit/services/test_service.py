@@ -15,6 +15,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ServiceError
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet.rollout import summarize_report
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.state.records import BY_DIRECTORY
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
 from ansible_collections.custodes.security_dr.plugins.module_utils.services import desired_state, service
 from unit.services.fake_host import CONFIG, CREDENTIALS, SERVICE, TIMER, UNITS, FakeHost, Killed, backdate
 
@@ -171,10 +172,10 @@ class TestPresent:
         assert result.changes == [f"unit {TIMER}", "timer restarted"]
         assert host.loaded[TIMER] == "[Timer]\nOnCalendar=hourly\n"
 
-    def test_systemd_output_about_units_becomes_a_warning(self, host: FakeHost) -> None:
+    def test_systemd_output_about_units_becomes_a_note(self, host: FakeHost) -> None:
         line = f"{host.root}/run/custodes-detect.new/units/{TIMER}:3: Unknown key name 'X', ignoring."
         host.stderr_by_program["systemd-analyze"] = f"{line}\n/lib/systemd/system/other.service:1: what is this\n"
-        assert make_service(host).install(build_agent).warnings == [f"{TIMER}:3: Unknown key name 'X', ignoring."]
+        assert make_service(host).install(build_agent).remarks == [Note(f"{TIMER}:3: Unknown key name 'X', ignoring.")]
 
 
 class TestVerify:

@@ -25,10 +25,11 @@ Feeder = Callable[[Sequence[str], str], tuple[int, str, str]]
 
 
 class Verdict(NamedTuple):
-    """A result for people."""
+    """A result for people. `remarks` are those of a restore test, in their form for JSON."""
 
     text: str
     has_failed: bool = False
+    remarks: Sequence[Mapping[str, str]] = ()
 
 
 def stage(run: CommandRunner, service: str) -> None:
@@ -58,7 +59,7 @@ def prove(run: CommandRunner, host: str) -> Verdict:
     report = _read_report(run)
     if report != previous and not report.get("problem"):
         text = f"Proven: {report['snapshot']} was restored on an isolated node on {host} in {report['seconds']} s."
-        return Verdict(" ".join([text, *report["warnings"]]))
+        return Verdict(text, remarks=report["remarks"])
     journal = read_last_run(run, service)
     if not status and SKIPPED in journal:
         return Verdict("")

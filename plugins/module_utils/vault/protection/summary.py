@@ -10,7 +10,7 @@ from dataclasses import dataclass, field, replace
 from enum import Enum
 from typing import Any, NamedTuple
 
-from ...report.model import Fix, Level, Note, Notice, OpenPoint, Remark, Report, Section, Verdict
+from ...report.model import Fix, Level, Note, Notice, OpenPoint, Remark, Report, Section, Verdict, load_remark
 from ..assessment.report import build_report
 
 Results = Mapping[str, Mapping[str, Any]]
@@ -61,6 +61,7 @@ def summarize(controller: Mapping[str, Any], installed: Results, verified: Resul
     is_proven = any(not proof["has_failed"] for proof in proofs) if proofs else bool(controller.get("is_proven"))
     summary = Summary(is_proven, remarks=list(map(OpenPoint, _describe_obstacles(installed))))
     for verdict in verdicts:
+        summary.remarks += map(load_remark, verdict.get("remarks", ()))
         is_missing = verdict is controller and not is_proven
         if verdict["has_failed"] or (is_missing and expects_proof):
             summary.remarks.append(OpenPoint(verdict["text"]))
@@ -105,13 +106,8 @@ def summarize_takeover(prepared: Mapping[str, Any], installed: Results, servers:
         problems.append("The agents are installed, but none has stored a snapshot.")
     # The recovery has changed much, even if the step with this message has not.
     problem = " ".join(filter(None, problems)).replace(" Nothing was changed.", "")
-    notes = [*prepared.get("notes", ()), *describe_unsaved(servers), *_describe_obstacles(installed)]
+    notes = [*prepared.get("notes", ()), *_describe_obstacles(installed)]
     return TakeoverSummary(snapshot, problem, notes)
-
-
-def describe_unsaved(servers: Mapping[str, Any]) -> list[str]:
-    """Return a line for each server that the result of _vault_kit_servers lacks."""
-    return [f"The kit lacks the server of {host}. {reason}" for host, reason in servers.get("unsaved", {}).items()]
 
 
 def _describe_obstacles(installed: Results) -> list[str]:

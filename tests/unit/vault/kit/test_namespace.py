@@ -119,7 +119,7 @@ def protect(kit, version="2.0.0", **variables):
     options = {"cluster_id": "1", "cluster_name": "prod", "variables": variables}
     options, notes = saved_namespace.capture(options, CRONJOB, secret, namespace.recall_namespace(kit), parse, version)
     written = write_kit(kit, Request(**options), Cipher(), kit.parent / "source", check_mode=False)
-    return SimpleNamespace(**options, notes=" ".join(notes), changed=written["changed"])
+    return SimpleNamespace(**options, notes=" ".join(map(str, notes)), changed=written["changed"])
 
 
 def recover(kit, *, check_mode=False, facts=(), pods=(), answer=None, **options):
@@ -349,8 +349,8 @@ def test_the_release_of_a_rehearsal_does_not_pass_for_the_chart(cluster):
     assert "rehearsal" in str(release.check_rendering(Kubectl("copy"), "vault", installed, parse))
 
 
-def test_the_warnings_of_the_job_reach_the_controller(monkeypatch):
-    log = '{"changed": true, "problems": [], "warnings": ["No note."]}\n'
+def test_the_open_points_of_the_job_reach_the_controller(monkeypatch):
+    log = '{"changed": true, "problems": [], "remarks": [{"text": "No note."}]}\n'
     monkeypatch.setattr(record.job, "run_agent", lambda _kubectl, _arguments, result, _text: re.match(result, log)[1])
     assert record.write_with_job(None, {}) == (True, ["No note."])
 

@@ -42,7 +42,7 @@ class Site(Estate):
     def stores(self, names):
         return [as_store(self.directory / name) for name in names]
 
-    def back_up_to(self, names, *, records=True, **variables):
+    def back_up_to(self, names, *, records=True, exit_code=0, **variables):
         """Run protect_vault and the agent's command. Return a copy of the kit."""
         plan = self.protect({"vault_store": self.stores(names), **variables}).controller
         kit = read_edition(self.kit_path)
@@ -53,7 +53,7 @@ class Site(Estate):
         if records:
             command = ["kit-record", f"--config={file}", f"--record={json.dumps(request)}"]
             out = io.StringIO()
-            assert cli.main(command, {"VAULT_TOKEN": "t"}, out) == 0
+            assert cli.main(command, {"VAULT_TOKEN": "t"}, out) == exit_code
             self.answer = json.loads(out.getvalue())
         return kit
 
@@ -112,9 +112,9 @@ def test_a_dropped_store_is_no_move_for_a_run_that_reads_the_other(site, tmp_pat
 def test_a_note_that_cannot_be_left_is_reported(site, tmp_path):
     site.back_up_to("a")
     shutil.rmtree(tmp_path / "a")
-    site.back_up_to("b")
-    [warning] = site.answer["warnings"]
-    assert str(tmp_path / "a") in warning
+    site.back_up_to("b", exit_code=1)
+    [remark] = site.answer["remarks"]
+    assert str(tmp_path / "a") in remark["text"]
 
 
 @pytest.mark.parametrize("playbook", ["protect", "protect_pods"])

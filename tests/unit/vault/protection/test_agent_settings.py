@@ -10,6 +10,7 @@ from datetime import UTC, datetime
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import OpenPoint
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.hosts.agent import specify_for_role
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.hosts.jobs import (
@@ -49,7 +50,7 @@ def test_vault_store_is_the_default_unless_the_agent_uses_the_default_directory(
     chosen = {**VARIABLES, "vault_store": "s3://b/prod"}
     agent = specify(chosen, {**FACTS, "configs": {"snapshot": {"destinations": installed}}})
     assert [store["type"] for store in agent.settings.destinations] == [expected]
-    assert any("ignores vault_store" in warning for warning in agent.warnings) == (expected == "filesystem")
+    assert any("ignores vault_store" in note for note in agent.notes) == (expected == "filesystem")
 
 
 def test_a_default_that_arrives_as_text_is_not_a_choice():
@@ -111,10 +112,13 @@ def test_another_node_proves_the_snapshot_if_one_has_no_sandbox_and_the_summary_
     unproven, proven = {"text": "Not proven.", "has_failed": False}, {"text": "Proven.", "has_failed": False}
     escrow = {"text": "Wrong shares.", "has_failed": True}
     summary = summarize(
-        unproven, {"b": {"sandbox_obstacle": "no bubblewrap"}}, {"c": {"proof": proven, "escrow": escrow}}
+        unproven,
+        {"b": {"sandbox_obstacle": "no bubblewrap"}},
+        {"c": {"proof": proven, "escrow": escrow}},
+        expects_proof=True,
     )
-    assert (summary.remarks, summary.failures) == (["Proven."], ["Wrong shares."])
-    assert "on b: no bubblewrap" in summary.warnings[0]
+    assert (summary.achievements, summary.remarks[1:]) == (["Proven."], [OpenPoint("Wrong shares.")])
+    assert "on b: no bubblewrap" in summary.remarks[0].text
 
 
 @pytest.mark.parametrize(

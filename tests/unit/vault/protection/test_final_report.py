@@ -58,6 +58,7 @@ def finish(monkeypatch, tmp_path, capsys):
         ({"proof": Verdict("Not proven."), "expects_proof": False}, "Notes: - Not proven.", False),
         ({"proof": Verdict("Not proven.")}, "Open points: - Not proven.", True),
         ({"proof": Verdict("Broken.", has_failed=True), "expects_proof": False}, "Open points: - Broken.", True),
+        ({"proof": PROVEN._replace(remarks=[OpenPoint("Not compared.").to_dict()])}, "Not compared.", True),
         ({"obstacle": "no bubblewrap"}, "Open points: - Neither a restore test", True),
     ],
 )

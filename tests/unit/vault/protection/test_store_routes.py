@@ -84,7 +84,7 @@ def test_an_unreachable_store_names_the_way_to_a_proxy():
 
 def test_a_bucket_that_refuses_the_controller_has_its_region(answers):
     answers += [(403, {"x-amz-bucket-region": "eu-west-1"}, b"")] * 2
-    assert buckets.prepare_bucket({"type": "s3", "bucket": "new"}, "", [], [].append)["region"] == "eu-west-1"
+    assert buckets.prepare_bucket({"type": "s3", "bucket": "new"}, "", [], len, print)["region"] == "eu-west-1"
 
 
 def test_a_conflict_ends_a_multipart_upload(answers):

@@ -91,9 +91,3 @@ def test_a_takeover_needs_every_agent_and_a_snapshot(prepared, installed, snapsh
 @pytest.mark.parametrize("servers", [{"problem": "No space"}, {"failed": True, "msg": "No space"}])
 def test_a_takeover_is_incomplete_if_the_kit_lacks_the_new_servers(servers):
     assert "No space" in summarize_takeover({}, {"a": {"snapshot": "new"}}, servers).problem
-
-
-def test_a_takeover_names_a_server_that_it_could_not_save():
-    [note] = summarize_takeover({}, {"a": {"snapshot": "new"}}, {"unsaved": {"node-4": "It has no unit."}}).notes
-    assert "node-4" in note
-    assert "It has no unit." in note

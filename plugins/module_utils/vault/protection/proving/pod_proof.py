@@ -66,10 +66,9 @@ def prove(request: Mapping[str, Any], controller: proof.Node, environ: Mapping[s
         if request["escrow"]:
             make = partial(_make_escrow, request["store"], node, directory, environ)
             escrow = make_with_right_shares(make, request["escrow"], ask)
-            verdict = Verdict(
-                f"{verdict.text} {escrow.text}", verdict.is_proven, verdict.has_failed or escrow.has_failed
-            )
-    return verdict._replace(text=mask_values(verdict.text, loan.secrets))
+            has_failed = verdict.has_failed or escrow.has_failed
+            verdict = verdict._replace(text=f"{verdict.text} {escrow.text}", has_failed=has_failed)
+    return Verdict(**mask_values(verdict._asdict(), loan.secrets))
 
 
 def _make_escrow(

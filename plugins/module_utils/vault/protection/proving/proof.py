@@ -42,11 +42,12 @@ class Node(Protocol):
 
 
 class Verdict(NamedTuple):
-    """The result for people. `has_failed` is True only if a restore was tried."""
+    """The result for people. `has_failed` is True only if a restore was tried, which gives the `remarks`."""
 
     text: str
     is_proven: bool = False
     has_failed: bool = False
+    remarks: Sequence[Mapping[str, str]] = ()
 
 
 def find_obstacle(product: Optional[str], node: Optional[Facts]) -> str:
@@ -95,7 +96,7 @@ def prove(
     text = f"Proven: {report['snapshot']} was restored on an isolated node{place} in {report['seconds']} s."
     if not node:
         text += " That host has read the store with the agent's access, so the kit's own access is not proven."
-    return Verdict(" ".join([text, *report["warnings"]]), is_proven=True)
+    return Verdict(text, is_proven=True, remarks=report["remarks"])
 
 
 def _restore(

@@ -34,7 +34,7 @@ class Account:
 
     def prepare(self, store=STORE, installed=()):
         self.said = []
-        return buckets.prepare_bucket(store, "", installed, self.said.append)
+        return buckets.prepare_bucket(store, "", installed, self.said.append, self.said.append)
 
     def attach_printed_policy(self):
         policy = json.loads(self.said[0][self.said[0].index("{") : self.said[0].rindex("}") + 1])
@@ -64,7 +64,7 @@ def test_the_printed_policy_leads_to_the_default_key_and_allows_a_later_lock(acc
 def test_a_fallback_from_the_default_key_is_reported(account, allowed):
     account.allowed = {*allowed, "s3:PutObject"}
     assert account.prepare()["server_side_encryption"] == "AES256"
-    assert "AES256" in account.said[-1]
+    assert "AES256" in account.said[-1].text
 
 
 def test_a_store_in_use_is_tested_only_if_it_changes(account):

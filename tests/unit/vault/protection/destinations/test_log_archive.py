@@ -10,6 +10,7 @@ from pathlib import PurePath
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, ProtectionError
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.outcome import Outcome
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.objective import Objective
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.deployment.first_runs import prove_log
@@ -190,6 +191,7 @@ def test_the_service_and_its_metrics_stay_only_if_a_rollback_returns_to_them(tmp
 )
 def test_the_summary_has_the_proof(status, output, text, fails):
     verdict = prove_log(lambda *_arguments: (status, output, ""), "a", "snapshot.json")
-    summary = summarize({"text": "", "has_failed": False}, {}, {"a": {"log_proof": verdict._asdict()}})
-    assert text in (summary.failures or summary.remarks)[-1]
-    assert bool(summary.failures) == fails
+    proven = {"text": "", "has_failed": False, "is_proven": True}
+    summary = summarize(proven, {}, {"a": {"log_proof": verdict._asdict()}}, expects_proof=True)
+    assert text in str((summary.remarks or summary.achievements)[-1])
+    assert bool(Outcome(summary.remarks).open_points) == fails
