@@ -42,12 +42,13 @@ def test_the_kit_knows_its_password_until_a_rekey(kit):
     assert (kit.list_takeover_gaps(), kit.list_takeover_gaps("new")) == ([Gap.PASSWORD], [Gap.SPARE_LOGIN])
 
 
-def test_a_run_inside_the_kit_says_that_it_cannot_add_a_log_backend(kit, variables):
+def test_a_run_inside_the_kit_says_that_it_cannot_add_a_log_backend(kit, variables, tmp_path):
+    variables["playbook_dir"] = str(tmp_path)
     (note,) = kit.advise_on_backends()
     assert f"vault_kit_directory={kit.path}" in note.fix.command
     variables["hostvars"]["vault-1"] = {
         **HOSTS["vault-1"],
-        "fluent_bit_primary": {"type": "opensearch", "host": "a.test"},
+        "fluent_bit_primary": {"type": "opensearch", "host": "a.test", "port": 9200},
     }
     kit.write("password", asdict(REQUEST))
     assert kit.advise_on_backends() == []

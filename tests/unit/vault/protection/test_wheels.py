@@ -96,6 +96,6 @@ def test_a_host_without_pip_gets_a_package_and_its_upgrade(publish, tmp_path):
 @pytest.mark.slow
 def test_a_wheel_with_another_hash_reaches_no_host(publish):
     publish(1, "0" * 64)
-    warnings = []
-    assert not wheels.Source(True, False, warnings.append).plan(HOST, PYTHON, LOCKED).wheels
-    assert "Cannot download" in warnings[0]
+    notes = []
+    assert not wheels.Source(True, False, notes.append).plan(HOST, PYTHON, LOCKED).wheels
+    assert "Cannot download" in notes[0].text
