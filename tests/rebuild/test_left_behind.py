@@ -3,6 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """A takeover without a terminal leaves the writes after a removed mount behind. Its command brings them back."""
 
+import re
+
 import pytest
 from lab.operator_shell import type_command
 from lab.sites import KIT_PASSWORD, check
@@ -22,13 +24,17 @@ def test_the_pasted_command_restores_every_stored_write(world):
     world.lose()
     stored = checks.list_stored_writes(world, writer)
     world.blank(1)
-    finished = check(world.start(*RECOVER, vault_recovery_takeover=True, **world.answers).finish())
+    options = {"vault_recovery_takeover": True, **world.answers}
+    refused = world.start(*RECOVER, **options).finish()
+    assert refused.rc == 2
+    [risk] = set(re.findall(r"custodes_accept_risks=(older_state:\S+\.snap)", refused.output))
+    finished = check(world.start(*RECOVER, custodes_accept_risks=risk, **options).finish())
     (host,) = world.hosts
     assert world.ask(host, "unused/0")["status"] == 200
 
     command = finished.record["newer_command"]
     assert command.startswith("ansible-playbook recover-vault.yml")
-    assert finished.output.index(command) < finished.output.index("RECOVERED")
+    assert finished.output.index(command) > finished.output.index("RECOVERED")
     answers = {
         "Vault password": KIT_PASSWORD,
         "token of the cluster to replace": world.token,
