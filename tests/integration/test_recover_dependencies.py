@@ -46,10 +46,10 @@ def test_recovery_handles_a_rekey_a_lost_audit_directory_and_an_interrupted_uplo
     # The lease of this token must not stop the recovery.
     client.read(origin.seed.canary_v1, wrap_ttl="2m")
     before = back_up(client, cluster.ca_file, tmp_path)
-    assert before.warnings == []
+    assert before.remarks == []
     new_keys = rekey(client, origin.keys, cluster.server.product == "OpenBao")
-    [warning] = back_up(client, cluster.ca_file, tmp_path).warnings
-    assert f"to {before.snapshot['name']}. Keep the previous key shares" in warning
+    [note] = back_up(client, cluster.ca_file, tmp_path).remarks
+    assert f"to {before.snapshot['name']}. Keep the previous key shares" in str(note)
     assert f'newest="{before.snapshot["name"]}"' in (tmp_path / "metrics.prom").read_text()
 
     # The server writes an uploaded snapshot to this directory.
@@ -102,7 +102,7 @@ def test_recovery_handles_an_expired_lease_a_newer_secret_id_and_a_quota(
     newer_login = {**recovery.settings.auth, **client.write(f"{RECOVERY_ROLE}/secret-id")["data"]}
     newer_login = {name: newer_login[name] for name in ("auth_method", "role_id", "secret_id")}
     rekey(client, origin.keys, cluster.server.product == "OpenBao")
-    assert "Keep the previous key shares" in " ".join(back_up(client, cluster.ca_file, tmp_path).warnings)
+    assert "Keep the previous key shares" in str(back_up(client, cluster.ca_file, tmp_path).remarks)
     max((tmp_path / "snapshots").glob("*.snap")).unlink()
 
     cluster.wipe_and_start()

@@ -97,11 +97,11 @@ def test_shamir_standby_restarts_alone_after_a_recovery_through_the_api(start, t
 
 @pytest.mark.extra
 @pytest.mark.parametrize("hosts", [False, True], ids=["only the API", "a command that stops nothing"])
-def test_missing_restart_is_an_open_point(start, tmp_path, monkeypatch, hosts):
+def test_missing_restart_is_an_open_point_if_the_run_has_tried_it(start, tmp_path, monkeypatch, hosts):
     monkeypatch.setattr(host_steps, "STOP_SECONDS", 0)
     origin = start(awskms=False, wait_voters=True)
     recovery = replace_data(origin, tmp_path, hosts=hosts, redundancy_timeout=120)
     recovery.set_commands(stop="true")
     finished = recovery.run()
-    assert (finished.rc, finished.record["redundant"]) == (2, None), finished.output
+    assert (finished.rc, finished.record["redundant"]) == (2 if hosts else 0, None), finished.output
     assert any("on all nodes" in action for action in finished.record["required_actions"])

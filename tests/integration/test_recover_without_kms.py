@@ -97,7 +97,7 @@ def test_the_last_write_comes_back_and_the_cluster_returns_to_a_kms(worlds, tmp_
     client.write(f"{namespace}later/secret", value="later")
     report = write(world, "first")
     assert (report.escrow_outdated, read_metric(world)) == (False, ["0"])
-    assert not [warning for warning in report.warnings if "escrow" in warning]
+    assert not [remark for remark in report.remarks if "escrow" in remark.text]
     row = world.assess()["seal_key_lost"]
     assert (row["verdict"], row["fix"], report.snapshot["name"] in row["why"]) == ("survives", "", True)
     stored = world.s3.s3().list_objects_v2(Bucket=world.store["bucket"])["Contents"]
@@ -123,13 +123,13 @@ def test_the_shares_of_its_day_open_later_snapshots_until_the_root_key_changes(w
     old_shares = world.shares
     world.rekeyed()
     first = write(world, "first")
-    assert (read_metric(world), "previous recovery key shares" in str(first.warnings)) == (["1"], True)
+    assert (read_metric(world), "previous recovery key shares" in str(first.remarks)) == (["1"], True)
     # These are the steps of the guide for compromised key shares.
     world.root_key_rotated()
     world.cluster.client().sys.rotate_encryption_key()
     write(world, "second")
     newest = write(world, "third")
-    assert (read_metric(world), "the root key" in str(newest.warnings)) == (["1"], True)
+    assert (read_metric(world), "the root key" in str(newest.remarks)) == (["1"], True)
     world.save("rotated")
 
     world.rewind("rotated")

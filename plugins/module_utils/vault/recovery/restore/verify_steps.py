@@ -8,6 +8,7 @@ from __future__ import annotations
 import shlex
 import time
 from contextlib import suppress
+from dataclasses import asdict
 
 from ....base.disk.files import read_json
 from ....base.errors import RecoveryError, VaultAuthError, VaultError, VaultMissedRestoreError, VaultUnreachableError
@@ -102,7 +103,12 @@ def wait_redundant(context: Context) -> None:
     lacks_restart = bool(context.state.get("restore")) and may_have_old_raft_keys(context.journal)
     postcheck = context.state.get("postcheck")
     if lacks_restart and postcheck and not context.settings.is_drill:
-        postcheck["problems"].append(RESTART_ACTION)
+        has_tried = bool(context.run.kubernetes) or len(context.run.hosts) >= len(context.nodes)
+        if has_tried:
+            postcheck["problems"].append(RESTART_ACTION)
+        else:
+            # Only the operator can restart a node that is not in the inventory.
+            postcheck.setdefault("fixes", []).append(asdict(Fix(RESTART_ACTION)))
     if lacks_restart and not problem:
         # Autopilot cannot know whether a node would get back into the cluster.
         context.record(REDUNDANCY_STEP, {"redundant": None})
