@@ -128,7 +128,9 @@ def test_the_view_shows_all_five_and_accepting_the_cron_job_leaves_the_key(fleet
     assert [row for row in rows if row[1] == "open"] == [(KEYS, "open", ["keyed"]), (CRON, "open", LIVING)]
 
     (cron_id,) = (row["id"] for row in before["findings"] if row["subject"] == CRON)
-    result = fleet.deploy(host_detection_accept=cron_id, host_detection_batchs=1, custodes_accept_risks="ignored:host_detection_batchs")
+    result = fleet.deploy(
+        host_detection_accept=cron_id, host_detection_batchs=1, custodes_accept_risks="ignored:host_detection_batchs"
+    )
     assert "Accepted risk: host_detection_batchs" in result.output
     assert result.rc != 0, "the dead host has not accepted it"
     shown = fleet.run("custodes.security_dr.assess_hosts", "--limit=!dead", env=use_defaults(fleet.directory))

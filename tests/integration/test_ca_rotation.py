@@ -227,7 +227,8 @@ def test_a_rotation_survives_failed_steps_and_a_kill(start_site: Callable[..., V
 
         # The new root is missing on the host, although its trust role succeeded.
         other_bundle = site.directory / "other.pem"
-        assert_refused(rotate.run(trust_store_bundles=[{"path": str(other_bundle)}]), "self-signed and not in")
+        misled = rotate.run(trust_store_bundles=[{"path": str(other_bundle)}], custodes_accept_risks="open_users")
+        assert_refused(misled, "self-signed and not in")
         assert site.pki.issuer("root-2").certificate.strip() in other_bundle.read_text()
         assert site.default_issuer_name() == "root-1"
 
