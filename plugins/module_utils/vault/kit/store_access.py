@@ -113,7 +113,7 @@ class StoreAccess:
         return _with_key(store, key)
 
     def _ask_key(self, store: Options, reason: str = "") -> Options:
-        key = {}
+        key: Options = {}
         bucket = store.get("bucket") or store.get("container")
         for name in QUESTIONS[store["type"]]:
             question = f"Enter the {name} for the bucket {bucket}, or nothing to skip it"

@@ -90,8 +90,8 @@ class Preparation:
         self._run.require(*plan.iter_risks(weakenings))
         if not self._run.check_mode:
             plan = self._apply(plan)
-            logins = self._issue_logins(plan)
-            work = self._describe(plan, logins, self._read_logins_since(logins))
+            valid = self._issue_logins(plan)
+            work = self._describe(plan, valid, self._read_logins_since(valid))
         self._run.report(*plan.iter_remarks())
         return work
 

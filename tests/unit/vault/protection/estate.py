@@ -88,7 +88,7 @@ def get_url(name):
 
 
 class Estate:
-    """`files` has what the last run has given to each host or to the namespace, `said` and `remarks` what it has shown."""
+    """`files` has what the last run has given to each host or to the namespace, and `said` its plan."""
 
     def __init__(self, directory: Path, monkeypatch):
         self.directory, self.kit_path = directory, directory / "vault-kit"
