@@ -8,6 +8,7 @@ from __future__ import annotations
 import grp
 import os
 import pwd
+import re
 import stat
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
@@ -19,7 +20,6 @@ from ...base.disk.service_paths import Permissions, ensure_directory
 from ...base.errors import FileError, ServiceError
 from ...base.host.journal import read_last_run
 from ...report.journal import parse_remarks
-from ...report.model import OpenPoint
 from ...services.desired_state import DesiredState, File
 from ...services.program import AGENT, Builder
 from ...services.service import CommandRunner, Outcome, Service
@@ -27,7 +27,7 @@ from ...vault_api.sites.record import STAGE_DIRECTORY
 from ..backup.state import STATE
 from ..node.agent.environment import INTERPRETER
 from ..node.agent.jobs import SnapshotJob
-from ..node.agent.messages import LOGIN_FAILED, OTHER_JOB
+from ..node.agent.messages import LOGIN_FAILED, OTHER_JOB, SNAPSHOT_DONE
 from ..node.agent.units import SNAPSHOT_USER, name_raft_log_service
 from .log_service import remove_log_service
 
@@ -99,15 +99,13 @@ class SnapshotService(Service):
             self._run(["systemctl", "start", service], {})
         status, _out, error = self._run(["systemctl", "start", service], {})
         journal = read_last_run(self._run, service)
-        reported = parse_remarks(journal)
-        # The installation goes on to restart and to prove the other jobs, so their earlier failure must not stop it.
-        remarks = [remark for remark in reported if not remark.text.startswith(OTHER_JOB)]
-        is_excused = remarks != reported and not any(isinstance(remark, OpenPoint) for remark in remarks)
-        if status and not is_excused:
+        # A run with an open point also fails, but its agent works, and must not be rolled back.
+        if status and not re.search(SNAPSHOT_DONE, journal):
             raise ServiceError(
                 f"The agent is installed, but {service} has failed: {journal or error}{self._describe_restrictions()}"
             )
-        self._remarks += remarks
+        # The installation goes on to restart and to prove the other jobs, so their earlier failure does not count.
+        self._remarks += [remark for remark in parse_remarks(journal) if not remark.text.startswith(OTHER_JOB)]
 
     def _create_user(self) -> None:
         if _find_user() is None:

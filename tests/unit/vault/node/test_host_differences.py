@@ -6,17 +6,22 @@
 import os
 import re
 import shutil
+from contextlib import nullcontext
 from types import SimpleNamespace
 
 import pytest
 import yaml
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent.snapshot import format_report
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.paths import set_up_directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ServiceError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.host import programs
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.journal import JOURNAL_LINES
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import OpenPoint
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.deployment.snapshot_service import (
     SnapshotService,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import seal_check
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent.messages import OTHER_JOB
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.packages import install_bubblewrap
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server import config as server_config
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node import find_program
@@ -51,6 +56,17 @@ def test_a_failed_run_names_a_running_fapolicyd(tmp_path, state):
     with pytest.raises(ServiceError) as caught:
         make_service(tmp_path, {"is-active": state})._start("custodes-snapshot.service")
     assert ("fapolicyd" in str(caught.value)) == (state == "active")
+
+
+@pytest.mark.parametrize("point", ["Cannot prune.", f"{OTHER_JOB} It has failed."])
+@pytest.mark.parametrize("result", ["success", "failed"])
+def test_only_a_failed_snapshot_stops_the_installation(tmp_path, result, point):
+    report = {"snapshot": None, "result": result, "duration": 1, "destinations": [], "skipped": None, "problem": None}
+    journal = format_report({**report, "remarks": [OpenPoint(point).to_dict()]})
+    service = make_service(tmp_path, {f"--lines={JOURNAL_LINES}": journal})
+    with pytest.raises(ServiceError) if result == "failed" else nullcontext():
+        service._start("custodes-snapshot.service")
+    assert (OpenPoint(point) in service._remarks) == (result == "success" and OTHER_JOB not in point)
 
 
 def test_a_program_is_found_outside_of_the_path_of_sudo(tmp_path, monkeypatch):
