@@ -100,6 +100,8 @@ plugin_routing:
     vault_snapshot_store_info:
       action_plugin: custodes.security_dr.internal._reporting
     # These return the names of files, which may not be UTF-8.
+    internal.configuration_snapshot:
+      action_plugin: custodes.security_dr.internal._reporting
     configuration_snapshot_fetch:
       action_plugin: custodes.security_dr.internal._reporting
     internal.configuration_archive:

@@ -35,9 +35,11 @@ def describe(saved: SavedNamespace, nodes: dict[str, str]) -> Options:
 def write_with_job(kubectl: Kubectl, record: Options) -> tuple[bool, list[str]]:
     """Return whether a store has changed, and problems. With a cloud identity, only a pod can write to the stores."""
     arguments = ["kit-record", f"--record={json.dumps(record)}"]
+    # The Job also fails with an open point, and the error then quotes its log.
+    failure = "has not written the record or the note of a move"
     try:
-        line = job.run_agent(kubectl, arguments, r'(\{"changed": .*)', "has not written the record")
-        answer = sanitize(load_json(line), {"changed": int, "remarks": [{"text": str}]})
+        line = job.run_agent(kubectl, arguments, r'(\{"changed": .*)', failure)
+        answer = sanitize(load_json(line), {"changed": int})
     except (CustodesError, DataError) as error:
         return False, [f"{NO_RECORD} {error}"]
-    return bool(answer["changed"]), [remark["text"] for remark in answer["remarks"]]
+    return bool(answer["changed"]), []
