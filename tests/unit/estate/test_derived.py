@@ -8,7 +8,7 @@ import re
 import pytest
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ServiceError
-from ansible_collections.custodes.security_dr.plugins.module_utils.estate import derived, node_exporter
+from ansible_collections.custodes.security_dr.plugins.module_utils.estate import derived, node_exporter, servers
 from ansible_collections.custodes.security_dr.plugins.module_utils.estate.host import choose_checks, write_certificates
 from ansible_collections.custodes.security_dr.plugins.module_utils.estate.inventory import Inventory
 from ansible_collections.custodes.security_dr.plugins.module_utils.estate.scraping import Installed, derive_scraping
@@ -194,3 +194,19 @@ def test_the_example_has_ten_commands_and_25_variables_and_no_address_twice():
     assert len(commands((EXAMPLE / "README.md").read_text())) <= 10
     assert len(variables) <= 25
     assert len(addresses) == len(set(addresses)) > 0
+
+
+@pytest.mark.parametrize(
+    ("units", "has_vault", "has_stopped_shipper"),
+    [
+        ({}, False, False),
+        ({"openbao": "LoadState=loaded\nActiveState=failed"}, True, False),
+        ({"fluent-bit": "UnitFileState=enabled\nActiveState=activating"}, False, True),
+        ({"fluent-bit": "UnitFileState=enabled\nActiveState=active"}, False, False),
+        ({"fluent-bit": "UnitFileState=disabled\nActiveState=inactive"}, False, False),
+    ],
+)
+def test_a_simulated_systemd_names_the_servers_of_a_host(monkeypatch, units, has_vault, has_stopped_shipper):
+    monkeypatch.setattr(servers, "find_installed", lambda _name: None)
+    seen = servers.observe(lambda command: (0, units.get(command[-1], "LoadState=not-found")))
+    assert seen == {"has_vault": has_vault, "has_stopped_shipper": has_stopped_shipper}
