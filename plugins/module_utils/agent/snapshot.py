@@ -163,7 +163,11 @@ def _check_login(settings: Settings) -> None:
 def _write_recovery_kit(directory: str, vault: Mapping[str, Any], destinations: list[Mapping[str, Any]]) -> str:
     """Write the recovery kit, and return the next steps for the operator. Raises ConfigError."""
     from ..report.journal import format_remarks  # noqa: PLC0415
-    from ..vault.backup.recovery_kit import write_kit  # noqa: PLC0415
+    from ..vault.catalog import edition  # noqa: PLC0415
+
+    if not edition.WRITES_KIT:
+        raise ConfigError("The agent for pods cannot write a recovery kit. Run protect_vault on the controller.")
+    from ..vault.backup.recovery_kit import write_kit  # noqa: PLC0415 - that agent lacks this file
 
     try:
         notes = write_kit(directory, vault, destinations)

@@ -78,6 +78,19 @@ def test_uses_snapshots_without_the_code_of_the_archive(content, tmp_path, actio
     assert "raft.snap" in subprocess.check_output(command, cwd=tmp_path, text=True)
 
 
+def test_refuses_to_write_a_kit(content, tmp_path):
+    (agent := tmp_path / "custodes").write_bytes(content)
+    config = {
+        "vault": {"url": "https://127.0.0.1:9"},
+        "destinations": [str(tmp_path)],
+        "state_directory": str(tmp_path),
+    }
+    (file := tmp_path / "snapshot.json").write_text(json.dumps(config))
+    command = [sys.executable, "-I", str(agent), "snapshot", "--recovery-kit", "kit", "--config", str(file)]
+    result = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert (result.returncode, "Run protect_vault" in result.stderr) == (2, True), result.stderr
+
+
 def test_imports_the_libraries_from_parts_that_each_fit_the_annotation(content, tmp_path):
     (agent := tmp_path / "custodes").write_bytes(content)
     parts = zipapp.pack_pod_libraries({"argparse.py": b"raise SystemExit(42)", "data": os.urandom(400_000)})

@@ -6,10 +6,10 @@
 import base64
 import gzip
 import json
-import re
 import tarfile
 from dataclasses import replace
 from types import SimpleNamespace
+from unittest import mock
 
 import pytest
 import yaml
@@ -349,10 +349,19 @@ def test_the_release_of_a_rehearsal_does_not_pass_for_the_chart(cluster):
     assert "rehearsal" in str(release.check_rendering(Kubectl("copy"), "vault", installed, parse))
 
 
-def test_the_open_points_of_the_job_reach_the_controller(monkeypatch):
-    log = '{"changed": true, "problems": [], "remarks": [{"text": "No note."}]}\n'
-    monkeypatch.setattr(record.job, "run_agent", lambda _kubectl, _arguments, result, _text: re.match(result, log)[1])
-    assert record.write_with_job(None, {}) == (True, ["No note."])
+@pytest.mark.parametrize(("phase", "remarks"), [("Succeeded", []), ("Failed", [{"text": "No note."}])])
+def test_the_open_points_of_the_job_reach_the_controller(monkeypatch, phase, remarks):
+    """The agent exits with 1 if it has an open point."""
+    kubectl = mock.Mock(namespace="vault")
+    kubectl.run.return_value = json.dumps({"changed": False, "problems": [], "remarks": remarks})
+    pod = {"metadata": {"name": "task"}, "status": {"phase": phase}}
+
+    def run_agent(_kubectl, _arguments, result, failure):
+        return record.job._read_result(kubectl, pod, result, failure)
+
+    monkeypatch.setattr(record.job, "run_agent", run_agent)
+    _has_changed, problems = record.write_with_job(kubectl, {})
+    assert ["No note." in problem for problem in problems] == [True] * len(remarks)
 
 
 def test_without_a_job_the_controller_records_the_kit(kit, tmp_path):
