@@ -81,6 +81,10 @@ class Action(ActionBase):  # type: ignore[misc]
             is_plan=bool(self._task.check_mode),
         )
 
+    def repeat_options(self, options: Mapping[str, Any]) -> Mapping[str, Any]:
+        """Return the options for a further run of a module."""
+        return options
+
     def _execute_module(
         self,
         module_name: str | None = None,
@@ -103,7 +107,7 @@ class Action(ActionBase):  # type: ignore[misc]
             except CustodesError as error:
                 return {"failed": True, "msg": str(error), "error_type": type(error).__name__}
             accepted += [risk.name for risk in risks]
-            result = unpack_names(execute({**options, ACCEPTED_OPTION: accepted}))
+            result = unpack_names(execute({**self.repeat_options(options), ACCEPTED_OPTION: accepted}))
         is_concluded_later = run_state.is_in_job() or variables.get("ansible_collection_name") == COLLECTION
         if result.get("error_type") == OPEN_POINTS:
             if not is_concluded_later:

@@ -64,6 +64,12 @@ class NoPipeError(AnsibleActionFail):  # type: ignore[misc]
 class PipingAction(Action):
     """The base of an action that gives key shares to a module."""
 
+    _piped: Mapping[str, Any]
+
+    def repeat_options(self, options: Mapping[str, Any]) -> Mapping[str, Any]:
+        """A module removes the pipe that it has read, so its next run needs a new one."""
+        return self.pipe_options(self._piped) if OPTION in options else options
+
     def becomes_other_user(self) -> bool:
         """Return whether the task's module runs as a user who cannot open the files of the connection's user."""
         return bool(self._connection.become) and self.get_become_option("become_user") not in (None, "", "root")
@@ -90,4 +96,5 @@ class PipingAction(Action):
         if result["rc"] or not answer:
             last_line = result["stderr"].strip().rpartition("\n")[2] or "no message"
             raise NoPipeError(f"the command ended with status {result['rc']} ({last_line:.400})")
+        self._piped = options
         return {OPTION: answer[1]}

@@ -94,7 +94,6 @@ def test_the_proof_tests_each_share_and_is_open_without_any(worlds, tmp_path):
     assert (unattended.rc, "2 open points" in unattended.flat_output) == (2, True), unattended.output
 
 
-@pytest.mark.extra
 def test_the_snapshot_of_another_cluster_is_a_risk(worlds, tmp_path):
     other, node = protect(worlds, "shamir", tmp_path)
     world = worlds("one").reset(tmp_path / "live")
