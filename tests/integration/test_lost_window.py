@@ -258,7 +258,8 @@ def test_until_ends_the_plan(incident: Incident) -> None:
     record = incident.review(incident.write("whole", incident.lines), until=until)
     assert incident.name(record).keys() == {name for name in incident.withdrawn if name.startswith("token")}
     record = incident.review(incident.write("whole", incident.lines), exclude_actors=["127.0.0.0/8", "typo"])
-    assert (incident.name(record), record["unmatched_actors"]) == ({}, ["typo"])
+    assert (incident.name(record), record["problems"]) == ({}, ["THE EXCLUDED ACTOR typo MATCHES NO CHANGE."])
+    assert record["unmatched_actors"] == ["typo"]
 
 
 def test_another_cluster_or_salt_is_recognized(incident: Incident) -> None:

@@ -19,6 +19,7 @@ from typing import IO, Any, Optional
 
 from ...base.times import format_exact_time, parse_exact_time
 from ...base.untrusted import load_object_at
+from ...report.model import Note
 from . import kinds
 from .cluster import REFUSED
 from .entries import get_object
@@ -170,7 +171,7 @@ class Timeline:
         try:
             return None if {".", ".."} & set(path.split("/")) else self._cluster.read(path) or {}
         except REFUSED as error:
-            self._cluster.note(f"Cannot compare versions, so the time decides: {error}")
+            self._cluster.note(Note(f"Cannot compare versions, so the time decides: {error}"))
             return None
 
 

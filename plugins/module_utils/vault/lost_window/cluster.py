@@ -12,6 +12,7 @@ from itertools import islice
 from typing import Any, NamedTuple, Optional
 
 from ...base.errors import VaultApiError, VaultConfigError, VaultPermissionError
+from ...report.model import OpenPoint, Remark
 from ...vault_api.client import VaultClient
 from ...vault_api.mounts.audit import MARKER
 from ...vault_api.nodes.cluster_name import read_cluster_name
@@ -47,7 +48,7 @@ class RestoredCluster(Cluster):
         mounts: the mounts of all namespaces, by their full paths.
         devices: COMPARABLE, or NOT_COMPARABLE with the reason, by the path of each audit device.
         markers: the path of each comparable device, by its HMAC of MARKER.
-        problems: messages about the objects that could not be read.
+        problems: remarks about the objects that could not be read.
     """
 
     def __init__(self, client: VaultClient, rate: float) -> None:
@@ -62,7 +63,7 @@ class RestoredCluster(Cluster):
         self.mounts: dict[str, Mount] = {}
         self.devices: dict[str, str] = {}
         self.markers = {digest(MARKER): "log_raw"}
-        self.problems: dict[str, None] = {}
+        self.problems: dict[Remark, None] = {}
         self._flags = {digest(text): value for text, value in _FLAGS.items()}
 
     def load(self, recorded: Mapping[str, str]) -> None:
@@ -73,7 +74,7 @@ class RestoredCluster(Cluster):
             except REFUSED as error:
                 if not namespace:
                     raise
-                self.note(f"Cannot read the namespace {namespace}: {error}")
+                self.note(OpenPoint(f"Cannot read the namespace {namespace}: {error}"))
         self.devices = dict.fromkeys(recorded, f"{NOT_COMPARABLE}: the restored cluster does not have it")
         for device in self.read("sys/audit") or {}:
             try:
@@ -100,9 +101,9 @@ class RestoredCluster(Cluster):
             return
         self.namespaces += [namespace + name for name in children][: MAX_NAMESPACES - len(self.namespaces)]
 
-    def note(self, problem: str) -> None:
-        """Remember a problem for the record."""
-        if len(self.problems) < 20:
+    def note(self, problem: Remark) -> None:
+        """Remember a problem for the record. Notes do not displace an open point."""
+        if sum(one.kind == problem.kind for one in self.problems) < 20:
             self.problems[problem] = None
 
     def find_mount(self, path: str) -> str:

@@ -23,6 +23,7 @@ from ...base.formats import check_format
 from ...base.text import escape_line
 from ...base.times import format_exact_time, normalize_time, parse_exact_time
 from ...base.untrusted import DataError, check_types
+from ...report.model import Note
 from ...vault_api.client import VaultClient
 from ..recovery.report.record import read_record
 from ..recovery.report.summary import BEGIN_RESTORE
@@ -159,6 +160,8 @@ def review(client: VaultClient, options: Mapping[str, Any]) -> dict[str, Any]:
             f"Cannot store the changes: {error}. Nothing was changed. Check the free space in {directory} and "
             "in /var/tmp. The variable SQLITE_TMPDIR replaces /var/tmp."
         ) from error
+    unmatched = [text for text in trust.excluded if text not in trust.matched]
+    problems = [*(Note(f"THE EXCLUDED ACTOR {text} MATCHES NO CHANGE.") for text in unmatched), *cluster.problems]
     record: ReviewRecord = {
         "format": FORMAT,
         "review_id": os.urandom(8).hex(),
@@ -179,8 +182,9 @@ def review(client: VaultClient, options: Mapping[str, Any]) -> dict[str, Any]:
         "sources": [one.describe(window) for one in scan.coverage],
         "devices": cluster.devices,
         "foreign_changes": timeline.foreign,
-        "problems": list(cluster.problems),
-        "unmatched_actors": [text for text in trust.excluded if text not in trust.matched],
+        "problems": list(map(str, problems)),
+        "typed_problems": [problem.to_dict() for problem in problems],
+        "unmatched_actors": unmatched,
         "changes": changes,
         **withdrawals,
         "limits": [],

@@ -42,7 +42,7 @@ class Withdrawn(TypedDict):
 
 
 class ReviewRecord(Withdrawn):
-    """The record of a review. Before 2.0.0, it lacks ``unmatched_actors``."""
+    """The record of a review. Before 2.0.0, it lacks ``unmatched_actors`` and ``typed_problems``."""
 
     format: int
     foreign_changes: int
@@ -57,6 +57,7 @@ class ReviewRecord(Withdrawn):
     exclude_actors: list[str]
     unmatched_actors: list[str]
     problems: list[str]
+    typed_problems: list[dict[str, str]]
     limits: list[str]
     devices: dict[str, str]
     coverage: dict[str, Any]

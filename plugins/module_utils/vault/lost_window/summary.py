@@ -9,7 +9,21 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from ...report.model import Cell, Fact, Fix, Level, Note, Notice, OpenPoint, Remark, Report, Section, Table, Verdict
+from ...report.model import (
+    Cell,
+    Fact,
+    Fix,
+    Level,
+    Note,
+    Notice,
+    OpenPoint,
+    Remark,
+    Report,
+    Section,
+    Table,
+    Verdict,
+    load_remark,
+)
 from ...report.risks import Risk, Setting
 from ...report.terminal import render_lines
 from ..recovery.report.summary import duration
@@ -57,8 +71,7 @@ def list_limits(record: ReviewRecord) -> Iterator[Remark]:
             yield Note(f"The audit device {name} is {state}.")
     if record["foreign_changes"]:
         yield Note(f"Changes that were left out because they are from another cluster: {record['foreign_changes']}.")
-    yield from (Note(f"THE EXCLUDED ACTOR {text} MATCHES NO CHANGE.") for text in record.get("unmatched_actors", []))
-    yield from map(OpenPoint, record["problems"])
+    yield from map(load_remark, record.get("typed_problems", []))
     yield from (Note(_HIDDEN[group["kind"]]) for group in record["changes"] if group["kind"] in _HIDDEN)
 
 

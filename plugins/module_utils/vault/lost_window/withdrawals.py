@@ -12,6 +12,7 @@ from itertools import islice
 from typing import NamedTuple, Optional
 
 from ...base.times import format_exact_time
+from ...report.model import OpenPoint
 from . import access, kinds
 from .access import CERTIFICATE, ENTITY, SECRET_ID, TOKEN, Target
 from .changes import Timeline, Trust, name_actor
@@ -140,7 +141,8 @@ class Withdrawals:
                     self._hash_scope(scope, path, missing)
                 except REFUSED as error:
                     self._unreadable.add(scope)
-                    self._cluster.note(f"Cannot compare each {scope[0]} in {path or 'the root namespace'}: {error}")
+                    place = path or "the root namespace"
+                    self._cluster.note(OpenPoint(f"Cannot compare each {scope[0]} in {place}: {error}"))
 
     def _hash_scope(self, scope: Scope, path: str, missing: set[str]) -> None:
         targets, kind = self._targets[scope], scope[0]
