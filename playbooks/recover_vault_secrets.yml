@@ -93,15 +93,6 @@
         msg: "Cannot compare: vault_secrets_host must be one host. Nothing was changed."
       when: ansible_play_hosts_all | length > 1
 
-    - name: Stop if the chosen snapshot would be ignored
-      custodes.security_dr._report:
-        risk:
-          name: ignored_snapshot
-          text: This run ignores vault_recovery_snapshot, and uses the newest state. To choose the snapshot for a live cluster, set vault_secrets_snapshot.
-      when:
-        - vault_secrets_snapshot is undefined and vault_secrets_since is undefined
-        - vault_recovery_snapshot | default('latest', true) != 'latest'
-
     - name: Find the pods
       ansible.builtin.import_tasks: tasks/find_pods.yml
       vars:

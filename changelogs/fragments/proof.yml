@@ -12,7 +12,6 @@ breaking_changes:
   - >-
     Single secrets: the questions of ``recover_vault_secrets`` take ``yes`` or ``no``. Without a terminal, it stops if an object may grant access: list the wanted
     ones in ``vault_secrets_confirm_grants``, or set it to ``[]``. For a snapshot of a copy with another name, set ``vault_secrets_allow_other_cluster``.
-    In place of ``vault_recovery_snapshot``, which it ignored, set ``vault_secrets_snapshot``.
   - >-
     Single secrets: ``recover_vault_secrets`` and ``vault_secrets_compare`` fail, also in check mode, if a path is not found, needs another run, or cannot be
     restored. The playbook still restores the other objects. Remove such paths from ``vault_secrets_paths``.

@@ -162,7 +162,7 @@ def incident(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Inc
         "vault_secrets_vault": {"url": cluster.addresses[0], "ca_cert": str(cluster.ca_file), "token": token},
         "vault_secrets_store": {"type": "filesystem", "path": str(directory / "store")},
         "vault_recovery_snapshot": "previous",
-        "custodes_accept_risks": ["ignored_snapshot"],
+        "custodes_accept_risks": ["ignored:vault_recovery_snapshot"],
         # As without a cluster, this variable replaces the program of the node.
         "vault_binary": node["vault_binary"],
         "vault_secrets_node": {**node, "vault_binary": "/missing/vault"},
@@ -207,7 +207,7 @@ def test_the_refusal_and_the_remaining_work_are_reported(incident: Incident) -> 
 
 
 def test_the_unused_snapshot_of_a_recovery_is_reported(incident: Incident) -> None:
-    assert "Accepted risk: This run ignores vault_recovery_snapshot" in incident.run.flat_output
+    assert "Accepted risk: With a live cluster, recover_vault_secrets ignores vault_recovery_snapshot" in incident.run.flat_output
 
 
 def test_the_record_has_the_versions_and_no_file_has_a_value(incident: Incident) -> None:

@@ -152,13 +152,12 @@ class Deployment:
         if not test["is_wanted"]:
             self._add(service.uninstall(purge=True))
             return
-        if not test["config"]["node"].get("isolation_ensured_by"):
-            if not self.check_mode:
-                changes, problems = install_bubblewrap(self.run)
-                self.changes += changes
-                # The caller judges the missing sandbox.
-                self.remarks += map(Note, problems)
-            self.sandbox_obstacle = find_obstacle()
+        if not self.check_mode:
+            changes, problems = install_bubblewrap(self.run)
+            self.changes += changes
+            # The caller judges the missing sandbox.
+            self.remarks += map(Note, problems)
+        self.sandbox_obstacle = find_obstacle()
         is_prepared = not self.check_mode or Host(self.root).path(service.desired.config_file).exists()
         if self.sandbox_obstacle:
             return
