@@ -18,7 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.untruste
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import one_line
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import answers, installation
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet.rollout import CANNOT_NOTIFY
-from ansible_collections.custodes.security_dr.plugins.module_utils.notify.receivers import list_warnings
+from ansible_collections.custodes.security_dr.plugins.module_utils.notify.receivers import list_notes
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, name_host, to_plain
@@ -86,7 +86,7 @@ class ActionModule(Action):
         return bool(host["is_current"]) and not self._task.check_mode
 
     def _keep(self, options: Mapping[str, Any], host: Mapping[str, Any]) -> dict[str, Any]:
-        run_state.report(*map(Note, list_warnings(options["config"])), host=name_host(self._variables))
+        run_state.report(*list_notes(options["config"]), host=name_host(self._variables))
         return {"changed": False, "changes": [], **host["report"]}
 
     def _conclude(self, options: Mapping[str, Any], host: Mapping[str, Any], result: dict[str, Any]) -> dict[str, Any]:

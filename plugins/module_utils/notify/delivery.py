@@ -264,7 +264,7 @@ class _Sender:
                 destination.name: {
                     "problem": self._spool.state(destination.name)["problem"],
                     "retry_in": round(self._get_retry_delay(destination)),
-                    "warning": receivers.WARNINGS.get(destination.type),
+                    "warning": receivers.END_OF_SERVICE.get(destination.type),
                 }
                 for destination in self._options.destinations
             },

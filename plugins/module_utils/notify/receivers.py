@@ -24,6 +24,7 @@ from ..base.errors import ConfigError
 from ..base.hiding.secret_values import clean_secrets
 from ..base.settings import Kind, read
 from ..net.transport import parse_url
+from ..report.model import Note
 from .events import Event
 
 MAX_BATCH_EVENTS = 50
@@ -42,11 +43,11 @@ _DEFAULT_URLS = {
 }
 """Default URL of each destination type. In the EU, Opsgenie's URL is https://api.eu.opsgenie.com/v2/alerts."""
 _TYPES_REQUIRING_TOKEN = ("pagerduty", "opsgenie", "jsm")
-WARNINGS = {
+END_OF_SERVICE = {
     "opsgenie": "Atlassian turns off Opsgenie and its API on 2027-04-05. Migrate to Jira Service Management, and "
     "change the type of this destination to jsm."
 }
-"""Warnings by destination type. Source: Atlassian, "What happens when Opsgenie is turned off"."""
+"""The notes on services that end, by destination type. Source: Atlassian, "What happens when Opsgenie is turned off"."""
 
 _PAGERDUTY_SEVERITIES = {"critical": "critical", "high": "error", "medium": "warning", "low": "info", "info": "info"}
 _OPSGENIE_PRIORITIES = {"critical": "P1", "high": "P2", "medium": "P3", "low": "P4", "info": "P5"}
@@ -272,7 +273,8 @@ def _encode(payload: Any) -> bytes:
     return json.dumps(payload, ensure_ascii=False).encode("utf-8", "replace")
 
 
-def list_warnings(config: Mapping[str, Any]) -> list[str]:
-    """Return the warnings about the destinations in the valid configuration of an agent command."""
+def list_notes(config: Mapping[str, Any]) -> list[Note]:
+    """Return the notes on the destinations in the valid configuration of an agent command."""
     destinations = (config.get("delivery") or {}).get("destinations") or ()
-    return [f"{one.get('name')}: {WARNINGS[one['type']]}" for one in destinations if one.get("type") in WARNINGS]
+    ending = [one for one in destinations if one.get("type") in END_OF_SERVICE]
+    return [Note(f"{one.get('name')}: {END_OF_SERVICE[one['type']]}") for one in ending]

@@ -179,8 +179,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed 
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet.rollout import summarize_report
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.state import records
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.notify.receivers import list_warnings
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
+from ansible_collections.custodes.security_dr.plugins.module_utils.notify.receivers import list_notes
 from ansible_collections.custodes.security_dr.plugins.module_utils.services import service
 from ansible_collections.custodes.security_dr.plugins.module_utils.services.desired_state import (
     DesiredState,
@@ -230,7 +229,7 @@ def main() -> None:
             result = installer.install(zipapp.build, verify=options["verify"])
         module.report(*result.remarks)
         if not absent:
-            module.report(*map(Note, list_warnings(options["config"])))
+            module.report(*list_notes(options["config"]))
         changed = {"changed": bool(result.changes), "changes": result.changes, "diff": result.diff, "ran": result.ran}
         return {**changed, **summarize_report(result.report)}
 
