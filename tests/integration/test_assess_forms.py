@@ -16,7 +16,7 @@ from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment import seal
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment import seal, simulation
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.discovery import Systems
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.failures import ROWS
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.job import assess
@@ -76,7 +76,9 @@ def stack(tmp_path_factory):
         jobs["file"] = build_job("file", __meta_filepath="/etc/prometheus/vault.json")
         jobs["balancer"] = build_job("balancer", 1, __param_target=HEALTH, instance="secrets")
         jobs["web"] = build_job("web", 1, __param_target="https://grafana.example.com", instance="boards")
-        alertmanager = Alertmanager(directory, f"{servers.enter_context(Receiver()).http}/pager")
+        pager = {"name": "pager", "webhook_configs": [{"url": f"{servers.enter_context(Receiver()).http}/pager"}]}
+        config = {"route": {"receiver": "pager", "group_by": ["..."]}, "receivers": [pager]}
+        alertmanager = Alertmanager(directory, "", config)
         prometheus = Prometheus(directory)
         prometheus.configure(jobs, [], [alertmanager.address], scrape_interval="5s")
         for server in (alertmanager, prometheus):
@@ -148,7 +150,9 @@ def test_an_unchanged_timer_proves_the_retention(stack, monkeypatch):
 
 
 @pytest.mark.parametrize(("job", "row"), [("web", "grafana_down"), ("dns", DOWN), ("unreachable", SEALED)])
-def test_the_printed_rule_closes_the_row(stack, job, row):
+def test_the_printed_rule_closes_the_row(stack, monkeypatch, job, row):
+    # The rule looks back ten minutes, so this simulates an older server. See test_assess_past.py.
+    monkeypatch.setattr(simulation, "read_past", lambda *_arguments: None)
     case = predict(stack, [job], row, "up == 0")
     expression = case.fix.partition("alert for: ")[2]
     assert predict(stack, [job], row, f"up == 0 or {expression}", duration=0).verdict == "paged"

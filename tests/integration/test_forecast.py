@@ -62,7 +62,8 @@ def servers(tmp_path_factory):
     with ExitStack() as stack:
         hook = stack.enter_context(Receiver()).http
         receivers = [{"name": name, "webhook_configs": [{"url": hook}]} for name in ("chat", "phone")]
-        route = {"receiver": "chat", "routes": [{"receiver": "phone", "matchers": ["severity=page"]}]}
+        pages = {"receiver": "phone", "matchers": ["severity=page"], "group_by": ["..."]}
+        route = {"receiver": "chat", "routes": [pages]}
         alertmanager = Alertmanager(directory, hook, {"route": route, "receivers": receivers})
         watcher, peer = Prometheus(directory, "watcher"), Prometheus(directory, "peer")
         dead = f"127.0.0.1:{free_port()}"

@@ -45,7 +45,7 @@ class Team:
         receivers = [{"name": name, "webhook_configs": [{"url": f"{self.hooks.http}/{name}"}]} for name in names]
         inhibition = {"source_match": {"severity": "page"}, "target_match": {"severity": "warning"}}
         config = {
-            "route": {"receiver": "null", "group_by": ["alertname", "instance"], "routes": routes},
+            "route": {"receiver": "null", "group_by": ["alertname", "job", "instance"], "routes": routes},
             "receivers": [{"name": "null"}, *receivers],
             "inhibit_rules": [{**inhibition, "equal": ["namespace"]}],
         }

@@ -47,7 +47,7 @@ END_OF_SERVICE = {
     "opsgenie": "Atlassian turns off Opsgenie and its API on 2027-04-05. Migrate to Jira Service Management, and "
     "change the type of this destination to jsm."
 }
-"""The notes on services that end, by destination type. Source: Atlassian, "What happens when Opsgenie is turned off"."""
+"""Notes by destination type. Source: Atlassian, "What happens when Opsgenie is turned off"."""
 
 _PAGERDUTY_SEVERITIES = {"critical": "critical", "high": "error", "medium": "warning", "low": "info", "info": "info"}
 _OPSGENIE_PRIORITIES = {"critical": "P1", "high": "P2", "medium": "P3", "low": "P4", "info": "P5"}
