@@ -60,7 +60,9 @@ def assess_monitoring() -> Pages:
     """Yield the page of a real Prometheus and Alertmanager. `lab.watched` says which targets are simulated."""
     with Lab() as lab, ExitStack() as stack:
         watched = Watched(lab.directory, lab, stack)
-        alertmanager = Alertmanager(lab.directory, stack.enter_context(Receiver()).http)
+        webhook = {"name": "webhook", "webhook_configs": [{"url": stack.enter_context(Receiver()).http}]}
+        routing = {"route": {"receiver": "webhook", "group_by": ["..."]}, "receivers": [webhook]}
+        alertmanager = Alertmanager(lab.directory, "", routing)
         prometheus = Prometheus(lab.directory)
         jobs = {name: watched.jobs[Watched.JOB_NAMES[name]] for name in ("vault", "vault-health", "fluent-bit")}
         jobs |= {"prometheus": [f"127.0.0.1:{prometheus.port}"], "alertmanager": [alertmanager.address]}
