@@ -99,6 +99,8 @@ plugin_routing:
       action_plugin: custodes.security_dr.internal._reporting
     vault_snapshot_store_info:
       action_plugin: custodes.security_dr.internal._reporting
+    internal.vault_site_node:
+      action_plugin: custodes.security_dr.internal._reporting
     # These return the names of files, which may not be UTF-8.
     internal.configuration_snapshot:
       action_plugin: custodes.security_dr.internal._reporting
@@ -183,8 +185,6 @@ plugin_routing:
       redirect: custodes.security_dr.internal._monitoring_pods
     _piped_options:
       redirect: custodes.security_dr.internal._piped_options
-    _prompt:
-      redirect: custodes.security_dr.internal._prompt
     _report:
       redirect: custodes.security_dr.internal._report
     _reporting:
@@ -410,8 +410,6 @@ plugin_routing:
       redirect: custodes.security_dr.internal._monitoring_pods
     _piped_options:
       redirect: custodes.security_dr.internal._piped_options
-    _prompt:
-      redirect: custodes.security_dr.internal._prompt
     _report:
       redirect: custodes.security_dr.internal._report
     _reporting:

@@ -143,3 +143,6 @@
       ansible.builtin.import_role:
         name: custodes.security_dr.dr_drill
         tasks_from: finish
+
+- name: Report the open points and the notes
+  ansible.builtin.import_playbook: plays/_end_job.yml

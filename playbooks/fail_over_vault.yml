@@ -51,3 +51,6 @@
           lost: "{{ vault_failover_lost | default([]) }}"
           command: "{{ vault_failover_command | default('') }}"
           directory: "{{ vault_failover_directory | default('vault-failover', true) }}"
+
+- name: Report the open points and the notes
+  ansible.builtin.import_playbook: plays/_end_job.yml

@@ -205,3 +205,6 @@
         proof: "{{ __vault_protect_proof }}"
       vars:
         __vault_protect_controller_plan: "{{ __vault_protect_prepared.controller | default({}) }}"
+
+- name: Report the open points and the notes
+  ansible.builtin.import_playbook: plays/_end_job.yml

@@ -103,3 +103,6 @@
           ansible.builtin.import_role:
             name: custodes.security_dr.vault_recovery
             tasks_from: unlock
+
+- name: Report the open points and the notes
+  ansible.builtin.import_playbook: plays/_end_job.yml

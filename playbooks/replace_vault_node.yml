@@ -42,3 +42,6 @@
       ansible.builtin.import_role:
         name: custodes.security_dr.vault_recovery
         tasks_from: replace_node
+
+- name: Report the open points and the notes
+  ansible.builtin.import_playbook: plays/_end_job.yml

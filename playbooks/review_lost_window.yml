@@ -156,3 +156,6 @@
             job: lost_window
             result: "{{ __vault_lost_window_repair }}"
           when: __vault_lost_window_repair.record is defined
+
+- name: Report the open points and the notes
+  ansible.builtin.import_playbook: plays/_end_job.yml

@@ -320,11 +320,6 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         """The risks that the operator has accepted. For another risk, the action asks, and runs the module again."""
         return Consent(read={ACCEPT: self._accepted_risks}.get)
 
-    def warn(self, warning: str, **kwargs: Any) -> None:
-        """Report a warning, without control characters and without the secrets that are inside the options."""
-        message = escape_message(Redactor(self.params).text(warning))
-        super().warn(mask_values(message, self.no_log_values), **kwargs)
-
     def warn_of_earlier_name(self, message: str) -> None:
         """Report a deprecation. The sanity tests need `renamed.NEVER` as a literal."""
         self.deprecate(message, date="9999-12-31", collection_name="custodes.security_dr")

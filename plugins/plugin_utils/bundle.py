@@ -23,9 +23,10 @@ from typing import Any
 
 from ansible import constants
 from ansible.errors import AnsibleConnectionFailure, AnsibleError
-from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.sources import collect_files, find_imports
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.code_bundle import PACKAGE, PREFIX, Cache
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.progress import showing_progress
 
@@ -77,18 +78,16 @@ class BundleAction(Action):
             _locate_mark(self.get_host(variables)).unlink(missing_ok=True)
 
     def remove_code(self, variables: Mapping[str, Any]) -> None:
-        """Remove the code from the task's host. A failure is only a warning."""
+        """Remove the code from the task's host. A failure is only a note."""
         self.forget_host(variables)
         try:
             result = self._low_level_execute_command(f"sh -c {shlex.quote(_REMOVE)}")
         except AnsibleError as error:
             result = {"rc": 1, "stdout": "", "stderr": str(error)}
         if result["rc"]:
-            output = f"{result['stdout']} {result['stderr']}".strip()
-            Display().warning(
-                f"Cannot remove {PREFIX}* on {self.get_host(variables)}: {output.rstrip('.')}. "
-                "That code has no secrets, and the next run removes it."
-            )
+            output = f"{result['stdout']} {result['stderr']}".strip().rstrip(".")
+            text = f"Cannot remove {PREFIX}*: {output}. That code has no secrets, and the next run removes it."
+            run_state.report(Note(text), host=self.get_host(variables))
 
     def showing_progress(self, variables: Mapping[str, Any]) -> AbstractContextManager[object]:
         """Show the transfers and the waits of the task's host during the block."""

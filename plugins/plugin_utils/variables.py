@@ -41,17 +41,6 @@ def _list_options(file: Path) -> list[str]:
     return list(dict.fromkeys(name for entry_point in entry_points for name in entry_point["options"]))
 
 
-def get_start_warnings(task_vars: Mapping[str, Any]) -> list[str]:
-    """Return the warnings about the variables of this run, which its result repeats."""
-    return list(to_plain(task_vars.get(START, {}).get("notices", [])))
-
-
-def repeat_warnings(task_vars: Mapping[str, Any]) -> None:
-    """Print plain lines, because Ansible omits a warning that it has shown before."""
-    for warning in get_start_warnings(task_vars):
-        Display().display(f"Warning: {warning}", color="yellow")
-
-
 class Reader:
     """The variables of a task in a playbook. A variable is rendered only when it is read.
 

@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, TextIO
 
 from ..base.errors import ConfigError, CustodesError
+from ..report.outcome import Outcome
 from ..services.config import read_config
 
 if TYPE_CHECKING:
@@ -53,7 +54,8 @@ class DeadLetters:
                     # Stop the temporary Fluent Bit too, for example when the SSH session ends.
                     for number in (signal.SIGHUP, signal.SIGTERM):
                         signal.signal(number, signal.default_int_handler)
-                    return 0 if job.replay(queue, options.replay, options.batch_bytes) else 1
+                    is_complete = job.replay(queue, options.replay, options.batch_bytes)
+                    return Outcome(failure="" if is_complete else "The replay is incomplete.").exit_code
                 if options.run:
                     job.enforce_limit(queue)
                     job.limit_local_copy()

@@ -12,6 +12,7 @@ Source of paths and fields: Vault's API documentation, "PKI secrets engine" (sin
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, Optional
@@ -199,7 +200,7 @@ class VaultPki:
                 f"The root {root.name} of {self.mount} is valid for {lifetime / 86400:.0f} days, not for {root.ttl}: "
                 f"Vault silently caps the lifetime at the mount's max_lease_ttl. "
                 f"This root is {usage} the default issuer. "
-                f"Either raise the maximum (vault secrets tune -max-lease-ttl={ttl} {self.mount}) and "
+                f"Either raise the maximum (vault secrets tune -max-lease-ttl={ttl} {shlex.quote(self.mount)}) and "
                 "set the name option to a new name, or set the ttl option to a shorter lifetime."
             )
         return root_issuer.id, created
@@ -236,7 +237,7 @@ class VaultPki:
             raise CaError(
                 f"The root {root.name} would be valid for {maximum // 86400} days, not for {root.ttl}: Vault caps the "
                 "lifetime at the mount's max_lease_ttl. Nothing was changed. Request a shorter lifetime, or run: "
-                f"vault secrets tune -max-lease-ttl={format_duration(root.ttl, 'vault')} {self.mount}"
+                f"vault secrets tune -max-lease-ttl={format_duration(root.ttl, 'vault')} {shlex.quote(self.mount)}"
             )
 
     def keep_default(self) -> None:
@@ -407,7 +408,7 @@ class VaultPki:
                 raise CaError(
                     f"{method} {self.mount}/{path} failed: Vault has no mount {self.mount}. Check the pki_mount "
                     "option and the namespace. To rebuild a lost mount, run: "
-                    f"vault secrets enable -path={self.mount} -max-lease-ttl=87600h pki"
+                    f"vault secrets enable -path={shlex.quote(self.mount)} -max-lease-ttl=87600h pki"
                 ) from error
             raise
         data = response.get("data") if isinstance(response, Mapping) else None

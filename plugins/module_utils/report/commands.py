@@ -30,6 +30,11 @@ def format_playbooks(*names: str, inventory: Sequence[str] = (), limit: str = ""
     return shlex.join(words)
 
 
+def format_option(name: str, value: str) -> str:
+    """Return the option of ansible-playbook that sets a variable."""
+    return shlex.join(["-e", format_variable(name, value)])
+
+
 def format_variable(name: str, value: str) -> str:
     """Return the argument of -e. Ansible splits NAME=VALUE at spaces, and reads quotes and backslashes in it."""
     return json.dumps({name: value}) if re.search(r"[\s'\"\\]", value) else f"{name}={value}"

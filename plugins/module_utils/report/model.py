@@ -12,8 +12,6 @@ from typing import ClassVar, NamedTuple, Union
 
 NEVER = "never"
 """The value of ``fail_on`` with which no verdict fails a run."""
-CAUTION = "Caution"
-"""The label of a fact that is a warning."""
 MAX_ROWS = 200
 """The rows of a table or a timeline in a file for people."""
 

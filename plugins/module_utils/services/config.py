@@ -8,6 +8,7 @@ from __future__ import annotations
 import os
 import pwd
 import re
+import shlex
 import stat
 import sys
 from collections.abc import Mapping
@@ -57,8 +58,8 @@ def read_config(path: str, environ: Mapping[str, str], problems: Optional[list[s
     if inline and world_readable:
         raise ConfigError(
             f"{path} contains secrets ({', '.join(inline)}) and is world-readable. "
-            f"Move the secret to a credential and set {inline[0]}{CREDENTIAL_SUFFIX}, or run: chmod o-r {path}. "
-            "Then rotate the exposed secret."
+            f"Move the secret to a credential and set {inline[0]}{CREDENTIAL_SUFFIX}, or run: "
+            f"chmod o-r {shlex.quote(str(path))}. Then rotate the exposed secret."
         )
     directory = environ.get("CREDENTIALS_DIRECTORY") or os.path.join(os.path.dirname(path), "credentials")
     resolved: dict[str, Any] = _resolve_credentials(config, directory, problems)

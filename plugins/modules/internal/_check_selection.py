@@ -13,7 +13,7 @@ description:
   - This module is private to the playbooks of the collection, and can change in any release.
   - Run it once, with the tag C(always), in a play for C(all:localhost).
   - Delegate it to C(localhost). Otherwise, Ansible evaluates the connection settings of an unrelated host.
-  - It also warns about inventory files that Ansible misreads, misspelled variables, and synonyms that differ.
+  - An inventory file that Ansible misreads and a misspelled variable are risks. Synonyms that differ get a note.
   - Register its result as C(__custodes_start).
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:

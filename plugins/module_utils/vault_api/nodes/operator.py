@@ -8,6 +8,7 @@ Keys are only arguments and return values. Messages and exceptions never contain
 
 from __future__ import annotations
 
+import shlex
 import time
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Optional
@@ -291,7 +292,9 @@ def promote(
                     raise
                 if "server is not a non-voter" in str(error):
                     continue
-                commands = "; ".join(f"bao operator raft promote {other}" for other in listed if other not in promoted)
+                commands = "; ".join(
+                    f"bao operator raft promote {shlex.quote(other)}" for other in listed if other not in promoted
+                )
                 raise VaultError(
                     f"Cannot promote {name}: {str(error).rstrip('.')}. Promoted: {', '.join(promoted) or 'no node'}. "
                     "If a node is a permanent non-voter, autopilot demotes it. With a token that has 'update' on "

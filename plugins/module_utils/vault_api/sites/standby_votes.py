@@ -8,6 +8,7 @@ OpenBao can lose an entry of its list of permanent non-voters while nodes join. 
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager
 from typing import NamedTuple
@@ -76,11 +77,11 @@ def _get_host(member: Member) -> str | None:
 
 
 def _describe_failure(demotion: Demotion, error: VaultError) -> str:
-    commands = " and ".join(f"'bao operator raft demote {name}'" for name in demotion.demote)
+    commands = "; ".join(f"bao operator raft demote {shlex.quote(name)}" for name in demotion.demote)
     needed = {path: rights for path, rights in PERMISSIONS.items() if not path.endswith("/promote")}
     permissions = ", ".join(f"{rights} on {path}" for path, rights in needed.items())
     return (
         f"Cannot demote {', '.join(demotion.demote)} of the standby site: {str(error).rstrip('.')}. The site follows, "
         "but these nodes vote or will be promoted, so the quorum of the active site depends on them. "
-        f"Run {commands}, or set BAO_TOKEN or vault_server_auth ({permissions}). Then run the playbook again."
+        f"Set BAO_TOKEN or vault_server_auth ({permissions}), and run the playbook again. Or first run: {commands}"
     )

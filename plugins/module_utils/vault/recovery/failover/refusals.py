@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
+from ....report.commands import format_option
 from ....report.risks import Risk
 from ....vault_api.sites.record import GROUPS
 from ...node.check_results import FAILED
@@ -60,11 +61,11 @@ def _check_hosts(sites: Sites) -> Iterator[str]:
 def _check_election(sites: Sites) -> Iterator[str]:
     alive = [member for member in sites.unsealed_voters if member.name not in sites.lost]
     if sites.may_elect and sites.is_majority(alive):
-        names = ",".join(list_names(sites.voters))
+        option = format_option("vault_failover_lost", ",".join(list_names(sites.voters)))
         yield (
             f"A majority of {sites.old_site} is running and unsealed ({_join(alive)}), but has elected no leader. That "
             "site is not lost: read the logs of these nodes, and check the network between them. To give it up and "
-            f"accept the loss of writes, add -e vault_failover_lost={names}"
+            f"accept the loss of writes, add {option}"
         )
 
 
@@ -113,10 +114,10 @@ def _list_cut_off(sites: Sites) -> list[str]:
 
 def _check_declared(sites: Sites) -> Iterator[str]:
     if undeclared := [member for member in sites.unreachable if member.name not in sites.lost]:
-        names = ",".join(dict.fromkeys([*sites.lost, *list_names(undeclared)]))
+        option = format_option("vault_failover_lost", ",".join(dict.fromkeys([*sites.lost, *list_names(undeclared)])))
         yield (
             f"Cannot reach {_join(undeclared)}: {undeclared[0].error.rstrip('.')}. An unreachable site can still "
-            f"accept writes and rotate database passwords. If these hosts are lost, add -e vault_failover_lost={names}"
+            f"accept writes and rotate database passwords. If these hosts are lost, add {option}"
         )
 
 
