@@ -4,8 +4,8 @@ breaking_changes:
     Drill: a rehearsal fails if a drill would refuse or abort: without ``dr_drill_alertmanagers`` or ``dr_drill_environment``, with an invalid window, or with a
     standing page. Give the rehearsal the drill's variables, and silence the alert or add it to ``dr_drill_abort_ignore``.
   - >-
-    Drill: a run fails at its end, and reports that to its heartbeat, if a hook fails, the stores cannot be read for the report, or the kit cannot take the
-    signing key or the first plan. Repair the cause that it names. For a read-only kit, set ``dr_drill_signature``.
+    Drill: a run fails at its end, and reports that to its heartbeat, if a hook fails, a failover has an open point, the stores cannot be read for the report,
+    or the kit cannot take the signing key or the first plan. Repair the cause that it names. For a read-only kit, set ``dr_drill_signature``.
   - >-
     PKI: with ``ca_rotation_endpoints`` and without a terminal, a rotation or recovery no longer goes on past open users, an unknown lost root, an unknown
     successor of an intermediate, or certificates that the retirement makes invalid. Add the printed settings, or the printed name to ``custodes_accept_risks``.

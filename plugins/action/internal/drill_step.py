@@ -134,7 +134,9 @@ def _advance(drill: Drill, settings: Settings, options: Json, run_module: RunMod
     name, phase = options["part"], options["phase"]
     drill_id, result = drill.read_part()
     saved = result.get("progress", {"drill_id": drill_id, "dry_run": settings.mode != "drill" or drill.check_mode})
-    part = RunningPart(name, settings, Progress(**saved), result, run_module, is_check_mode=drill.check_mode)
+    part = RunningPart(
+        name, settings, Progress(**saved), result, run_module, is_check_mode=drill.check_mode, report=run_state.report
+    )
     try:
         if phase == "step":
             step = options["step"]

@@ -12,6 +12,8 @@ from pathlib import Path
 from typing import Optional
 
 from ..base.errors import DrillError, FileError
+from ..report.model import OpenPoint, load_remark
+from ..report.outcome import Outcome
 from ..vault.node.check_results import NOT_CHECKED
 from ..vault.recovery.engine.journal import Journal
 from ..vault.recovery.report.next_steps import read_steps
@@ -109,6 +111,9 @@ def _record_move(part: RunningPart, step: Step, outcome: Json) -> None:
                 "findings": list(map(str, read_steps(record, REPAIR))),
             }
         )
+        # Unlike the isolated copy of the Vault part, this is production, so each of its dependencies must work.
+        for point in Outcome(list(map(load_remark, record["remarks"]))).open_points:
+            part.report(OpenPoint(f"After the {name}: {point.text}", point.fix))
 
 
 STEPS: dict[Code, Callable[[RunningPart, Step, Json], Optional[Json]]] = {

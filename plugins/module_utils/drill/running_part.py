@@ -12,6 +12,7 @@ from typing import Any, Optional
 
 from ..base.errors import DrillError
 from ..base.hiding.command_output import hide_in_output
+from ..report.model import Remark
 from .part import Result, merge, result_from_failure
 from .procedure import Code, Progress, Step
 from .settings import Json, Settings
@@ -38,6 +39,7 @@ class RunningPart:
     clock: Callable[[], float] = time.time
     sleep: Callable[[float], None] = time.sleep
     is_check_mode: bool = False
+    report: Callable[[Remark], None] = lambda _remark: None
 
     @property
     def must_end(self) -> bool:

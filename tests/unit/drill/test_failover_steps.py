@@ -12,6 +12,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain, report, steps
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedure import Code, Step, decide
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import Drill
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note, OpenPoint
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.journal import Journal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import INITIAL
 from unit.drill.samples import NOW, running
@@ -30,7 +31,14 @@ def sites(play_hosts=("a-1", "b-1"), **answer):
 
 
 def moved(to, seconds):
-    record = {"rto_seconds": seconds, "secrets": [], "checks": [], "next_steps": [], "failover": {"to": to}}
+    record = {
+        "rto_seconds": seconds,
+        "secrets": [],
+        "checks": [],
+        "next_steps": [],
+        "remarks": [],
+        "failover": {"to": to},
+    }
     return {"record": record, "record_files": [f"/records/{to}.json"]}
 
 
@@ -118,3 +126,11 @@ def test_record_and_report_have_both_directions(part, tmp_path, there, back, mea
     rows = [line for line in lines if "failover |" in line or "failback |" in line]
     assert [row.split()[-2] for row in rows] == [verdict for verdict in directions if verdict]
     assert any(line.endswith("| Monitoring | Failover |") for line in lines)
+
+
+def test_an_open_point_of_a_move_is_one_of_the_drill(part):
+    remarks, outcome = [], moved("b", 1)
+    part.report = remarks.append
+    outcome["record"]["remarks"] = [OpenPoint("The database is down.").to_dict(), Note("Move the clients.").to_dict()]
+    steps.run(part, Step(Code.FAIL_OVER), outcome)
+    assert remarks == [OpenPoint("After the failover: The database is down.")]
