@@ -101,10 +101,15 @@ class EarlierService(NamedTuple):
         for arguments in commands:
             code, output = self.service.run(["systemctl", *arguments], {})
             if code != 0:
-                return _describe_failure(f"systemctl {arguments[0]} failed: {output.strip()[-1000:]}")
+                return self._describe_failure(f"systemctl {arguments[0]} failed: {output.strip()[-1000:]}")
         if record.state.is_running and not self._keeps_running():
-            return _describe_failure(f"Its journal ends with: {read_last_run(self.service.run, UNIT)[-1000:]}")
+            return self._describe_failure(f"Its journal ends with: {read_last_run(self.service.run, UNIT)[-1000:]}")
         return None
+
+    def _describe_failure(self, reason: str) -> OpenPoint:
+        text = f"The pipeline is removed, but the earlier {UNIT} does not work again. {reason}"
+        advice = f"Repair that service, and run the removal again. If it may stay stopped, delete {self._record_file}."
+        return OpenPoint(text, Fix(advice))
 
     def _keeps_running(self) -> bool:
         """A unit with Restart= is active again after each crash, but with another process."""
@@ -123,8 +128,3 @@ class EarlierService(NamedTuple):
             f"Cannot read the earlier state of {UNIT}: {self._record_file} is damaged. Nothing was changed. Delete "
             "that file, run this task again, and then start the earlier service yourself."
         )
-
-
-def _describe_failure(reason: str) -> OpenPoint:
-    text = f"The pipeline is removed, but the earlier {UNIT} does not work again. {reason}"
-    return OpenPoint(text, Fix("Repair that service, and run the removal again."))
