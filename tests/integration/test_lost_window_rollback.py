@@ -25,7 +25,8 @@ def test_no_token_that_was_revoked_before_the_restore_works_after_the_repair(lab
         return [origin.cluster.client(token=token["client_token"]).is_authenticated() for token in tokens]
 
     revoke(0)
-    recovery = Recovery.of(origin, tmp_path, snapshot=str(snapshot), target_token=origin.root_token)
+    logins = {"auth": {"token": origin.root_token}, "target_token": origin.root_token}
+    recovery = Recovery.of(origin, tmp_path, snapshot=str(snapshot), **logins)
     assert recovery.run().rc
     revoke(1)
     rollback = recovery.run(confirm="rolled", before={Step.RESTORE: lambda: revoke(2)})
