@@ -121,12 +121,12 @@ def run_in_kit(kit, command, *answers, records="vault-recovery", rc=0):
 
 
 def type_shares(cluster):
-    return "Enter the key shares", " ".join(cluster.keys[: cluster.threshold])
+    return "Enter key share 1", " ".join(cluster.keys[: cluster.threshold])
 
 
 def take_turns(cluster):
     assert cluster.threshold > 1
-    prompts = ["Enter the key shares", *(f"({count} more)" for count in range(cluster.threshold - 1, 0, -1))]
+    prompts = [f"Enter key share {number + 1} of {cluster.threshold}" for number in range(cluster.threshold)]
     return list(zip(prompts, cluster.keys, strict=False))
 
 

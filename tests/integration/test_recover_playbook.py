@@ -101,7 +101,7 @@ def test_operator_types_the_age_key_and_the_key_shares(lab, tmp_path, request):
         terminal.type(text)
 
     answer("Enter the private age key", f"# created: 2026-12-01T02:00:00Z\r# public key: age1\r{IDENTITY}\r")
-    answer("Enter the key shares", "".join(f"Unseal Key {n}: {key}\r" for n, key in enumerate(origin.keys, 1)))
+    answer("Enter key share 1", "".join(f"Unseal Key {n}: {key}\r" for n, key in enumerate(origin.keys, 1)))
     finished = run.finish()
 
     assert finished.rc == 0, finished.output
@@ -139,7 +139,7 @@ def test_an_inventory_and_vault_store_are_enough(lab, tmp_path, request):
         terminal.type(f"{text}\r")
 
     answer("enter a token", origin.root_token)
-    answer("Enter the key shares", " ".join(origin.keys))
+    answer("Enter key share 1", " ".join(origin.keys))
     finished = run.finish()
 
     assert finished.rc == 0, finished.output[-3000:]

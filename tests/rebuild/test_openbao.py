@@ -178,7 +178,7 @@ def test_one_command_replaces_a_reinstalled_host_under_a_writer(world, recovered
         "Vault password": KIT_PASSWORD,
         "Type yes": "yes",
         "Enter a token": world.token,
-        "Enter the key shares": " ".join(world.shares),
+        "Enter key share 1": " ".join(world.shares),
         **world.typed_secrets,
     }
     with checks.losing_no_write(world, lost):
