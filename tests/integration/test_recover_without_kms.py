@@ -102,9 +102,13 @@ def test_the_last_write_comes_back_and_the_cluster_returns_to_a_kms(worlds, tmp_
     assert (row["verdict"], row["fix"], report.snapshot["name"] in row["why"]) == ("survives", "", True)
     stored = world.s3.s3().list_objects_v2(Bucket=world.store["bucket"])["Contents"]
 
-    assert world.seal_key_lost()
+    # The login is older than the namespace, so it may not check it.
+    assert world.seal_key_lost() is not bool(namespace)
 
     record = world.outcome.record
+    open_points = [remark["text"] for remark in record["remarks"] if remark["kind"] == "open_point"]
+    assert (record["status"], record["rpo_met"], world.is_readable()) == ("recovered", True, True)
+    assert ["the namespace team/" in text for text in open_points] == [True] * bool(namespace)
     assert (record["snapshot"]["taken_at"], record["rejected_snapshots"]) == (report.snapshot["taken_at"], [])
     assert "vault-kms-lost.md" in record["required_actions"][0]
     assert world.s3.s3().list_objects_v2(Bucket=world.store["bucket"])["Contents"] == stored
