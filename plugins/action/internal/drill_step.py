@@ -90,7 +90,7 @@ class ActionModule(Action):
             outcome = replace(outcome, remarks=[*outcome.remarks, *run_state.end_job()])
         run_state.show_lines(Line(escape_line(line)) for line in summary)
         run_state.show_lines(render_remarks(outcome.remarks))
-        return to_result(outcome)
+        return {**to_result(outcome), "failure": outcome.explain()}
 
     def _provide_kit_key(self, settings: Settings, variables: Json) -> Json:
         kit = find_kit(variables.get("ansible_inventory_sources", ()))

@@ -80,4 +80,9 @@ steps:
   type: list
   elements: dict
   sample: [{code: INJECT, name: Inject the fault, tasks: fault, host: loki-1}]
+failure:
+  description: Reason why the playbook fails. Empty if it succeeds.
+  returned: when O(phase=conclude)
+  type: str
+  sample: The drill completed and has not passed.
 """
