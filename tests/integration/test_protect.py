@@ -25,6 +25,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     ProtectionError,
     VaultApiError,
     VaultAuthError,
+    VaultError,
     VaultPermissionError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent, RiskError
@@ -61,7 +62,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.run import Run
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.second_site import SecondSite
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.work import HostPlan
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common.postcheck import check_cluster
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common.postcheck import (
+    Postcheck,
+    check_cluster,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
@@ -71,6 +75,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.mou
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.health import read_peers
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.own_objects import CANARY, MARK
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import INITIAL
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.survey import Survey
 from lab.binaries import server
 from lab.cloud import SeaweedFS
 from lab.estate import ADMINISTRATOR_POLICY
@@ -417,6 +422,24 @@ def test_a_taken_mount_path_is_refused_before_any_question_or_change(user, pki, 
         with pytest.raises(ProtectionError, match=path.split("/", 2)[2]):
             user.protect(check_mode=check_mode)
     assert (user.list_objects(), user.questions) == (before, [])
+
+
+def test_the_login_of_the_kit_may_test_each_database_connection(user, pki):
+    mounts = ["db"]
+    if server().product == "OpenBao":
+        pki.create("sys/namespaces/team")
+        mounts.append("team/db")
+    for mount in mounts:
+        pki.create(mount.replace("db", "sys/mounts/db"), type="database")
+        connection = {"connection_url": "postgresql://127.0.0.1:1/db", "verify_connection": False}
+        pki.write(f"{mount}/config/main", plugin_name="postgresql-database-plugin", **connection)
+    user.protect()
+    recovery = user.log_in(user.kit["vault_recovery_auth"])
+    found = Postcheck(Survey(recovery), {}, "").run(0, namespaces=len(mounts) > 1, databases=True)
+    assert found["unchecked"] == found["limits"]
+    assert all(f" {mount}/config/main " in str(found) for mount in mounts)
+    with pytest.raises(VaultError):
+        recovery.request("GET", "db/config/main")
 
 
 def test_refusals_and_check_mode_change_nothing(user):

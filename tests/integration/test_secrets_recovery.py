@@ -207,7 +207,10 @@ def test_the_refusal_and_the_remaining_work_are_reported(incident: Incident) -> 
 
 
 def test_the_unused_snapshot_of_a_recovery_is_reported(incident: Incident) -> None:
-    assert "Accepted risk: With a live cluster, recover_vault_secrets ignores vault_recovery_snapshot" in incident.run.flat_output
+    assert (
+        "Accepted risk: With a live cluster, recover_vault_secrets ignores vault_recovery_snapshot"
+        in incident.run.flat_output
+    )
 
 
 def test_the_record_has_the_versions_and_no_file_has_a_value(incident: Incident) -> None:

@@ -215,7 +215,7 @@ def format_page(content: Content, saved: SavedServers, namespace: SavedNamespace
         rescue=_RESCUE_WITH_SHAMIR if request.seal == "shamir" else _RESCUE_WITH_KMS,
         log=_LOG if any("log_key" in store for store in content.stores) else "",
         sites=_describe_sites(content),
-        login="can only read, and fail over between the sites" if request.site_b else "can only read",
+        login=f"can only read and run the checks of a recovery{', and fail over' if request.site_b else ''}",
         spare=_SPARE_LOGIN if "vault_protect_spare_auth" in content.variables else "",
         sandbox=_POD_SANDBOX if pods else _HOST_SANDBOX,
         store_key=_describe_store_key(content),

@@ -85,7 +85,11 @@ _VERIFY: Rules = {
     # These lookups are POST requests, but they change nothing.
     **dict.fromkeys(("sys/audit-hash/*", "sys/leases/lookup", "auth/token/lookup-accessor"), "update"),
 }
-_VERIFY_NAMESPACE: Rules = {"sys/mounts": "read", "sys/auth": "read", "sys/namespaces/*": "list read"}
+_VERIFY_MOUNTS: dict[str, Rules] = {
+    "namespace": {"sys/mounts": "read", "sys/auth": "read", "sys/namespaces/*": "list read"},
+    # A reset only reopens a connection. Reading its settings could show a password.
+    "database": {"config/": "list", "reset/+": "update"},
+}
 _FAIL_OVER_TO_FOLLOWERS: Rules = {"sys/capabilities-self": "update", **voters.PERMISSIONS}
 _FAIL_OVER_TO_STOPPED: Rules = {"sys/capabilities-self": "update", "sys/storage/raft/snapshot": "read"}
 _REVIEW: dict[str, Rules] = {
@@ -149,11 +153,10 @@ def plan_objects(client: VaultClient, recovery_role: str, *, follows: Optional[b
     kinds = {path: _get_kind(mount) for path, mount in mounts.items()}
     kinds.update({f"{KV_MOUNT}/": "kv2", f"auth/{AUTH_MOUNT}/": "approle"})
     failover = {} if follows is None else _FAIL_OVER_TO_FOLLOWERS if follows else _FAIL_OVER_TO_STOPPED
-    namespaces = dict.fromkeys(_walk_namespaces(client), "namespace")
-    in_namespaces = _for_mounts(namespaces, {"namespace": _VERIFY_NAMESPACE})
+    checks = _for_mounts({**kinds, **dict(_walk_namespaces(client))}, _VERIFY_MOUNTS)
     policies = {
         SNAPSHOT: approle.plan_snapshot_policy(client, recovery_role),
-        RECOVERY: format_rules({**_SHARED, **_VERIFY, **failover, **_for_mounts(kinds, _REVIEW), **in_namespaces}),
+        RECOVERY: format_rules({**_SHARED, **_VERIFY, **failover, **_for_mounts(kinds, _REVIEW), **checks}),
         RESTORE_TEST: format_rules({**_SHARED, "sys/quotas/rate-limit/*": "delete", **_for_mounts(kinds, _COUNT)}),
     }
     steps = [*_plan_mount(client, kv), *_plan_policies(client, policies), *_plan_roles(client, method)]
@@ -168,10 +171,15 @@ def plan_objects(client: VaultClient, recovery_role: str, *, follows: Optional[b
     return [step for step in steps if isinstance(step, Change)]
 
 
-def _walk_namespaces(client: VaultClient, parent: str = "") -> Iterator[str]:
+def _walk_namespaces(client: VaultClient, parent: str = "") -> Iterator[tuple[str, str]]:
+    """Yield the path and the kind of each child namespace, and of each of its mounts that the token may see."""
     for name in _list_namespaces(client, parent):
-        yield parent + name
-        yield from _walk_namespaces(client, parent + name)
+        namespace = parent + name
+        yield namespace, "namespace"
+        with suppress(VaultApiError, VaultPermissionError):
+            mounts = approle.read_data(client, f"{namespace}sys/mounts") or {}
+            yield from ((namespace + path, _get_kind(mount)) for path, mount in mounts.items())
+        yield from _walk_namespaces(client, namespace)
 
 
 def _list_namespaces(client: VaultClient, parent: str = "") -> set[str]:

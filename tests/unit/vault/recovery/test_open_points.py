@@ -31,6 +31,7 @@ FAULTS = {
     "audit devices (permission denied": ("GET", "sys/audit", *DENIED),
     "mount db/ is unavailable": ("GET", "db", *DEAD),
     "connection db/config/main fails": ("POST", "db/reset/main", errors("connection refused"), 400),
+    "connection db/config/main (permission denied": ("POST", "db/reset/main", *DENIED),
     "mounts in the namespace team/": ("GET", "team/sys/mounts", *DENIED),
     "mount team/apps/ is unavailable": ("GET", "team/apps", *DEAD),
 }
@@ -85,10 +86,10 @@ def test_a_dead_or_unchecked_part_fails_the_finished_recovery(begin, vault, find
     assert (has_failed, [finding in text for text in open_points]) == (True, [True])
 
 
-def test_a_login_that_only_reads_need_not_test_the_databases(begin, vault, capsys):
-    change(vault, "POST", "db/reset/main", *DENIED)
+def test_the_login_need_not_read_the_settings_of_a_connection(begin, vault, capsys):
+    change(vault, "GET", "db/config/main", *DENIED)
     assert finish(begin()) == (False, [])
-    assert "Not checked: connection db/config/main" in capsys.readouterr().out
+    assert "Not checked: whether db/config/main" in capsys.readouterr().out
 
 
 def test_a_rehearsal_does_not_need_its_databases(begin, vault):

@@ -87,7 +87,7 @@ class Postcheck:
             with self._checking(f"leases at {path}", may_be_denied=True):
                 self._check_leases(path, count, started_at)
         for path in (mount["path"] for mount in mounts if databases and mount["type"] == "database"):
-            with self._checking(f"connections of {path}", may_be_denied=True):
+            with self._checking(f"connections of {path}"):
                 self._check_connections(path)
         return {name: getattr(self, name) for name in ("problems", "fixes", "unchecked", "limits", "leases")}
 
@@ -209,17 +209,24 @@ class Postcheck:
 
     def _check_connections(self, mount: str) -> None:
         for name in self._survey.keys(f"{mount}config"):
-            with self._checking(f"connection {mount}config/{name}", may_be_denied=True):
+            with self._checking(f"connection {mount}config/{name}"):
                 try:
                     self._survey.write(f"{mount}reset/{name}")
-                    if self._survey.read(f"{mount}config/{name}").get("verify_connection") is False:
-                        self._add_limit(f"connection {mount}config/{name} (verify_connection is false)")
+                    self._check_verification(f"{mount}config/{name}")
                 except VaultApiError as error:
                     self.problems.append(
                         f"The database connection {mount}config/{name} fails: "
                         f"{hide_credentials(format_errors(error))}. "
                         "If its password was rotated after the snapshot, set a new one in the database and in Vault."
                     )
+
+    def _check_verification(self, path: str) -> None:
+        """With verify_connection=false, a reset succeeds without the database. The kit's login cannot read that."""
+        try:
+            if self._survey.read(path).get("verify_connection") is False:
+                self._add_limit(f"connection {path} (verify_connection is false)")
+        except VaultPermissionError:
+            self._add_limit(f"whether {path} has verify_connection, without which its reopening proves nothing")
 
     def _check_leases(self, path: str, count: int, started_at: int) -> None:
         if not is_root_lease_path(path):
