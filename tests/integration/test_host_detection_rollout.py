@@ -136,8 +136,9 @@ def test_continues_after_a_few_failures_and_retries_failed_hosts_with_limit(flee
     assert retry.rc == 0, retry.output
     assert retry.hosts == dict.fromkeys(result.hosts, "changed")
     assert retry.unfinished == []
-    # Each task costs time on every host of a large fleet.
-    assert len(set(re.findall(r"^TASK \[(.*?)\]", retry.output, re.MULTILINE))) <= 10, retry.output
+    # Each task costs time on every host of a large fleet. The last play has only one task, which runs once.
+    rollout = retry.output.partition("PLAY [Finish]")[0]
+    assert len(set(re.findall(r"^TASK \[(.*?)\]", rollout, re.MULTILINE))) <= 10, retry.output
 
 
 @pytest.mark.parametrize("outcome", [pytest.param("failed", marks=pytest.mark.extra), "unreachable"])

@@ -20,6 +20,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fle
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet.rollout import CANNOT_NOTIFY
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify.receivers import list_notes
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.outcome import Outcome
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, name_host, to_plain
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.fleet_input import read_start
@@ -38,7 +39,8 @@ class ActionModule(Action):
         self._variables = task_vars or {}
         step, request = self._task.args["step"], to_plain(self._task.args.get("request", {}))
         if step == "install":
-            return self._install(request)
+            result = self._install(request)
+            return result if result.get("failed") else {**result, **self._end_role()}
         if step == "check":
             return self._check(request)
         if step == "describe":
@@ -56,6 +58,11 @@ class ActionModule(Action):
             return {"unreachable": True, "msg": one_line(str(error).strip())}
         reply = answers.keep_reply(result, time.time())
         return {"changed": step == "accept" and bool(result.get("changed")), **reply}
+
+    def _end_role(self) -> dict[str, Any]:
+        """Fail for the host's open points in a user's playbook. A task of its own would cost time on every host."""
+        outcome = Outcome([] if run_state.is_in_job() else run_state.take_open_points(name_host(self._variables)))
+        return {} if outcome.is_success else {"failed": True, "msg": outcome.explain()}
 
     def _call(self, module: str, options: Mapping[str, Any]) -> dict[str, Any]:
         return dict(self._execute_module(module, dict(options), task_vars=self._variables))

@@ -10,7 +10,3 @@
     step: install
     request: "{{ __host_detection_request }}"
   register: __host_detection_result
-
-- name: Fail if the installation has an open point
-  custodes.security_dr._report:
-    end: role
