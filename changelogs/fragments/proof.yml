@@ -1,31 +1,32 @@
 ---
 breaking_changes:
   - >-
-    Escrow: ``escrow_vault_snapshot`` and ``vault_escrow_snapshot`` fail on a host without a sandbox, and ``isolation_ensured_by`` no longer turns off the
-    sandbox of a restore test, a proof or a comparison. Use a Linux host with bubblewrap, and with root or unprivileged user namespaces.
+    Escrow: ``escrow_vault_snapshot`` and ``vault_escrow_snapshot`` fail on a host without a sandbox, and ``isolation_ensured_by`` no longer turns off
+    the sandbox of a restore test, a proof or a comparison. Use a Linux host with bubblewrap, and with root or unprivileged user namespaces.
   - >-
     Proof: ``prove_vault`` fails if it has not tested the key shares or the escrow snapshot, if it has rejected a newer snapshot, or if an upgrade is
     ``unknown``. Without a terminal, set ``vault_key_shares``.
   - >-
-    Restore test: ``custodes restore-test --run`` exits with 1 if it cannot read the earlier results in a store, or cannot write its own. Give the test that
-    access to each store.
+    Restore test: ``custodes restore-test --run`` exits with 1 if it cannot read the earlier results in a store, or cannot write its own. Give the
+    test that access to each store.
   - >-
-    Single secrets: the questions of ``recover_vault_secrets`` take ``yes`` or ``no``. Without a terminal, it stops if an object may grant access: list the wanted
-    ones in ``vault_secrets_confirm_grants``, or set it to ``[]``. For a snapshot of a copy with another name, set ``vault_secrets_allow_other_cluster``.
+    Single secrets: the questions of ``recover_vault_secrets`` take ``yes`` or ``no``. Without a terminal, it stops if an object may grant access:
+    list the wanted ones in ``vault_secrets_confirm_grants``, or set it to ``[]``. For a snapshot of a copy with another name, set
+    ``vault_secrets_allow_other_cluster``.
   - >-
-    Single secrets: ``recover_vault_secrets`` and ``vault_secrets_compare`` fail, also in check mode, if a path is not found, needs another run, or cannot be
-    restored. The playbook still restores the other objects. Remove such paths from ``vault_secrets_paths``.
+    Single secrets: ``recover_vault_secrets`` and ``vault_secrets_compare`` fail, also in check mode, if a path is not found, needs another run, or
+    cannot be restored. The playbook still restores the other objects. Remove such paths from ``vault_secrets_paths``.
   - >-
-    Lost window: ``review_lost_window`` fails if it cannot read a source or a part of the cluster. Without ``vault_lost_window_until``, it also fails while
-    withdrawn access is valid again, so do not let a script's repair depend on that exit code. The repair takes ``yes`` or ``no``, and stops if an excluded
-    actor matches no change: correct ``vault_lost_window_exclude_actors``.
+    Lost window: ``review_lost_window`` fails if it cannot read a source or a part of the cluster. Without ``vault_lost_window_until``, it also fails
+    while withdrawn access is valid again, so do not let a script's repair depend on that exit code. The repair takes ``yes`` or ``no``, and stops if
+    an excluded actor matches no change: correct ``vault_lost_window_exclude_actors``.
   - >-
-    Key shares: a module stops if no pipe can take its key shares, so that Ansible may write them to a temporary file. Run the task on the controller without
-    ``become``, or add ``key_shares_on_disk`` to ``custodes_accept_risks``.
+    Key shares: a module stops if no pipe can take its key shares, so that Ansible may write them to a temporary file. Run the task on the controller
+    without ``become``, or add ``key_shares_on_disk`` to ``custodes_accept_risks``.
 security_fixes:
   - >-
-    Lost window: the window ends at the restore, not at the first run of the recovery. After a rollback of a running cluster, access that was withdrawn in between
-    stayed valid. If you have rolled back a cluster, run ``review_lost_window`` again with its record.
+    Lost window: the window ends at the restore, not at the first run of the recovery. After a rollback of a running cluster, access that was
+    withdrawn in between stayed valid. If you have rolled back a cluster, run ``review_lost_window`` again with its record.
 bugfixes:
   - "Escrow: on a host without a sandbox, the restored copy could revoke credentials that were still in use."
   - "Comparison: ``diff_vault_snapshots`` asks for the key shares that ``vault_diff_depth=objects`` needs."
