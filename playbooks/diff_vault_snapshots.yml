@@ -22,6 +22,7 @@
     - name: Choose the store in a recovery kit
       ansible.builtin.import_tasks: tasks/kit_store.yml
       vars:
+        __kit_store_old_kit: note
         __kit_store_snapshot: "{{ vault_diff_new | default('latest') }}"
       when: vault_secrets_store is undefined
 

@@ -22,6 +22,8 @@
 
     - name: Choose the store in a recovery kit
       ansible.builtin.import_tasks: tasks/kit_store.yml
+      vars:
+        __kit_store_old_kit: note
 
 - name: List the Vault snapshots
   hosts: localhost

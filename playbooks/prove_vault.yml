@@ -27,6 +27,7 @@
     - name: Choose the store in a recovery kit
       ansible.builtin.import_tasks: tasks/kit_store.yml
       vars:
+        __kit_store_old_kit: note
         __kit_store_snapshot: latest
 
     - name: Choose the place of the sandbox

@@ -43,7 +43,7 @@
       ansible.builtin.import_tasks: tasks/kit_store.yml
       vars:
         # Step 1 does that, and asks about an old kit.
-        __kit_store_checks_kit: false
+        __kit_store_old_kit: unchecked
 
     - name: Find the active site
       ansible.builtin.import_tasks: tasks/active_site.yml

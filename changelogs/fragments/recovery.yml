@@ -4,7 +4,7 @@ breaking_changes:
     Recovery: without a terminal, a recovery or a failover stops if the store has a newer flagged state or a mass deletion. Name the snapshot or the time in
     ``vault_recovery_snapshot``, or accept the risk ``older_state:NAME`` that the run prints.
   - >-
-    Recovery: without a terminal, a recovery stops at an old kit and at moved backups. Use the newest kit, or add ``old_kit`` or ``moved_backups`` to
+    Recovery: without a terminal, every recovery, a failover and a replacement stop at an old kit and at moved backups. Use the newest kit, or add ``old_kit`` or ``moved_backups`` to
     ``custodes_accept_risks``.
   - >-
     Recovery: leases of unknown expiry in a snapshot that is older than five minutes are the risk ``leases``. Key shares that ``replace_vault_node`` cannot test

@@ -2,7 +2,7 @@
 - name: Test the key of the store, and ask for another one if it is refused
   custodes.security_dr._vault_store_access:
     required: "{{ __kit_store_required | default(true) }}"
-    checks_kit: "{{ __kit_store_checks_kit | default(true) }}"
+    old_kit: "{{ __kit_store_old_kit | default('risk') }}"
     snapshot: "{{ __kit_store_snapshot | default(hostvars['localhost'].vault_recovery_snapshot) | default('', true) }}"
   delegate_to: localhost
   run_once: true # noqa: run-once[task]
@@ -13,7 +13,7 @@
     vault_recovery_store: kit
   when: vault_recovery_store == 'kit'
 
-- name: Fail if the store accepts no key
+- name: Fail if the store accepts no key, or the kit is old
   ansible.builtin.fail:
     msg: "{{ __kit_store.problem }}"
   run_once: true # noqa: run-once[task]

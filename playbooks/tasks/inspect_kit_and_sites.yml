@@ -4,6 +4,7 @@
 - name: Choose the store in a recovery kit
   ansible.builtin.import_tasks: kit_store.yml
   vars:
+    __kit_store_old_kit: note
     __kit_store_snapshot: latest
     # A key that the store refuses is a result of the assessment.
     __kit_store_required: false

@@ -41,7 +41,7 @@ _value:
 
 
 @pass_context
-def hosts(context: Context, terms: str | Iterable[object]) -> list[str]:
+def hosts(context: Context, terms: object) -> list[str]:
     """Return the patterns."""
     listed = terms if isinstance(terms, Iterable) and not isinstance(terms, str) else [terms]
     return protect_names(map(str, listed), context["groups"]["all"])

@@ -15,15 +15,24 @@ import json
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import asdict, dataclass, field, replace
+from multiprocessing import parent_process
 from pathlib import Path
 
 from ansible import constants
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line, join_names
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import load_json
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import OpenPoint, Remark, load_remark
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import (
+    Note,
+    OpenPoint,
+    Remark,
+    load_remark,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.terminal import Line, render_remarks
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
+
+_HAS_EXIT_HANDLER = parent_process() is None
+"""ansible-playbook imports the action of a task before its worker starts, but not one that meta/runtime.yml selects."""
 
 
 @dataclass
@@ -71,6 +80,9 @@ def is_in_job() -> bool:
 
 def report(*remarks: Remark, host: str = "") -> None:
     """Add remarks to the result of the run. The text of a remark about a `host` does not name it."""
+    if not _HAS_EXIT_HANDLER:
+        show_lines(render_remarks(_name_hosts(one, [host]) for one in remarks if isinstance(one, Note)))
+        remarks = tuple(one for one in remarks if not isinstance(one, Note))
     if remarks:
         with _open_state() as state:
             state.remarks += [{**remark.to_dict(), "host": host} for remark in remarks]
@@ -82,11 +94,13 @@ def end_job() -> list[Remark]:
         entries, state.remarks, state.is_in_job = state.remarks, [], False
     hosts: dict[Remark, set[str]] = {}
     for entry in entries:
-        hosts.setdefault(load_remark(entry), set()).update(filter(None, [entry["host"]]))
-    return [
-        replace(remark, text=f"{join_names(sorted(names))}: {remark.text}") if names else remark
-        for remark, names in hosts.items()
-    ]
+        hosts.setdefault(load_remark(entry), set()).add(entry["host"])
+    return [_name_hosts(remark, names) for remark, names in hosts.items()]
+
+
+def _name_hosts(remark: Remark, hosts: Iterable[str]) -> Remark:
+    names = sorted(filter(None, hosts))
+    return replace(remark, text=f"{join_names(names)}: {remark.text}") if names else remark
 
 
 def take_open_points(host: str) -> list[Remark]:
@@ -117,7 +131,7 @@ def show_lines(lines: Iterable[Line]) -> None:
 def _show_rest() -> None:
     """Show the remarks of a run that has failed before its result, and the notes of a role in a user's playbook.
 
-    ansible-playbook imports each action itself before a worker runs it, and a worker ends without these handlers.
+    A worker ends without these handlers.
     """
     if _locate().exists():
         show_lines(render_remarks(end_job()))

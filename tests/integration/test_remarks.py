@@ -83,6 +83,12 @@ def test_an_open_point_fails_a_task_of_a_users_own_playbook(estate):
     assert (run.returncode, estate.done) == (2, ["open-a", "open-b"]), run.stdout
 
 
+def test_a_users_own_playbook_shows_the_notes(estate):
+    estate.write(work("note"))
+    run = estate.run()
+    assert (run.returncode, "a: The hint." in run.stdout) == (0, True), run.stdout
+
+
 def test_a_run_that_fails_before_its_result_still_shows_its_open_points(estate):
     estate.write(BEGIN, work("open"), FAIL, END)
     assert estate.run().stdout.count("The rest.") == 1

@@ -26,7 +26,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import
 SPEC: dict[str, dict[str, Any]] = {
     "required": {"type": "bool", "default": True},
     "snapshot": {"type": "str", "default": ""},
-    "checks_kit": {"type": "bool", "default": True},
+    "old_kit": {"type": "str", "choices": ["risk", "note", "unchecked"], "default": "risk"},
 }
 _STORE, _OTHERS = "vault_recovery_store", "vault_recovery_other_stores"
 
@@ -43,9 +43,12 @@ class ActionModule(Action):
         variables = (task_vars or {})["hostvars"]["localhost"]
         try:
             chosen = _choose(variables, args["snapshot"], args["required"])
-            if args["checks_kit"]:
+            if args["old_kit"] != "unchecked":
                 found = check_kit(task_vars or {}, chosen.get(_STORE) or _read_stores(variables, _STORE))
-                run_state.report(*found.notes)
+                if args["old_kit"] == "risk" and found.risks:
+                    self.open_consent(variables).require(*found.risks)
+                else:
+                    run_state.report(*found.notes)
             return {"changed": False, "variables": chosen}
         except (AnsibleError, CustodesError, ValueError) as error:
             return {"changed": False, "variables": {}, "problem": str(error)}

@@ -157,12 +157,12 @@ def _load_settings(config: Mapping[str, Any]) -> Settings:
 
 
 def _check_config(settings: Settings, path: str, out: TextIO) -> int:
-    from ..notify.receivers import WARNINGS  # noqa: PLC0415 - as above
+    from ..notify.receivers import END_OF_SERVICE  # noqa: PLC0415 - as above
 
     out.write(f"{path} is valid.\n")
     for destination in settings.delivery.destinations:
-        if destination.type in WARNINGS:
-            out.write(f"Note: {destination.name}: {WARNINGS[destination.type]}\n")
+        if destination.type in END_OF_SERVICE:
+            out.write(f"Note: {destination.name}: {END_OF_SERVICE[destination.type]}\n")
     return OK
 
 

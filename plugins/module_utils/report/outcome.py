@@ -95,7 +95,7 @@ def settle(report: Report) -> Report:
 def group_remarks(remarks: Iterable[Remark]) -> dict[str, list[Remark]]:
     """Return each remark once, by the heading of its kind. The open points come first."""
     distinct = list(dict.fromkeys(remarks))
-    groups = {
+    groups: dict[str, list[Remark]] = {
         "Open points": Outcome(distinct).open_points,
         "Notes": [remark for remark in distinct if isinstance(remark, Note)],
     }

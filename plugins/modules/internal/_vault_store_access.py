@@ -25,10 +25,11 @@ attributes:
   idempotent:
     support: full
 options:
-  checks_kit:
-    description: Adds a note if a store says that the backups have moved, or that a newer kit exists.
-    type: bool
-    default: true
+  old_kit:
+    description: What it means if a store says that the backups have moved, or that a newer kit exists.
+    type: str
+    choices: [risk, note, unchecked]
+    default: risk
   required:
     description: Whether the playbook needs the store, unless O(snapshot) is a path.
     type: bool

@@ -98,7 +98,8 @@ class SnapshotService(Service):
             # This run has started with the previous files.
             self._run(["systemctl", "start", service], {})
         status, _out, error = self._run(["systemctl", "start", service], {})
-        journal = read_last_run(self._run, service)
+        # The remarks of a run follow its line of success, and must not push it out.
+        journal = read_last_run(self._run, service, lines=200)
         # A run with an open point also fails, but its agent works, and must not be rolled back.
         if status and not re.search(SNAPSHOT_DONE, journal):
             raise ServiceError(
