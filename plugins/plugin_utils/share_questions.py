@@ -11,10 +11,10 @@ from itertools import combinations
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.expected_shares import (
-    SHARES_REFUSED,
     ExpectedShares,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import (
+    SHARES_REFUSED,
     collect_shares,
     drop_repeated,
 )

@@ -5,13 +5,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timezone
 from typing import Any
 
-from ...base.errors import Code, CustodesError
+from ...base.errors import CustodesError
 from ..catalog.choice import CANDIDATES
 from ..catalog.clusters import read_keys
 from ..catalog.fetch import preview
@@ -21,9 +20,6 @@ from ..snapshot.chosen import ChosenSnapshot
 from ..snapshot.key_check import shares_match
 from ..snapshot.passport import get_passport
 from ..stores import open_store
-
-SHARES_REFUSED = "key_shares_refused"
-"""The field of a failed result if a server has refused the key shares."""
 
 Stores = Sequence[Mapping[str, Any]]
 
@@ -71,17 +67,3 @@ def find_expected_shares(stores: Stores, request: Request, escrow_stores: Stores
         return ExpectedShares.find(chosen, escrow_stores)
     except CustodesError:
         return ExpectedShares()
-
-
-@contextmanager
-def marking_refused_shares() -> Iterator[None]:
-    """Add SHARES_REFUSED to the fields of an error that such a refusal has caused."""
-    try:
-        yield
-    except CustodesError as error:
-        reason: BaseException | None = error
-        while isinstance(reason, CustodesError):
-            if reason.cause is Code.KEY_SHARE_REFUSED:
-                error.fields = {**error.fields, SHARES_REFUSED: True}
-            reason = reason.__cause__
-        raise

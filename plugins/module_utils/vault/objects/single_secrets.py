@@ -32,6 +32,7 @@ from ...report.risks import Consent
 from ...report.terminal import render_lines
 from ...vault_api.client import VaultClient
 from ...vault_api.login.generate_root import generate_root
+from ...vault_api.login.key_shares import marking_refused_shares
 from ...vault_api.nodes.cluster_name import read_cluster_name
 from ...vault_api.nodes.health import read_health
 from ...vault_api.products import name_product
@@ -51,7 +52,6 @@ from .confirmation import OTHER_CLUSTER, format_question, is_unrestorable, map_c
 from .engines.plan import Plan
 from .engines.sides import OpenStorage
 from .engines.writer import Writer, sort_for_restore
-from .expected_shares import marking_refused_shares
 from .report import build_restore
 from .secrets_compare import ITEM_ERRORS, Difference, Selection
 from .secrets_objects import KV2, Cluster, Collection

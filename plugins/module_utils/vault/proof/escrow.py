@@ -26,6 +26,7 @@ from ...net.ports import probe_ports
 from ...report.model import Remark
 from ...report.outcome import REMARKS
 from ...vault_api.configuration import Configuration
+from ...vault_api.login.key_shares import marking_refused_shares
 from ...vault_api.products import OPENBAO
 from ...vault_api.seal import Seal
 from ..backup.download import file_name
@@ -34,7 +35,6 @@ from ..catalog.copies import Copy, isolate_store, list_store, may_affect_one_ite
 from ..catalog.description import describe
 from ..catalog.escrows import MARKS
 from ..catalog.lineage import describe_source
-from ..objects.expected_shares import marking_refused_shares
 from ..sandbox.bubblewrap import Sandbox, find_obstacle, list_needed_paths
 from ..sandbox.network import parse_address
 from ..sandbox.workspace import temporary_directory

@@ -10,12 +10,16 @@ from __future__ import annotations
 
 import base64
 import re
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from itertools import combinations, islice
 from typing import Optional
 
-from ...base.errors import VaultConfigError
+from ...base.errors import Code, CustodesError, VaultConfigError
 from ...base.text_files import repair_text
+
+SHARES_REFUSED = "key_shares_refused"
+"""The field of a failed result if a server has refused the key shares."""
 
 _SHARE_BYTES = (32, 33)
 """A single share is the key itself. One of several shares has one more byte."""
@@ -129,6 +133,20 @@ def _format_question(remark: str, entered: int, threshold: Optional[int]) -> str
     else:
         share = "the corrected key share, or another one"
     return f"{remark}\nEnter {share}. You can paste several. An empty answer ends".lstrip()
+
+
+@contextmanager
+def marking_refused_shares() -> Iterator[None]:
+    """Add SHARES_REFUSED to the fields of an error that such a refusal has caused."""
+    try:
+        yield
+    except CustodesError as error:
+        reason: BaseException | None = error
+        while isinstance(reason, CustodesError):
+            if reason.cause is Code.KEY_SHARE_REFUSED:
+                error.fields = {**error.fields, SHARES_REFUSED: True}
+            reason = reason.__cause__
+        raise
 
 
 def _decode(share: str) -> Optional[bytes]:
