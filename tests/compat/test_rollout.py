@@ -43,7 +43,7 @@ def start_vault(operator):
         "(?i)password": PASSWORD,
         # The controller tests this URL, and its trust store lacks the lab's CA.
         "heartbeat service": f"{operator.lab.receiver.http}/ping/backup",
-        "Key share 1": "",
+        r"Enter key share [2-9]\.": "",
         "key shares": " ".join(re.findall(r"Recovery Key \d+: ([\w+/=]+)", initialized)),
     }
     operator.follow(3)

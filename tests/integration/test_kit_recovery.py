@@ -8,9 +8,14 @@ import os
 import shlex
 import shutil
 import sys
+import time
 from pathlib import Path
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.kit_record import (
+    describe_kit,
+    leave_note,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from integration.test_store_contract import put
 from lab.canary import enable_audit
@@ -53,11 +58,10 @@ WRITE_KIT = """
 """
 
 
-def write_kit(lab, cluster, seeded, directory):
-    """Write a kit whose bucket has a new snapshot, and move it through a ZIP file. Return its new path."""
-    store = {
+def describe_store(lab, bucket):
+    return {
         "type": "s3",
-        "bucket": lab.moto.create_bucket(cluster.name),
+        "bucket": bucket,
         "region": lab.moto.region,
         "endpoint_url": lab.moto.endpoint,
         "addressing_style": "path",
@@ -65,6 +69,11 @@ def write_kit(lab, cluster, seeded, directory):
         "secret_key": "store-secret-key",
         "on_missing_protection": "warn",
     }
+
+
+def write_kit(lab, cluster, seeded, directory):
+    """Write a kit whose bucket has a new snapshot, and move it through a ZIP file. Return its new path."""
+    store = describe_store(lab, lab.moto.create_bucket(cluster.name))
     snapshot = take_snapshot(cluster, directory / "snapshots")
     put(opened := open_store(store), snapshot.read_bytes(), snapshot.name)
     opened.write_manifest(snapshot.name, json.loads(snapshot.with_suffix(".snap.json").read_text()))
@@ -204,12 +213,24 @@ def test_a_single_secret_comes_back_with_a_typed_token(lab, tmp_path, request):
         "recover-vault-secrets.yml -e vault_secrets_paths=secret/dr/canary",
         ("Enter a token", cluster.root_token),
         type_shares(cluster),
-        ("Objects to write", "1 kit-secret"),
+        ("Type yes", "yes"),
     )
 
     assert cluster.client().read("secret/data/dr/canary")["data"]["data"] == origin.seed.value
     assert cluster.root_token not in finished.output
     assert (kit / "vault-secrets/record.jsonl").exists()
+
+
+def test_a_quorum_recovery_stops_if_the_backups_have_left_the_store_of_its_kit(lab, tmp_path, request):
+    origin = make_origin(lab, "kit-moved", nodes=1, awskms=False, database=False)
+    request.addfinalizer((cluster := origin.cluster).destroy)
+    kit = write_kit(lab, cluster, origin.seed, tmp_path)
+    leave_note(describe_store(lab, cluster.name), describe_kit("id", [], {}, "", True), ["s3://new"], time.time())
+
+    refused = run_in_kit(kit, "recover-vault-quorum.yml", ("Type yes", "no"), rc=2)
+
+    assert "s3://new" in refused.output
+    assert not list(kit.glob("vault-*/*.json"))
 
 
 @pytest.mark.weekly
