@@ -79,7 +79,9 @@ def test_the_kits_page_gives_a_secret_without_a_node_or_a_program(world, lost, t
 
 def test_check_mode_lists_the_installation_and_changes_nothing(world, lost):
     before = checks.list_files(world), checks.read_kit(world), world.list_objects()
-    finished = check(world.start(*RECOVER, "--check", vault_recovery_takeover=True, **world.answers).finish())
+    finished = world.start(*RECOVER, "--check", vault_recovery_takeover=True, **world.answers).finish()
+    # Without a terminal, the real run would stop at the mass deletion.
+    assert (finished.rc, "custodes_accept_risks=older_state:" in finished.output) == (2, True), finished.output
     assert (checks.list_files(world), checks.read_kit(world), world.list_objects()) == before
     assert handmade.PROGRAM in finished.output
 

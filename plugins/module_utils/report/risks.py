@@ -112,7 +112,7 @@ class Consent:
         described = "\n".join(line for risk in dict.fromkeys(risks) for line in _describe(risk))
         answer = confirm(self.ask, described)
         if answer is None:
-            advice = f"No operator can answer. To accept exactly this, add: {self._format(risks)}"
+            advice = f"No operator can answer. To accept exactly this, add: {escape_line(self._format(risks))}"
             raise RiskError(f"The run has stopped before its change.\n{described}\n{advice}", risks)
         if not answer:
             raise RiskError(f"The run has stopped before its change, because the answer was no.\n{described}", risks)

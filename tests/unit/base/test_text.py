@@ -17,7 +17,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import rollout
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.report import render_markdown
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import risks
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix, OpenPoint
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent, Risk, RiskError
 from lab.drill_records import sample_records
 from markdown_it import MarkdownIt
 from unit.vault.recovery import forms
@@ -59,6 +60,7 @@ def test_every_field_of_the_drill_report_is_escaped() -> None:
 
 def test_every_field_of_the_recovery_report_and_summary_is_escaped() -> None:
     record = make_record(problem="p", risks=[{"kind": "k", "message": "m"}])
+    record["remarks"] = [OpenPoint("t", Fix("a", "c")).to_dict()]
     # The collection writes these itself, and they select the parts of the report.
     own = {name: record[name] for name in ("status", "started_at", "finished_at")}
     for poisoned in poison(record):
@@ -75,9 +77,11 @@ def test_summaries_have_no_control_characters() -> None:
     results = [{"failed": True, "msg": HOSTILE}, {"version": HOSTILE, "baseline": {"state": HOSTILE}}]
     hosts = {f"{HOSTILE}{number}": rollout.summarize_host(result) for number, result in enumerate(results)}
     assert "".join(rollout.format_table(hosts, [])).isprintable()
-    assert risks.summarize([risks.Risk("login", HOSTILE)], ["login"])["notes"][0].isprintable()
+    with pytest.raises(RiskError) as refusal:
+        Consent().require(Risk(HOSTILE, HOSTILE, Fix(HOSTILE, HOSTILE)))
+    assert [line.isprintable() for line in str(refusal.value).split("\n")] == [True] * 4
     run = {"findings": [], "blind_spots": [HOSTILE], "delivery": {}, "problem": None}
-    assert watchdog.format_report(run).removesuffix("\n").isprintable()
+    assert [line.isprintable() for line in watchdog.format_report(run).split("\n")] == [True] * 3
 
 
 def test_errors_keep_only_line_breaks_and_tabs() -> None:

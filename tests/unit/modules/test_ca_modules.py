@@ -16,11 +16,11 @@ Capture = pytest.CaptureFixture[str]
 
 
 def test_rotates_the_spire_authority(capsys: Capture, monkeypatch: pytest.MonkeyPatch) -> None:
-    server, warnings = Replay(), list[str]()
+    server, remarks = Replay(), []
     server.stopped = {0}
     server.agents[0]["x509svid_expires_at"] = "1000"
     monkeypatch.setattr(SecurityDrModule, "run_command", lambda _module, command, **_options: server(command))
-    monkeypatch.setattr(SecurityDrModule, "warn", lambda _module, text: warnings.append(text))
+    monkeypatch.setattr(SecurityDrModule, "report", lambda _module, remark: remarks.append(remark))
     monkeypatch.setattr(spire_clients, "Clients", server.clients)
     run, info = Runner(capsys, "ca_issuer", provider="spire"), Runner(capsys, "ca_issuer_info", provider="spire")
     predicted, prepared, _again, after = run.check_and_apply_twice(state="prepared")
@@ -29,7 +29,7 @@ def test_rotates_the_spire_authority(capsys: Capture, monkeypatch: pytest.Monkey
     assert after["issuer"] == prepared["issuer"]
     *_rest, active = run.check_and_apply_twice(state="active", name=server.new.upper())
     assert active["issuer"]["state"] == "active"
-    assert server.agent_id(0) in warnings[0]
+    assert server.agent_id(0) in remarks[0].text
     assert "confirm: true" in run.fails(state="retired", name=server.old)["msg"]
     assert "within 9 s" in run.fails(state="retired", name=server.old, confirm=True, spire_timeout=9)["msg"]
     assert [issuer["state"] for issuer in info()["issuers"]] == ["active", "old"]

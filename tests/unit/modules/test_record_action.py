@@ -17,6 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.fil
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks import playbook_lock as lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import journal as journals
 from ansible_collections.custodes.security_dr.plugins.modules.internal import vault_recovery_record as documented
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from unit.modules.runner import accepted_options, documented_options, validated_spec
 
 NODES = ["https://vault-1:8200"]
@@ -61,11 +62,11 @@ def test_refuses_a_node_with_credentials_before_it_writes(directory: str, node: 
     assert not Path(directory).exists()
 
 
-def test_writes_a_metric_and_only_warns_if_that_fails(directory: str, tmp_path: Path) -> None:
+def test_writes_a_metric_and_adds_a_note_if_that_fails(directory: str, tmp_path: Path) -> None:
     for file in (tmp_path / "recovery.prom", tmp_path / "missing/recovery.prom"):
         run_task(directory=directory, state="started", nodes=NODES)
         result = run_task(directory=directory, state="failed", metrics_file=str(file))
-        assert (result.get("failed"), "warnings" in result) == (None, not file.exists())
+        assert (result.get("failed"), bool(run_state.end_job())) == (None, not file.exists())
     metric = f'custodes_recovery_last_run_timestamp_seconds{{result="failed",node="{NODES[0]}"}} '
     assert metric in (tmp_path / "recovery.prom").read_text()
 

@@ -9,7 +9,6 @@ import json
 from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any
-from unittest.mock import patch
 
 import pytest
 from lab import archives
@@ -117,14 +116,13 @@ class TestVerify:
         assert [rejected["name"] for rejected in result["rejected"]] == [names[2]]
         assert run.fails(candidates=1)["error_type"] == "SnapshotError"
 
-    def test_find_warns_about_a_lower_raft_index(self, capsys: Capture, tmp_path: Path) -> None:
+    def test_find_notes_a_lower_raft_index(self, capsys: Capture, tmp_path: Path) -> None:
         old, new = (tmp_path / f"prod-2026112{day}T020000Z.snap" for day in (2, 3))
         old.write_bytes(VALID_ARCHIVE)
         new.write_bytes(archives.dated(1795400000))
         (tmp_path / f"{old.name}.json").write_text(json.dumps({"index": 9000}))
-        with patch("ansible.module_utils.basic.AnsibleModule.warn") as warn:
-            Runner(capsys, "vault_raft_snapshot_find", path=str(tmp_path))()
-        assert f"has a lower Raft index than the older snapshot {old.name}" in str(warn.call_args_list)
+        result = Runner(capsys, "vault_raft_snapshot_find", path=str(tmp_path))()
+        assert f"has a lower Raft index than the older snapshot {old.name}" in str(result["remarks"])
 
     def test_find_skips_a_snapshot_with_a_damaged_manifest(self, capsys: Capture, tmp_path: Path) -> None:
         old, new = (tmp_path / f"prod-2026112{day}T020000Z.snap" for day in (2, 3))

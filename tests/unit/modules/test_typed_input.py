@@ -4,12 +4,10 @@
 """Times, paths and canaries give the same result however they were typed. Vault is simulated."""
 
 from datetime import datetime, timezone
-from unittest.mock import patch
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
 from ansible_collections.custodes.security_dr.plugins.filter.stores import FilterModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import retention
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import Request
@@ -66,11 +64,10 @@ def test_a_token_file_at_home_comes_before_one_in_the_working_directory(work):
 
 
 @pytest.mark.parametrize(("dest", "count"), [("new", 1), ("new/", 0), ("new.snap", 0), (".", 0)])
-def test_a_snapshot_that_listings_would_skip_gets_a_warning(vault, capsys, tmp_path, dest, count):
+def test_a_snapshot_that_listings_would_skip_gets_a_note(vault, capsys, tmp_path, dest, count):
     node(vault, URL, 200)
-    with patch.object(SecurityDrModule, "warn") as warn:
-        for_vault(capsys, "vault_raft_snapshot", token="hvs.operator", dest=f"{tmp_path}/{dest}")(check=True)
-    assert sum(f"{tmp_path}/new/" in call.args[0] for call in warn.call_args_list) == count
+    result = for_vault(capsys, "vault_raft_snapshot", token="hvs.operator", dest=f"{tmp_path}/{dest}")(check=True)
+    assert sum(f"{tmp_path}/new/" in note["text"] + note["advice"] for note in result.get("remarks", ())) == count
 
 
 def test_a_listing_names_each_missing_store(capsys, tmp_path):

@@ -403,7 +403,7 @@ class TestUnwritablePage:
     def test_replaces_values_that_are_not_unicode(self, recovery: process.Recovery) -> None:
         result = self.end(recovery, FAILED)
         assert [Path(name).suffix for name in result["record_files"]] == [".json", ".md", ".html"]
-        assert "warnings" not in result
+        assert "unwritten" not in result
         assert "a\N{REPLACEMENT CHARACTER}b" in Path(result["record_files"][2]).read_text(encoding="utf-8")
 
 

@@ -145,7 +145,7 @@ def test_recovery_resumes_at_each_step(start, vault, tmp_path, monkeypatch, comm
     assert plan_with_a_host(start, source, tmp_path, snapshot) == (action, None)
 
     result = Recovery(tmp_path, writes=True).end(RunResult(RECOVERED, 900), now)
-    assert "warnings" not in result
+    assert "unwritten" not in result
     assert {path.name for path in tmp_path.iterdir()} == {
         "recovery.lock",
         *(Path(one).name for one in result["record_files"]),

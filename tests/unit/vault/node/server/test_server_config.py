@@ -69,4 +69,4 @@ def test_a_file_that_cannot_be_read_is_reported(tmp_path, monkeypatch, files):
     assert f"{tmp_path}/b" in host._inspect_server(None, None, 0)["config_problem"]
     warnings = []
     assert checks.inspect_server(server, {}, [], [], False, warnings.append)["audit_stanzas"] is None
-    assert f"{tmp_path}/b" in warnings[0]
+    assert f"{tmp_path}/b" in warnings[0].text
