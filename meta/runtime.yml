@@ -126,7 +126,7 @@ plugin_routing:
     vault_pods_restart:
       action_plugin: custodes.security_dr.internal._piped_options
     internal.vault_recovery_login:
-      action_plugin: custodes.security_dr.internal._piped_options
+      action_plugin: custodes.security_dr.internal.vault_recovery_login
     internal.vault_recovery_risk_info:
       action_plugin: custodes.security_dr.internal._piped_options
     internal.vault_secrets_compare:
@@ -472,6 +472,8 @@ plugin_routing:
       redirect: custodes.security_dr.internal.vault_recovery_kit
     vault_recovery_kit_info:
       redirect: custodes.security_dr.internal.vault_recovery_kit_info
+    vault_recovery_login:
+      redirect: custodes.security_dr.internal.vault_recovery_login
     vault_recovery_record:
       redirect: custodes.security_dr.internal.vault_recovery_record
     vault_recovery_request:

@@ -12,8 +12,8 @@
 #
 #   ansible-playbook -i new-hosts recover-vault.yml
 #
-# Otherwise, Vault must be running on every node, with an empty data directory. To replace a cluster that holds data, name
-# that cluster in vault_recovery_confirm. The nodes need nothing but Vault: the playbook uses Vault's API from the
+# Otherwise, Vault must be running on every node, with an empty data directory. To replace a cluster that holds data, type
+# yes, or name it in vault_recovery_confirm. The nodes need nothing but Vault: the playbook uses Vault's API from the
 # controller. If the nodes are in the inventory, the playbook also connects to them. It then locks the nodes, so that
 # no other controller can start a recovery. It also reads the free disk space, checks whether the source cluster still runs, and
 # restores on the first node while the others are stopped. For Vault in Kubernetes, set vault_kubernetes instead: see

@@ -61,25 +61,15 @@
         msg: "Cannot create a login: set VAULT_ADDR or vault_login_url, and either vault_login_role or vault_login_policies. Nothing was changed."
       when: __vault_login_url | length == 0 or (vault_login_role is defined) == (vault_login_policies is defined)
 
-    - name: Ask for the key shares
+    - name: Read the key threshold, if the operator must type the key shares
+      custodes.security_dr.vault_health_info:
+      register: __vault_login_health
       when: not ansible_check_mode and vault_recovery_key_shares | default(vault_key_shares) | default([], true) | length == 0
-      block:
-        - name: Read the key threshold
-          custodes.security_dr.vault_health_info:
-          register: __vault_login_health
-
-        - name: Prompt for the key shares
-          custodes.security_dr.secret_prompt:
-            prompt: The new login needs the key shares that were valid when the snapshot was taken.
-            key_threshold: "{{ __vault_login_health.seal.threshold }}"
-          no_log: true
-          register: __vault_login_prompt
 
     - name: Create the credential with a temporary root token
       custodes.security_dr.vault_recovery_login:
-        key_shares: >-
-          {{ vault_recovery_key_shares | default(vault_key_shares) | default([]) | custodes.security_dr.key_shares('vault_recovery_key_shares')
-          or __vault_login_prompt.user_input | default('') | custodes.security_dr.key_shares('the answer') }}
+        key_shares: "{{ vault_recovery_key_shares | default(vault_key_shares) | default([]) | custodes.security_dr.key_shares('vault_recovery_key_shares') }}"
+        key_threshold: "{{ __vault_login_health.seal.threshold | default(omit) }}"
         role: "{{ vault_login_role | default(omit) }}"
         policies: "{{ vault_login_policies | default(omit) }}"
         cancel_existing: "{{ vault_login_cancel | default(false) }}"

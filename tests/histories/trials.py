@@ -134,8 +134,8 @@ def _recover(estate, trial, bucket):
     recovery.typed["state"] = "older"
     plan = recovery.run(check=True, key_shares=estate.ledger.choose_keys(trial))
     if older := re.search(r"older_state:\S+", plan.output):
-        accepted = ["moved_backups", older[0]]
-        plan = recovery.run(check=True, key_shares=estate.ledger.choose_keys(trial), accept_risks=accepted)
+        recovery.settings = replace(recovery.settings, accept_risks=["moved_backups", older[0]])
+        plan = recovery.run(check=True, key_shares=estate.ledger.choose_keys(trial))
     if not plan.rc:
         trial.planned = _date_choice(estate, trial, recovery.facts["chosen"])
         trial.announced = _read_passed_over(recovery.facts["chosen"])

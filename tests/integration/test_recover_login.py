@@ -3,6 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """recover_vault_login asks for the key shares on a terminal, as every other job does."""
 
+import base64
 import json
 import shlex
 
@@ -10,7 +11,7 @@ from lab.operator_shell import type_command
 from lab.playbook import ROOT, ansible_playbook, make_origin
 
 
-def test_each_key_holder_types_one_share(lab, tmp_path, request):
+def test_each_key_holder_types_one_share_and_a_wrong_one_is_asked_for_again(lab, tmp_path, request):
     origin = make_origin(lab, "login", nodes=1, database=False)
     cluster = origin.cluster
     request.addfinalizer(cluster.stop)
@@ -28,6 +29,8 @@ def test_each_key_holder_types_one_share(lab, tmp_path, request):
     answers = {
         f"key share {number + 1} of {origin.threshold}": origin.keys[number] for number in range(origin.threshold)
     }
+    answers[f"key share 1 of {origin.threshold}"] = base64.b64encode(b"w" * 33).decode()
+    answers["the corrected key share"] = origin.keys[0]
 
     typed = type_command(command, ROOT, origin.playbook(tmp_path).environment, answers)
 

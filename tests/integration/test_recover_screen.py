@@ -6,7 +6,10 @@
 from dataclasses import replace
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import KEY_SHARES
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import (
+    KEY_SHARES,
+    TARGET_TOKEN,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.steps import Step
 from lab.playbook import make_origin
 from lab.recovery import Recovery, kill
@@ -33,3 +36,19 @@ def test_one_plan_comes_before_the_questions(lab, tmp_path):
     assert finished.output.index("has served secrets") < finished.output.index("RECOVERED")
     assert "Login: approle" in finished.record["plan"]
     assert "Login: approle" not in finished.output
+
+
+@pytest.mark.openbao
+def test_a_terminal_confirms_a_replacement_before_its_token(lab, tmp_path, request):
+    origin = make_origin(lab, "asked", nodes=1, awskms=False, database=False)
+    request.addfinalizer(origin.cluster.stop)
+    recovery = Recovery.of(origin, tmp_path, generate_root_enabled=False)
+    assert "add: -e vault_recovery_confirm=asked" in recovery.run().output
+    assert "the answer was no" in replace(recovery, typed={"risks": "no"}).run().output
+    assert "vault_recovery_target_token" in replace(recovery, typed={"risks": "yes"}).run().output
+
+    recovery.typed = {"risks": "yes", TARGET_TOKEN: origin.root_token}
+    finished = recovery.run()
+    assert (finished.rc, bool(finished.record["safety_snapshot"])) == (0, True), finished.output
+    rerun = recovery.run()
+    assert (rerun.rc, "Nothing to do" in rerun.output, "REPLACES" in rerun.output) == (0, True, False), rerun.output

@@ -366,16 +366,16 @@ def test_repeated_command_has_nothing_to_do(
     assert serving.cluster.client(token=serving.root_token).read("kv1/later") is not None
 
 
-@pytest.mark.parametrize(("confirm", "check"), [("", True), ("staging", False)])
+@pytest.mark.parametrize(("confirm", "check"), [("", False), ("staging", False), ("staging", True)])
 def test_does_not_replace_data_without_the_name_of_the_cluster(serving, tmp_path, confirm, check):
     finished = Recovery.of(serving, tmp_path).run(check=check, confirm=confirm)
     assert (finished.failed_step, finished.commands) == (Step.PLAN, ()), finished.output
     if confirm:
         assert "holds the data of the cluster 'prod' (vault_recovery_confirm is 'staging')" in finished.flat_output
+        assert "vault_recovery_confirm=" not in finished.flat_output
     else:
-        assert "already serves the cluster 'prod' that the snapshot was taken from" in finished.flat_output
+        assert "add: -e vault_recovery_confirm=prod" in finished.flat_output
         assert "If its data is correct, there is nothing to do" in finished.flat_output
-    assert "vault_recovery_confirm=" not in finished.flat_output
     for node in serving.cluster.nodes:
         client = serving.cluster.client(node, serving.root_token)
         assert client.read("kv1/later")["data"] == {"written": "after the snapshot"}

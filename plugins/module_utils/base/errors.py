@@ -25,6 +25,7 @@ class Code(Enum):
     LOGIN_REFUSED = "login_refused"
     MISSED_KEYS = "missed_keys"
     NEW_TOKEN_REFUSED = "new_token_refused"  # noqa: S105 - a code, not a token
+    NO_AGE_KEY = "no_age_key"
     NO_RESPONSE = "no_response"
     NOT_PROCESSED = "not_processed"
     NOT_RAFT = "not_raft"

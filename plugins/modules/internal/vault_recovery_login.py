@@ -32,6 +32,10 @@ options:
     type: list
     elements: str
     required: true
+  key_threshold:
+    description: Number of key shares that the task asks for, in place of O(key_shares). It asks again for a wrong one.
+    type: int
+    version_added: 2.0.0
   role:
     description: Path of an AppRole. The module creates a new secret ID for the role, and unlocks the role if needed.
     type: str
@@ -76,7 +80,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.module import
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.new_login import create_login
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.generate_root import is_allowed
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import parse_key_shares
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import (
+    marking_refused_shares,
+    parse_key_shares,
+)
 
 
 def main() -> None:
@@ -84,6 +91,7 @@ def main() -> None:
     module = SecurityDrModule(
         {
             "key_shares": {"type": "list", "elements": "str", "required": True, "no_log": True},
+            "key_threshold": {"type": "int", "no_log": False},
             "role": {"type": "str"},
             "policies": {"type": "list", "elements": "str"},
             "cancel_existing": {"type": "bool", "default": False},
@@ -105,7 +113,7 @@ def main() -> None:
                 "docs/runbooks/disasters/vault-login-lost.md."
             )
         if not module.check_mode:
-            with new_file(options["dest"]) as file:
+            with marking_refused_shares(), new_file(options["dest"]) as file:
                 login = create_login(
                     client,
                     parse_key_shares(options["key_shares"]),

@@ -201,6 +201,7 @@ from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent, load_risk
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.journal import Journal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.observation import (
     plan_recovery,
@@ -208,7 +209,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.origin import check_origin
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 
-FLAGS = ("verify_with_key_shares", "replace_with_key_shares", "generate_root_enabled", "allow_other_product")
+FLAGS = ("verify_with_key_shares", "replace_with_key_shares", "generate_root_enabled")
 
 
 def _origin(options: dict[str, Any]) -> tuple[str, str]:
@@ -227,6 +228,7 @@ def main() -> None:
             "origin_urls": {"type": "list", "elements": "str", "default": []},
             "origin_responses": {"type": "list", "elements": "dict", "default": []},
             "origin_isolated": {"type": "bool", "default": False},
+            "allow_other_product": {"type": "bool", "default": False},
             **{name: {"type": "bool", "default": False} for name in FLAGS},
             "login_method": {"type": "str", "default": "token"},
             "login_options": {"type": "dict", "default": {}},
@@ -243,7 +245,7 @@ def main() -> None:
     def action() -> dict[str, object]:
         options = module.params
         clients = [VaultClient(module.connection(url)) for url in options["nodes"]]
-        return plan_recovery(
+        result = plan_recovery(
             clients,
             Path(options["directory"]),
             Journal.load(Path(options["directory"])),
@@ -256,6 +258,9 @@ def main() -> None:
             login_options=login_options,
             **{name: options[name] for name in (*FLAGS, "login_method")},
         )
+        accepted = {f"vault_recovery_{name}": options[name] for name in ("confirm", "allow_other_product")}
+        Consent(accepted.get).require(*map(load_risk, result.pop("risks")))
+        return result
 
     module.run(action)
 

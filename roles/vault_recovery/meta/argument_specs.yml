@@ -50,7 +50,7 @@ argument_specs:
           C(vault_key_shares).
         type: raw
       vault_recovery_confirm:
-        description: Name of the cluster whose data may be replaced. Only required if the cluster holds data.
+        description: Name of the cluster whose data may be replaced. If it is empty and the cluster holds data, the playbook asks.
         type: str
         default: ""
       vault_recovery_kubernetes:

@@ -102,7 +102,11 @@ def _run_checks(snapshot: Snapshot, cluster: Cluster) -> list[Check]:
     )
     nodes = [health.to_dict()]
     source = Source.of({"manifest": snapshot.manifest, "passport": snapshot.passport})
-    return [check_version(nodes, source.manifest, False, source.newest_version), check_seal(nodes, source.seal_type)]
+    version = check_version(nodes, source.manifest, source.newest_version)
+    if version.risk:
+        # An assessment does not assume that the operator will accept it.
+        version = Check(version.name, [f"{version.risk.text} {version.risk.fix}"])
+    return [version, check_seal(nodes, source.seal_type)]
 
 
 def _find_doubt(estate: Estate, snapshot: Snapshot, is_own: bool | None, checks: list[Check]) -> Unknown | None:

@@ -36,6 +36,8 @@ class Reason(Enum):
     """The backup began before the requested time, but the snapshot may have later writes."""
     DAMAGED = "damaged"
     """The snapshot or its manifest is invalid or unreadable, or a restore test has found damage."""
+    ENCRYPTED = "encrypted"
+    """The run lacks the private age key of the snapshot."""
     NO_MANIFEST = "no_manifest"
     """The file was not tried, because its cluster is unknown."""
     UNKNOWN_AGE = "unknown_age"
@@ -56,6 +58,8 @@ BY_REQUEST = (Reason.NOT_REQUESTED, Reason.OTHER_SEAL)
 """The operator has excluded such a state."""
 NEEDS_DECISION = (Reason.FLAGGED, Reason.MASS_DELETION, Reason.MAY_BE_LATER)
 """Only the operator knows whether such a state is the right one."""
+NEEDS_KEY = (Reason.ENCRYPTED, Reason.LOG_UNAUTHENTICATED)
+"""Nothing is known to be wrong with such a state. A run with another setting can restore it."""
 
 _ALLOWED_BY_NAME = (Reason.FLAGGED, Reason.OTHER_SEAL)
 _NO_MANIFEST = "it is newer, but it has no manifest, so its cluster is unknown"

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import IO
 
 from ...base.disk.files import explain, new_file, write_json
-from ...base.errors import FileError, SnapshotError, StoreError
+from ...base.errors import Code, FileError, SnapshotError, StoreError
 from ...base.times import parse_datetime
 from ...report.model import Note, Remark
 from ..snapshot.archive import SnapshotInfo, SnapshotReader, verify_file
@@ -504,7 +504,8 @@ def _download_if_needed(fetched: FetchResult, check: bool) -> None:
     """Download the chosen copy unless the file already has the same content."""
     path, manifest = fetched.path, fetched.manifest
     if "age" in (manifest or {}):
-        raise RejectedError("it is encrypted. Give the private age key with --identity, or in age_identity")
+        problem = "it is encrypted. Give the private age key with --identity, or in age_identity"
+        raise RejectedError(problem).with_code(Code.NO_AGE_KEY)
     # The reason for a flag may have made the manifest too large for the restore.
     check_fields(manifest or {}, f"{fetched.copy.entry.name}.json")
     if path.is_file():

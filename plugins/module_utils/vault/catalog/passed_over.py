@@ -12,7 +12,7 @@ from typing import Any
 from ...base.text import escape_line
 from ...base.times import format_exact_time, format_time, parse_exact_time, parse_time
 from ..snapshot.chosen import PassedOver
-from .choice import BY_REQUEST, NEEDS_DECISION, Reason, State
+from .choice import BY_REQUEST, NEEDS_DECISION, NEEDS_KEY, Reason, State
 
 _MAX_RECORDED = 100
 """The number of states for each reason. The journal of a recovery has a size limit."""
@@ -61,6 +61,12 @@ def list_offered(snapshot: Mapping[str, Any]) -> list[PassedOver]:
     """Return the states that the operator can choose instead, newest first."""
     undecided = [reason.value for reason in NEEDS_DECISION]
     return [one for one in snapshot.get("passed_over", ()) if one["request"] and one["reason"] in undecided]
+
+
+def list_needing_key(snapshot: Mapping[str, Any]) -> list[PassedOver]:
+    """Return the states that only a missing key keeps from a restore, newest first."""
+    reasons = [reason.value for reason in NEEDS_KEY]
+    return [one for one in snapshot.get("passed_over", ()) if one["reason"] in reasons]
 
 
 def name_state(state: PassedOver) -> str:

@@ -10,7 +10,7 @@ from contextlib import suppress
 from datetime import datetime
 from typing import TypeVar
 
-from ...base.errors import FileError, RefusedError, SnapshotError
+from ...base.errors import Code, CustodesError, FileError, RefusedError, SnapshotError
 from ...base.text import escape_line, shorten_output
 from ...base.times import CLOCK_TOLERANCE, format_time, parse_exact_time
 from ..snapshot.chosen import RestoreTest
@@ -31,7 +31,7 @@ _MAX_OFFERED = 10
 _Loaded = TypeVar("_Loaded")
 
 
-class RejectedError(Exception):
+class RejectedError(CustodesError):
     """This copy cannot be used, but another one may be valid."""
 
 
@@ -54,6 +54,9 @@ class Candidate:
 
     def reject(self, reason: Reason, detail: str, request: str = "") -> None:
         self.state = self.state.reject(reason, detail, request)
+
+    def reject_unreadable(self, error: CustodesError) -> None:
+        self.reject(Reason.ENCRYPTED if error.cause is Code.NO_AGE_KEY else Reason.DAMAGED, str(error))
 
 
 class Search:
@@ -151,7 +154,7 @@ class Search:
             return
         if not affects_one_item(error):
             self._tried.add(candidate.state.name)
-        candidate.reject(Reason.DAMAGED, str(error))
+        candidate.reject_unreadable(error)
 
     def _load(self, candidate: Candidate, load: Callable[[Candidate], _Loaded]) -> _Loaded | None:
         copy, name = candidate.copy, candidate.state.name
@@ -168,7 +171,7 @@ class Search:
         except (FileError, SnapshotError, RejectedError) as error:
             if getattr(error.__cause__, "code", None) != "InvalidObjectState":
                 self._tried.add(name)
-            candidate.reject(Reason.DAMAGED, str(error))
+            candidate.reject_unreadable(error)
             return None
         candidate.state = candidate.state._replace(stage=Stage.LOADED, reason=None, detail="")
         return loaded

@@ -19,7 +19,7 @@ from datetime import datetime
 from types import SimpleNamespace
 from typing import IO, Any, Final, Optional
 
-from ...base.errors import ManifestError, StoreError
+from ...base.errors import Code, ManifestError, StoreError
 from ...net.deadline import start_in_thread
 from ..snapshot.manifest import Manifest, parse_manifest
 from .base import MANIFEST_SUFFIX, Store, limit_size, make_import_error
@@ -36,6 +36,7 @@ PUBLIC_FIELDS = (
 _PUBLIC_PASSPORT = ("key_generation", "root_key_mark", "recovery_key_mark", "leader_mark", "lasting_keys")
 """Hashes of encrypted entries, which show only that an entry has changed, and a count for the comparison."""
 
+_OTHER_KEY = "No matching keys"
 _CHUNK = 2**20
 _NOT_A_SNAPSHOT = re.compile(r"recovery-lock-.*|(last-proof|restore-evidence|kit-record)\.snap|.*\.restore-test\.snap")
 """Names whose manifests are not encrypted. The store must not pass an old snapshot off under such a name."""
@@ -204,7 +205,8 @@ class EncryptedStore:
         try:
             content = self._age.decrypt(base64.b64decode(public[FIELD]), self._identities)
         except (self._age.DecryptError, OSError, ValueError, TypeError) as error:
-            raise ManifestError(f"Cannot decrypt {source}: {_explain(error)}") from None
+            code = Code.NO_AGE_KEY if _OTHER_KEY in str(error) else None
+            raise ManifestError(f"Cannot decrypt {source}: {_explain(error)}").with_code(code) from None
         return {**parse_manifest(content, source), "stored_size": public.get("stored_size")}
 
 
@@ -216,6 +218,6 @@ def _collect(errors: list[Exception], step: Callable[[], object]) -> None:
 
 
 def _explain(error: Exception) -> str:
-    if "No matching keys" in str(error):
+    if _OTHER_KEY in str(error):
         return "it was encrypted for another key. Use the private key of a recipient from that time."
     return f"it is damaged, or is not encrypted with age: {str(error)[:200].rstrip('.')}."

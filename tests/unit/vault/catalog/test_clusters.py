@@ -85,4 +85,4 @@ def test_the_entries_tell_the_product_without_a_manifest(tmp_path, mounts, produ
     write(tmp_path, "vault", "a", 60, mounts)
     source = Source.of(find(tmp_path, 3, MOMENT).to_dict())
     nodes = [{"url": "https://node", "product": installed, "version": "2.7.2"}]
-    assert bool(check_version(nodes, source.manifest, False, source.newest_version).problems) == (installed != product)
+    assert bool(check_version(nodes, source.manifest, source.newest_version).risk) == (installed != product)

@@ -28,7 +28,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 EMPTY = Cluster()
 SEALED = Cluster(initialized_nodes=3, sealed_nodes=3)
 LIVING = Cluster(initialized_nodes=3, active_nodes=1, distinct_ids=1, follows_leader=True)
-SOURCE = replace(LIVING, is_source=True)
 PARTLY_SEALED = replace(LIVING, sealed_nodes=1)
 ONLY_STANDBYS = replace(LIVING, active_nodes=0)
 LEADERLESS = replace(ONLY_STANDBYS, follows_leader=False)
@@ -43,15 +42,17 @@ KEYLESS = PreviousRun(has_lost_keys=True)
 UNPROVEN = PreviousRun(has_unproven_restore=True)
 
 UNCONFIRMED, MISTYPED, CONFIRMED = Confirmation.ABSENT, Confirmation.OTHER_NAME, Confirmation.MATCHES
+ASKED = Confirmation.FOLLOWS
 
 TABLE = {
     "empty nodes": (EMPTY, FIRST_RUN, UNCONFIRMED, INITIALIZE),
     "nodes emptied after a restore": (EMPTY, DONE, UNCONFIRMED, INITIALIZE),
     "a silent node may hold data": (Cluster(unreachable_nodes=1), FIRST_RUN, CONFIRMED, Refusal.UNREACHABLE_NODE),
     # A previous run explains the data.
-    "rerun of a completed recovery": (SOURCE, RECOVERED, UNCONFIRMED, NOTHING),
-    "confirmed rerun": (SOURCE, RECOVERED, CONFIRMED, REPLACE),
-    "mistyped rerun": (SOURCE, RECOVERED, MISTYPED, Refusal.LIVING_CLUSTER),
+    "rerun of a completed recovery": (LIVING, RECOVERED, UNCONFIRMED, NOTHING),
+    "a rerun offers no replacement": (LIVING, RECOVERED, ASKED, NOTHING),
+    "confirmed rerun": (LIVING, RECOVERED, CONFIRMED, REPLACE),
+    "mistyped rerun": (LIVING, RECOVERED, MISTYPED, Refusal.LIVING_CLUSTER),
     "split cluster": (TWO_CLUSTERS, SPLIT, CONFIRMED, Refusal.SPLIT_BY_RESTORE),
     "movable split cluster": (TWO_CLUSTERS, replace(SPLIT, can_be_set_aside=True), UNCONFIRMED, INITIALIZE),
     "lost keys": (LIVING, KEYLESS, CONFIRMED, Refusal.LOST_TEMPORARY_KEYS),
@@ -74,7 +75,10 @@ TABLE = {
     "keys of another cluster": (LIVING, PreviousRun(keys=TemporaryKeys.REJECTED), UNCONFIRMED, Refusal.LIVING_CLUSTER),
     "living standbys": (ONLY_STANDBYS, FIRST_RUN, UNCONFIRMED, Refusal.LIVING_CLUSTER),
     "leader without address": (replace(LIVING, follows_leader=False), FIRST_RUN, UNCONFIRMED, Refusal.LIVING_CLUSTER),
-    "living source cluster": (SOURCE, FIRST_RUN, UNCONFIRMED, Refusal.LIVING_SOURCE_CLUSTER),
+    "offered replacement": (LIVING, FIRST_RUN, ASKED, REPLACE),
+    "no offer in place of a resumption": (LIVING, UNPROVEN, ASKED, Refusal.UNPROVEN_RESTORE),
+    "no offer in place of a quorum recovery": (LEADERLESS, FIRST_RUN, ASKED, Refusal.QUORUM_LOST),
+    "no offer for two leaders": (replace(LIVING, active_nodes=2), FIRST_RUN, ASKED, Refusal.SEVERAL_LEADERS),
     "unproven restore": (LIVING, UNPROVEN, UNCONFIRMED, Refusal.UNPROVEN_RESTORE),
     "unproven restore, mistyped": (LIVING, UNPROVEN, MISTYPED, Refusal.LIVING_CLUSTER),
     "lost quorum": (LEADERLESS, FIRST_RUN, MISTYPED, Refusal.QUORUM_LOST),
@@ -94,7 +98,7 @@ def test_action(
 
 
 def test_a_first_run_refuses_every_unconfirmed_cluster_with_data() -> None:
-    clusters = [SEALED, LIVING, SOURCE, PARTLY_SEALED, ONLY_STANDBYS, LEADERLESS, TWO_CLUSTERS]
+    clusters = [SEALED, LIVING, PARTLY_SEALED, ONLY_STANDBYS, LEADERLESS, TWO_CLUSTERS]
     for cluster, confirmation in product(clusters, [UNCONFIRMED, MISTYPED]):
         assert isinstance(choose_action(cluster, FIRST_RUN, confirmation), Refusal), (cluster, confirmation)
 

@@ -8,7 +8,9 @@ import shlex
 from datetime import datetime, timezone
 from unittest import mock
 
+import pyrage
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import RiskError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common import newer_command
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import loop
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.builder import (
@@ -17,8 +19,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.result import build_report
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.summary import verdict
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import snapshot_choice
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import (
+    preflight_steps,
+    snapshot_choice,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.decide import RESTORE
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from lab.recovery_settings import make_terminal
 from unit.vault.catalog.test_roll_forward import SECRETS, Cluster
 from unit.vault.raft_log.simulated_server import delete
@@ -120,6 +126,47 @@ def test_damage_never_turns_the_answer_into_the_older_state(recover, cluster):
 def test_the_answer_does_not_exclude_a_log_whose_key_is_missing(recover, cluster):
     context, _has_asked = recover("newer", store={"type": "filesystem", "path": str(cluster.path)})
     assert [one["reason"] for one in context.state["chosen"]["passed_over"]] == ["log_unauthenticated"]
+
+
+@pytest.fixture(params=["log_key", "no age key", "other age key"])
+def keyless(request, tmp_path):
+    """Return the settings of a run that lacks only the key of the newest state."""
+    cluster = Cluster(tmp_path / "keyless")
+    cluster.back_up(named=request.param == "log_key")
+    store = {"type": "filesystem", "path": str(cluster.path)}
+    if request.param == "log_key":
+        cluster.ship(cluster.put("logical/b/later"))
+        return {"store": store}
+    old_key, new_key = pyrage.x25519.Identity.generate(), pyrage.x25519.Identity.generate()
+    for key in [new_key] if request.param == "no age key" else [old_key, new_key]:
+        cluster.apply(cluster.put("logical/b/later"))
+        path = cluster.path / cluster.back_up(named=False)
+        content, manifest = path.read_bytes(), open_store(store).read_manifest(path.name)
+        for file in cluster.path.glob(f"{path.name}*"):
+            file.unlink()
+        encrypted = open_store({**store, "age_recipients": [str(key.to_public())]})
+        with encrypted.writer(path.name) as writer:
+            writer.write(content)
+        encrypted.write_manifest(path.name, manifest)
+    return {"store": store if request.param == "no age key" else {**store, "age_identity": str(old_key)}}
+
+
+@pytest.mark.parametrize("cluster", [False], indirect=True)
+def test_a_newer_state_that_only_lacks_its_key_is_a_risk(recover, keyless):
+    context, _has_asked = recover(**keyless)
+    name = context.state["chosen"]["name"]
+    with pytest.raises(RiskError, match=f"custodes_accept_risks=older_state:{name}"):
+        preflight_steps.judge_risks(context, [])
+    for options in ({"accept_risks": [f"older_state:{name}"]}, {"snapshot": name}, {"takeover": False}):
+        preflight_steps.judge_risks(recover(**keyless, **options)[0], [])
+
+
+@pytest.mark.parametrize("cluster", [False], indirect=True)
+def test_a_damaged_newer_state_is_no_risk(recover, cluster):
+    (cluster.path / cluster.back_up(named=False)).write_bytes(b"damaged")
+    context, _has_asked = recover("older")
+    assert "damaged" in [one["reason"] for one in context.state["chosen"]["passed_over"]]
+    preflight_steps.judge_risks(context, [])
 
 
 def test_the_result_has_a_command_that_restores_the_newer_state_on_the_same_nodes(recover, cluster):

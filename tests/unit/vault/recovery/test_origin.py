@@ -128,7 +128,7 @@ def make_response(**facts: Any) -> dict[str, Any]:
     [
         ([make_response(cluster_id=ID)], {}, "failed", f"{URL} (queried from vault-9) reports its cluster ID {ID}"),
         ([make_response(reachable=False), make_response(cluster_id=ID)], {}, "failed", "is still running"),
-        ([make_response(cluster_id=ID)], {"isolated": True}, "passed", "vault_recovery_origin_isolated is set"),
+        ([make_response(cluster_id=ID)], {"isolated": True}, "passed", "the nodes are isolated from it"),
         ([make_response(cluster_id="another")], {}, "not checked", f"A cluster is running at {URL}, but its ID"),
         ([make_response(reachable=False)], {}, "passed", "(queried from vault-9)"),
         ([make_response(sealed=True)], {}, "not checked", f"{URL} is sealed"),

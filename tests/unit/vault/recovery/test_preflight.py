@@ -217,22 +217,23 @@ def test_compares_versions_as_numbers(version: str | None, wanted: str, passes: 
     assert (decide([fresh_node(version=version)], snapshot=snapshot).action is not None) is passes
 
 
-def test_refuses_if_the_origin_is_running() -> None:
+def test_a_running_origin_is_a_risk() -> None:
     alive = decide([fresh_node()], origin=("failed", "It is alive."))
-    assert (alive.action, alive.problems) == (None, ["It is alive."])
+    (risk,) = alive.risks
+    assert (risk.text.startswith("It is alive."), risk.setting) == (True, ("vault_recovery_origin_isolated", "true"))
     unknown = decide([fresh_node()], origin=("not checked", "It is sealed."))
     assert unknown.action == INITIALIZE
     assert "Not checked: the source cluster is not running (It is sealed.)" in describe_plan(BASE_INPUTS, unknown, NOW)
 
 
 @pytest.mark.parametrize(
-    ("target", "action"),
-    [(serving_node(cluster_id="id-2"), REPLACE), (serving_node(cluster_id="id-1"), None)],
+    ("target", "risks"),
+    [(serving_node(cluster_id="id-2"), []), (serving_node(cluster_id="id-1"), ["living_source"])],
     ids=["the origin itself", "another cluster"],
 )
-def test_running_origin_is_accepted_only_if_it_is_the_target(target: dict[str, Any], action: str | None) -> None:
+def test_running_origin_is_accepted_only_if_it_is_the_target(target: dict[str, Any], risks: list[str]) -> None:
     decision = decide([target], confirm="prod", origin=("failed", "It is alive."), **SNAPSHOT_OF_ID_2)
-    assert (decision.action, decision.problems) == (action, [] if action else ["It is alive."])
+    assert [risk.name for risk in decision.risks] == ["replace_cluster:prod", *risks]
 
 
 OPENBAO = {"version": "2.6.2", "product": "OpenBao"}
@@ -255,7 +256,7 @@ OPENBAO = {"version": "2.6.2", "product": "OpenBao"}
 def test_refuses_if_a_required_root_token_cannot_be_generated(
     target: dict[str, Any], facts: dict[str, Any], refused: bool
 ) -> None:
-    decision = decide([target], allow_other_product=True, **facts)
+    decision = decide([target], **facts)
     assert (decision.action is None) is refused
     assert any("a root token from key shares" in problem for problem in decision.problems) is refused
 
@@ -404,13 +405,13 @@ def test_random_situations_never_lose_unconfirmed_data(inputs: PlanInputs) -> No
         ({"vault_version": "2.0.1", "product": "Vault"}, ("OpenBao", "2.6.2"), "is from Vault 2.0.1"),
     ],
 )
-def test_refuses_a_snapshot_of_the_other_product(
+def test_a_snapshot_of_the_other_product_is_a_risk(
     manifest: dict[str, str], server: tuple[str, str], expected: str
 ) -> None:
     nodes, snapshot = [fresh_node(product=server[0], version=server[1])], {**SNAPSHOT, "manifest": manifest}
-    (problem,) = decide(nodes, snapshot=snapshot).problems
-    assert expected in problem
-    assert decide(nodes, snapshot=snapshot, allow_other_product=True).action == INITIALIZE
+    (risk,) = decide(nodes, snapshot=snapshot).risks
+    assert expected in risk.text
+    assert risk.setting == ("vault_recovery_allow_other_product", "true")
 
 
 @pytest.mark.parametrize(
@@ -554,3 +555,15 @@ def test_summary_has_no_negative_age(replay: bool) -> None:
     dates = {"replay": {"recovered_to": tomorrow}} if replay else {"taken_at": tomorrow}
     inputs = replace(BASE_INPUTS, snapshot={**SNAPSHOT, **dates})
     assert f"{tomorrow}, 1 d 0 h in the future." in "\n".join(describe_plan(inputs, plan(BASE_INPUTS), NOW))
+
+
+@pytest.mark.parametrize("facts", [{"confirm": "O'Hare"}, {"offers_replacement": True}])
+def test_every_replacement_is_a_risk_with_the_name_of_its_cluster(facts: dict[str, Any]) -> None:
+    decision = decide([serving_node(name="O'Hare")], **facts)
+    (risk,) = decision.risks
+    assert (decision.action, risk.setting) == (REPLACE, ("vault_recovery_confirm", "O'Hare"))
+    assert "REPLACES all data of the cluster O'Hare" in risk.text
+
+
+def test_a_wrong_name_gets_no_offer() -> None:
+    assert decide([serving_node()], confirm="staging", offers_replacement=True).action is None

@@ -170,7 +170,7 @@ def test_only_the_operator_makes_a_run_a_takeover(start, variable, typed, expect
         ({}, {"version": "2.1.0"}, "vault_binary"),
         ({"given_secrets": []}, {}, "vault_recovery_server_secrets"),
         ({}, {"seal_lost": True}, "vault_escrow_stores"),
-        ({"origin_responses": LIVING}, {}, "vault_recovery_origin_isolated"),
+        ({"origin_responses": LIVING}, {}, "add: -e vault_recovery_origin_isolated=true"),
         ({"origin_responses": LIVING}, {"origin_isolated": True, "takeover": True}, "Stop the source cluster"),
     ],
 )
@@ -178,6 +178,12 @@ def test_a_run_stops_before_its_first_change(start, host, options, advice):
     message = advance(start(answer(**host), **options))
     assert advice in message
     assert "changed no node" in message
+
+
+def test_the_name_of_the_risk_also_makes_the_nodes_a_copy(start):
+    context = start(answer(origin_responses=LIVING), accept_risks=["living_source"])
+    assert advance(context) == "install_servers"
+    assert context.settings.origin_isolated
 
 
 def test_the_answers_replace_the_program_and_stay_out_of_the_journal(start):

@@ -9,6 +9,7 @@ import time
 from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from itertools import count
+from typing import Any
 
 from ....base.errors import RecoveryError, VaultUnreachableError
 from ....vault_api.nodes.cluster import wait_for
@@ -78,7 +79,12 @@ def unseal_node(context: Context, url: str, leader: str | None) -> None:
     """Unseal a node. If it is empty, it first joins `leader`."""
     settings = context.settings
     timeout = settings.wait_timeout + context.load_seconds
-    status = join_and_unseal(context.client(url), leader, settings.shares, timeout, context.report, reset=True)
+
+    def send(shares: Sequence[str]) -> dict[str, Any]:
+        return join_and_unseal(context.client(url), leader, shares, timeout, context.report, reset=True)
+
+    # A wrong share makes a joining node hang, so only a node that has its data can test a correction.
+    status = send(settings.shares) if leader else context.use_shares(send)
     # A node that has enough key shares stays sealed for a moment while it joins.
     if status.get("sealed") and status.get("progress"):
         raise RecoveryError(

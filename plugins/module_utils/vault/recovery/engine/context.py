@@ -35,8 +35,9 @@ from . import manifest_defaults
 from .facts import State
 from .inventory import Inventory
 from .journal import Journal, check_lock
+from .refused_shares import use_with_corrections
 from .run import Question, Run
-from .settings import LOGIN, PKI_TOKEN, PROMOTER, TARGET_TOKEN, Settings
+from .settings import CORRECTED_SHARE, KEY_SHARES, LIVING_SOURCE, LOGIN, PKI_TOKEN, PROMOTER, TARGET_TOKEN, Settings
 
 _Value = TypeVar("_Value")
 _SECRET_OPTIONS = (
@@ -95,7 +96,7 @@ class Context:
         answers: results of the operations of the step's request, each with its operation in ``item``.
         outcome: fields for the result of the call.
         cleanup: runs at the end of the call.
-        tokens: root tokens that this call has generated or read. Messages must not show them.
+        tokens: root tokens and key shares that this call has used. Messages must not show them.
         decrypt: returns the text of an encrypted file of the kit, or None.
         parse: returns the objects of a Kubernetes manifest.
         check_cronjob: returns whether the pods have backups, and the next step. Only a quorum recovery has it.
@@ -117,6 +118,9 @@ class Context:
         """Replace the settings that this recovery has outdated: the CA of the nodes, their token, and the snapshot."""
         if typed := self.settings.typed.get(TARGET_TOKEN):
             self.settings = replace(self.settings, target_token=clean_secret(typed))
+        if LIVING_SOURCE in self.run.settled_risks:
+            # The nodes are a copy, whichever way the operator has said so. A copy must not continue the backups.
+            self.settings = replace(self.settings, origin_isolated=True)
         ca_file = self.state.get("rebuild", {}).get("ca_file")
         if ca_file is not None:
             self.settings = replace(self.settings, ca_cert=ca_file and str(self.directory / ca_file))
@@ -245,7 +249,9 @@ class Context:
     @cached_property
     def logins(self) -> LoginHistory:
         """The logins to the cluster. If none is set, this generates a root token, and can raise VaultError."""
-        login = self.settings.login or {"token": self.cleanup.enter_context(self.root_token(self.settings.shares))}
+        login = self.settings.login or {
+            "token": self.use_shares(lambda shares: self.cleanup.enter_context(self.root_token(shares)))
+        }
         return LoginHistory(login, self.settings.previous_auth)
 
     def session(self, login: Mapping[str, Any] | None = None) -> AbstractContextManager[VaultClient]:
@@ -258,6 +264,27 @@ class Context:
         for question in questions:
             if question["name"] not in self.settings.typed:
                 self.keep_answer(question["name"], self.terminal.ask(question))
+
+    def use_shares(self, use: Callable[[Sequence[str]], _Value]) -> _Value:
+        """Return the result of `use` for the key shares. If its server refuses typed ones, ask for a correction."""
+        typed, threshold = self.settings.shares, self.run.key_threshold
+        has_given_up = CORRECTED_SHARE in self.settings.typed
+        if self.settings.key_shares or has_given_up or not threshold:
+            return use(typed)
+
+        def ask(text: str) -> str | None:
+            answer = self.terminal.ask(Question(name=CORRECTED_SHARE, text=text, is_secret=True, choices=[]))
+            if not answer:
+                self.keep_answer(CORRECTED_SHARE, answer)
+            return answer
+
+        def use_and_keep(shares: Sequence[str]) -> _Value:
+            self.tokens.extend(shares)
+            result = use(shares)
+            self.keep_answer(KEY_SHARES, "\n".join(shares))
+            return result
+
+        return use_with_corrections(use_and_keep, typed, threshold, ask)
 
     def keep_answer(self, name: str, answer: object) -> None:
         """Add an answer to the settings. It may be a secret, so the journal does not get it."""
@@ -297,6 +324,7 @@ class Context:
         new = [replace(risk, text=self.hide(risk.text)) for risk in risks if risk.name not in self.run.settled_risks]
         consent.require(*new)
         self.run.settled_risks += [risk.name for risk in new]
+        self.use_facts()
 
     def end_job(self) -> list[Remark]:
         """Return the remarks of all tasks. In a drill, they wait for the drill's own result."""

@@ -38,9 +38,13 @@ AUTH_OPTIONS = (
 
 # The names of answers in `Settings.typed`.
 AGE_KEY, KEY_SHARES, LOGIN, PROMOTER = "age_key", "key_shares", "login", "promoter"
+CORRECTED_SHARE = "corrected_share"
 TAKEOVER_KEYS = "takeover_keys"
 TARGET_TOKEN = "target_token"  # noqa: S105 - the name of a question
 PKI_TOKEN = "signer"  # noqa: S105 - the name of a question
+
+LIVING_SOURCE = "living_source"
+"""The name of the risk that vault_recovery_origin_isolated accepts."""
 
 
 class Host(NamedTuple):
@@ -230,6 +234,9 @@ class Settings:
         values: dict[str, object] = {
             "vault_recovery_accept_risks": ",".join(self.accept_risks),
             "vault_recovery_allow_audit_removal": self.allow_audit_removal,
+            "vault_recovery_allow_other_product": self.allow_other_product,
+            "vault_recovery_confirm": self.restore.confirm,
+            "vault_recovery_origin_isolated": self.origin_isolated,
         }
         if isinstance(self.procedure, FailoverOptions):
             values["vault_failover_confirm"] = self.procedure.confirm.lower()

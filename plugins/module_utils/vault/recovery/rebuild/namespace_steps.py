@@ -28,6 +28,7 @@ from ..common import one_plan
 from ..common.one_plan import label
 from ..engine.context import Context
 from ..engine.settings import Settings
+from ..restore.origin import describe_living_source
 from . import plan_steps, questions
 from .moved_release import MovedRelease
 from .progress import NamespaceRun
@@ -99,6 +100,8 @@ def plan(context: Context) -> None:
     plan_steps.show(context, _locate(kubectl), label("Pods", _iter_plan(context, moved)))
     gaps = [f"When protect_vault saved the release, it reported: {gap}" for gap in progress.gaps]
     one_plan.add(context, label(one_plan.NOTE, gaps))
+    if progress.living_source:
+        context.require(describe_living_source(progress.living_source))
     if problems := " ".join(_iter_problems(context, moved)):
         if not context.run.check_mode:
             raise RecoveryError(f"Cannot install the release {progress.release}. {problems}")
@@ -164,8 +167,6 @@ def _iter_problems(context: Context, moved: MovedRelease | None) -> Iterator[str
         )
     if context.settings.restore.seal_lost and not context.run.is_shamir:
         yield f"Its seal is lost. Install the chart without the seal. 'ansible-vault view {VALUES}' shows the values."
-    if progress.living_source and not context.settings.origin_isolated:
-        yield f"{progress.living_source} To restore a copy, isolate it, and set vault_recovery_origin_isolated to true."
 
 
 def check_consent(context: Context) -> None:

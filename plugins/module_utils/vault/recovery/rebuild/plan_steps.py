@@ -20,7 +20,7 @@ from ...snapshot.passport import get_passport
 from ..common import one_plan
 from ..engine.context import Context
 from ..restore import escrow_steps, preflight_steps
-from ..restore.origin import check_origin
+from ..restore.origin import check_origin, describe_living_source
 from ..restore.plan_summary import count_nodes, iter_data, name_recovery
 from ..restore.progress import RestoreRun
 from ..restore.requirements import FREE_SPACE_FACTOR, Source
@@ -37,12 +37,12 @@ _REHEARSAL = "store and kit stay as they are, and the cluster has no backups."
 
 
 def prepare(context: Context) -> None:
-    """Refuse a living source cluster, and download the programs."""
+    """Stop at a living source cluster, and download the programs."""
     progress, restore = context.journal.get(RebuildRun), context.journal.get(RestoreRun)
     urls = dict.fromkeys([*restore.origin_urls, *list_old_urls(progress.servers)])
     restore.origin_urls = [url for url in urls if url not in context.nodes]
-    if not context.settings.origin_isolated and (problem := _describe_living_source(context)):
-        raise RecoveryError(problem)
+    if finding := _find_living_source(context):
+        context.require(describe_living_source(finding))
 
     progress.installs = _needs_installation(context)
     if progress.installs:
@@ -62,7 +62,7 @@ def _needs_installation(context: Context) -> bool:
     return not any(response["cluster_id"] for response in responses)
 
 
-def _describe_living_source(context: Context) -> str:
+def _find_living_source(context: Context) -> str:
     urls = context.journal.get(RestoreRun).origin_urls
     responses = []
     for host, report in context.journal.get(RebuildRun).reports.items():
@@ -245,7 +245,7 @@ def note_purpose(context: Context) -> None:
     context.run.is_takeover = questions.is_takeover(context)
     if context.takes_over and (source := context.journal.get(NamespaceRun).living_source):
         raise RecoveryError(f"Cannot take over. {source} Stop the source cluster, or choose a rehearsal.")
-    if context.takes_over and _describe_living_source(context):
+    if context.takes_over and _find_living_source(context):
         raise RecoveryError(
             "Cannot take over: the new hosts reach the source cluster, which still runs. Two clusters must not write "
             "to one store. Stop the source cluster, or choose a rehearsal."

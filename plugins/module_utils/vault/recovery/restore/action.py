@@ -26,7 +26,7 @@ NOTHING: Final = "nothing"  # Do nothing, because a previous run completed this 
 
 def choose_action(cluster: Cluster, previous: PreviousRun, confirmation: Confirmation) -> Action | Refusal:
     """Return the action or the refusal. The first rule that applies wins."""
-    if previous.has_recovered_cluster and confirmation is Confirmation.ABSENT:
+    if previous.has_recovered_cluster and confirmation in (Confirmation.ABSENT, Confirmation.FOLLOWS):
         return NOTHING
     if cluster.unreachable_nodes:
         return Refusal.UNREACHABLE_NODE
@@ -40,9 +40,9 @@ def choose_action(cluster: Cluster, previous: PreviousRun, confirmation: Confirm
         return Refusal.SEALED_CLUSTER
     if cluster.distinct_ids > 1:
         return Refusal.DIFFERENT_CLUSTERS
-    if confirmation is not Confirmation.MATCHES:
-        return _refuse_living_cluster(cluster, previous, confirmation)
-    return _replace_confirmed_cluster(cluster)
+    if confirmation is Confirmation.MATCHES:
+        return _replace_cluster(cluster)
+    return _judge_unconfirmed_cluster(cluster, previous, confirmation)
 
 
 def _resume_previous_run(cluster: Cluster, previous: PreviousRun) -> Action | Refusal | None:
@@ -70,20 +70,20 @@ def _has_restore_arrived(cluster: Cluster, previous: PreviousRun) -> bool:
     return cluster.sealed_nodes > 0 and not previous.restore_keeps_keys
 
 
-def _refuse_living_cluster(cluster: Cluster, previous: PreviousRun, confirmation: Confirmation) -> Refusal:
-    """Refuse an unsealed cluster whose name the operator has not confirmed. The rules only select the advice."""
+def _judge_unconfirmed_cluster(cluster: Cluster, previous: PreviousRun, confirmation: Confirmation) -> Action | Refusal:
+    """Offer to replace an unsealed cluster, unless the operator has named another one, or has a better way."""
     if not cluster.active_nodes and not cluster.follows_leader:
         return Refusal.QUORUM_LOST
     if confirmation is Confirmation.OTHER_NAME:
         return Refusal.LIVING_CLUSTER
-    if cluster.is_source:
-        return Refusal.LIVING_SOURCE_CLUSTER
     if previous.has_unproven_restore:
         return Refusal.UNPROVEN_RESTORE
+    if confirmation is Confirmation.FOLLOWS:
+        return _replace_cluster(cluster)
     return Refusal.LIVING_CLUSTER
 
 
-def _replace_confirmed_cluster(cluster: Cluster) -> Action | Refusal:
+def _replace_cluster(cluster: Cluster) -> Action | Refusal:
     """Replace the cluster if the recovery can recognize it again, and knows its only leader."""
     if not cluster.distinct_ids:
         return Refusal.NO_CLUSTER_ID
@@ -105,7 +105,6 @@ class Refusal(Enum):
     DIFFERENT_CLUSTERS = auto()
     QUORUM_LOST = auto()
     LIVING_CLUSTER = auto()
-    LIVING_SOURCE_CLUSTER = auto()
     UNPROVEN_RESTORE = auto()
     NO_CLUSTER_ID = auto()
     LEADER_NOT_LISTED = auto()
@@ -116,6 +115,8 @@ class Confirmation(Enum):
     """The value of vault_recovery_confirm, compared with the name of the cluster."""
 
     ABSENT = auto()
+    FOLLOWS = auto()
+    """It is absent, but the run stops at the plan's risk unless the operator accepts that."""
     OTHER_NAME = auto()
     MATCHES = auto()
 
@@ -140,7 +141,6 @@ class Cluster:
         active_nodes: number of nodes that report that they are the leader.
         distinct_ids: number of different cluster IDs. A sealed node reports none.
         follows_leader: a node serves requests and names a leader, which may not be listed.
-        is_source: the nodes have the ID of the cluster that the snapshot was taken from.
     """
 
     unreachable_nodes: int = 0
@@ -149,7 +149,6 @@ class Cluster:
     active_nodes: int = 0
     distinct_ids: int = 0
     follows_leader: bool = False
-    is_source: bool = False
 
 
 @dataclass(frozen=True)

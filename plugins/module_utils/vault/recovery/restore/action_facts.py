@@ -29,7 +29,6 @@ def assess_cluster(inputs: PlanInputs) -> Cluster:
         active_nodes=len(get_active_urls(nodes)),
         distinct_ids=len(ids),
         follows_leader=any(node["leader_address"] for node in serving),
-        is_source=list(ids) == [inputs.origin_id],
     )
 
 
@@ -51,7 +50,7 @@ def assess_previous_run(inputs: PlanInputs) -> PreviousRun:
 def assess_confirmation(inputs: PlanInputs) -> Confirmation:
     """Compare vault_recovery_confirm with the name of the cluster."""
     if not inputs.confirm:
-        return Confirmation.ABSENT
+        return Confirmation.FOLLOWS if inputs.offers_replacement else Confirmation.ABSENT
     if inputs.confirm == get_cluster_name(inputs):
         return Confirmation.MATCHES
     return Confirmation.OTHER_NAME

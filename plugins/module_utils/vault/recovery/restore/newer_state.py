@@ -55,7 +55,24 @@ def _describe_risk(settings: Settings, older: ChosenSnapshot) -> Risk:
             "To restore the newer state, add:", shlex.join(["-e", format_variable("vault_recovery_snapshot", request)])
         )
     text = f"The older state {older['name']} lacks the writes until {format_time(parse_time(newer['until']))}."
-    return Risk(f"older_state:{older['name']}", text, fix)
+    return Risk(_name_risk(older), text, fix)
+
+
+def find_missing_keys(context: Context) -> list[Risk]:
+    """Return the same risk if the run could have restored a newer state with one more key."""
+    older = context.state["chosen"]
+    states = passed_over.list_needing_key(older)
+    if not states or not context.settings.request.wants_newest or context.takes_over is False:
+        return []
+    text = f"The older state {older['name']} lacks {passed_over.name_state(states[0])}, for which this run has no key."
+    advice = "To restore the newer state, add its private age key to vault_recovery_age_identity."
+    if states[0]["is_log"]:
+        advice = states[0]["detail"]
+    return [Risk(_name_risk(older), text, Fix(advice))]
+
+
+def _name_risk(older: ChosenSnapshot) -> str:
+    return f"older_state:{older['name']}"
 
 
 def _list_questions(context: Context) -> list[Question]:

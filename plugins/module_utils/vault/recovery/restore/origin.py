@@ -8,7 +8,23 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from ....report.model import Fix
+from ....report.risks import Risk, Setting
 from ...node.check_results import FAILED, NOT_CHECKED, PASSED
+from ..engine.settings import LIVING_SOURCE
+
+
+def describe_living_source(finding: str) -> Risk:
+    """Return the risk of a copy beside the source cluster. `finding` says where that cluster runs."""
+    text = (
+        f"{finding} A restored copy is a second cluster with the same ID and older data. It revokes leases that are "
+        "in use. If the restored nodes can reach the source cluster, they permanently leave their own cluster."
+    )
+    advice = (
+        "If the source cluster works, do not recover it. If it has lost its quorum, use recover_vault_quorum. "
+        "Continue only if you want a copy, and have isolated the new nodes from the source cluster."
+    )
+    return Risk(LIVING_SOURCE, text, Fix(advice), Setting("vault_recovery_origin_isolated", "true"))
 
 
 def check_origin(
@@ -20,20 +36,16 @@ def check_origin(
         responses: results of `query_node`, each with `from`, the host that sent the query.
         origin_urls: addresses of the source cluster, except the addresses of the nodes to recover.
         cluster_id: ID of the source cluster, or None if the manifest has none.
-        isolated: the operator confirmed that the nodes to recover cannot reach the source cluster.
+        isolated: a drill has shown that the nodes to recover cannot reach the source cluster.
     """
     alive = [response for response in responses if cluster_id and response["cluster_id"] == cluster_id]
     if alive:
         locations = ", ".join(sorted({f"{response['url']} (queried from {response['from']})" for response in alive}))
         if isolated:
-            return PASSED, f"The source cluster is running at {locations}, and vault_recovery_origin_isolated is set"
+            return PASSED, f"The source cluster is running at {locations}, and the nodes are isolated from it"
         return FAILED, (
             f"The source cluster, which the snapshot was taken from, is still running: {locations} reports its cluster "
-            f"ID {cluster_id}. A restored copy would be a second cluster with that ID and older data. The copy would "
-            "revoke leases that are in use. If the restored nodes can reach the source cluster, they "
-            "permanently leave their own cluster. If the source cluster works, do not recover it. If it has "
-            "lost its quorum, use recover_vault_quorum.yml. If you want a copy, isolate the new nodes from the source "
-            "cluster and set vault_recovery_origin_isolated to true."
+            f"ID {cluster_id}."
         )
     if not origin_urls and not cluster_id:
         return (NOT_CHECKED, "Cannot check whether the source cluster is running: no manifest records its cluster ID")

@@ -9,6 +9,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
+from ....report.risks import Risk
 from ....vault_api.login import generate_root
 from ....vault_api.nodes.health import NodeState
 from ....vault_api.products import common_product, serves_reads_on_standby
@@ -17,8 +18,9 @@ from ...snapshot.manifest import known_product
 from ..common.login_check import login_problems
 from . import action_facts, requirements
 from .action import CONTINUE, INITIALIZE, NOTHING, REPLACE, VERIFY, Action, Refusal, choose_action
+from .origin import describe_living_source
 from .plan_inputs import PlanInputs
-from .refusals import describe_refusal
+from .refusals import describe_refusal, describe_replacement
 from .requirements import Check, Source
 
 __all__ = ["CONTINUE", "INITIALIZE", "NOTHING", "REPLACE", "VERIFY", "Plan", "PlanInputs", "plan"]
@@ -49,6 +51,7 @@ class Plan:
         product: product of the nodes, or of the snapshot if no node reports it.
         standby_reads: whether standbys serve reads and so must restart after the restore.
         set_aside: nodes whose data this recovery has created and cannot use. They start again as empty nodes.
+        risks: the caller must get the operator's consent to these before the action.
     """
 
     action: Action | None
@@ -62,10 +65,11 @@ class Plan:
     leader: str | None = None
     product: str | None = None
     set_aside: list[str] = field(default_factory=list)
+    risks: list[Risk] = field(default_factory=list)
 
     def to_dict(self) -> dict[str, Any]:
         """Return the plan as a module result."""
-        return asdict(self)
+        return {**asdict(self), "risks": [risk.to_dict() for risk in self.risks]}
 
 
 def plan(inputs: PlanInputs) -> Plan:
@@ -96,6 +100,7 @@ def plan(inputs: PlanInputs) -> Plan:
         standby_reads=_has_standby_reads(inputs),
         leader=None if set_aside else action_facts.find_leader(nodes),
         set_aside=set_aside,
+        risks=[check.risk for check in checks if check.risk],
     )
 
 
@@ -112,7 +117,7 @@ def _run_checks(inputs: PlanInputs, source: Source, outcome: Action | Refusal) -
     problems += login_problems(inputs.login_method, inputs.login_options)
     problems += requirements.find_replication_problems(inputs.nodes)
     add(requirements.check_responses(inputs.nodes, source, after_restore=bool(inputs.restore)))
-    add(requirements.check_version(nodes, source.manifest, inputs.allow_other_product, source.newest_version))
+    add(requirements.check_version(nodes, source.manifest, source.newest_version))
     problems += requirements.find_storage_problems(nodes)
     add(requirements.check_seal(nodes, source.seal_type))
     add(requirements.check_space(inputs.free_bytes, inputs.snapshot.get("state_size")))
@@ -127,14 +132,15 @@ def _check_overwrite(inputs: PlanInputs, outcome: Action | Refusal) -> Check:
     name = "the nodes may be overwritten"
     if isinstance(outcome, Refusal):
         return Check(name, [describe_refusal(outcome, inputs)])
-    return Check(name, detail=outcome)
+    return Check(name, detail=outcome, risk=describe_replacement(inputs) if outcome == REPLACE else None)
 
 
 def _check_origin(inputs: PlanInputs, outcome: Action | Refusal) -> Check:
     name = "the source cluster is not running"
     result, detail = inputs.origin
     if result == FAILED and not _is_origin_the_target(inputs, outcome):
-        return Check(name, [detail])
+        accepted = f"{detail} The operator has stated that the nodes are isolated from it"
+        return Check(name, detail=accepted, risk=describe_living_source(detail))
     if result in (FAILED, NOT_CHECKED):
         return Check(name, skip_reason=detail)
     return Check(name, detail=detail)

@@ -40,7 +40,7 @@ class PlanInputs:
         generate_root: whether the active node can generate root tokens. None if it could not be queried.
         generate_root_enabled: the operator confirmed that the nodes' configuration allows root token generation.
         login_method, login_options: see `login_check.login_problems`.
-        allow_other_product: the operator accepts a snapshot of Vault on OpenBao, or the reverse.
+        offers_replacement: the plan may replace a cluster without `confirm`. A drill and a failover never do that.
         recovered_cluster_id: ID of the cluster, if a recent recovery from this snapshot has already succeeded.
         is_in_pods: whether the nodes are pods.
         absent_pods: nodes that Kubernetes has yet to start. They are not in `nodes`.
@@ -70,7 +70,7 @@ class PlanInputs:
     generate_root_enabled: bool = False
     login_method: str = "token"
     login_options: Mapping[str, Any] = field(default_factory=dict, repr=False)
-    allow_other_product: bool = False
+    offers_replacement: bool = False
     recovered_cluster_id: str | None = None
     stopped: Sequence[str] = ()
     is_in_pods: bool = False

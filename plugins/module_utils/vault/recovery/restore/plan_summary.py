@@ -20,7 +20,7 @@ from ..common.one_plan import NOTE, RISK, label
 from ..engine.context import Context
 from ..report.record import RecoveryRecord
 from ..report.summary import describe_age
-from .plan import INITIALIZE, REPLACE, Plan, PlanInputs
+from .plan import INITIALIZE, Plan, PlanInputs
 from .progress import RestoreRun
 
 READ_TIMEOUT = 30
@@ -73,8 +73,7 @@ def iter_nodes(context: Context, plan: Mapping[str, Any]) -> Iterator[Fact]:
     if not (is_empty and "rebuild" in context.state):
         server = " ".join(filter(None, [plan["product"], *plan["versions"]]))
         yield Fact("Nodes", f"{names}: {server}{', empty' if is_empty else ''}")
-    if plan["action"] == REPLACE:
-        yield Fact(RISK, f"The restore REPLACES all data of the cluster {context.settings.restore.confirm}.")
+    yield from label(RISK, [risk["text"] for risk in plan["risks"] if risk["is_purpose"]])
     restarts_nodes = context.journal.get(RestoreRun).controls or context.run.kubernetes
     if not (is_empty and restarts_nodes):
         yield Fact("Steps", "; ".join(plan["steps"]))

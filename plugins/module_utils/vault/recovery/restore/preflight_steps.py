@@ -18,7 +18,7 @@ from ....base.hiding.redaction import hide_url
 from ....base.text import count
 from ....base.times import format_utc
 from ....report.model import Fact, Fix, OpenPoint
-from ....report.risks import Risk, Setting
+from ....report.risks import Risk, Setting, load_risk
 from ....vault_api.login import generate_root
 from ....vault_api.nodes.addresses import spelled_as
 from ....vault_api.nodes.cluster import read_cluster
@@ -39,6 +39,7 @@ from ..common.address_check import check_addresses
 from ..engine.context import Context
 from ..engine.operations import get_host, on_nodes, read_ca
 from ..engine.pod_locks import check_pods
+from ..engine.procedure_options import RestoreOptions
 from ..engine.run import Operation, Question
 from ..engine.settings import TARGET_TOKEN
 from ..report.record import CHOICE_STEP
@@ -47,10 +48,11 @@ from .host_steps import refuse_without_restart
 from .identity import identify
 from .nodes import needs_restart, stopped_nodes
 from .observation import plan_recovery
-from .origin import check_origin
+from .origin import check_origin, describe_living_source
 from .plan import NOTHING, REPLACE, VERIFY
 from .pod_steps import check_absent, find_absent
 from .progress import RestorePlan, RestoreRun
+from .refusals import REPLACE_CLUSTER
 from .requirements import SPACE_CHECK, find_missing_stanzas
 from .risks import LEASES, UNCHECKED_SHARES, Finding, assess, describe_finding
 from .snapshot_choice import describe_found, find_snapshot, forget_unused_pick, is_decided
@@ -150,11 +152,17 @@ def _lacks_login(context: Context) -> bool:
     return False
 
 
+def _may_replace(context: Context) -> bool:
+    """Return whether the operator has named a cluster to replace, or has accepted that risk."""
+    has_accepted = any(name.startswith(REPLACE_CLUSTER) for name in context.run.settled_risks)
+    return has_accepted or bool(context.settings.restore.confirm)
+
+
 def _lacks_target_token(context: Context) -> bool:
     """Return whether the operator has confirmed to replace a cluster that the key shares give no access to."""
     settings, state = context.settings, context.state
     has_own_cluster = state.get("temporary_cluster_id") or state.get("restore") == "done"
-    if not settings.restore.confirm or settings.target_token or has_own_cluster:
+    if not _may_replace(context) or settings.target_token or has_own_cluster:
         return False
     with suppress(CustodesError):
         active = [node.url for node in read_cluster(context.pollers(context.nodes)).nodes if node.http_status == 200]
@@ -242,11 +250,24 @@ def plan(context: Context) -> None:
         one_plan.add_key_shares(context)
     if run.action not in (VERIFY, NOTHING):
         _check_restart(context)
+    is_new_replacement = run.action == REPLACE and not _may_replace(context)
+    _require(context, list(map(load_risk, result["risks"])))
+    if is_new_replacement:
+        # The login to that cluster is checked only now, so that no advice leads to an unintended replacement.
+        context.ask(ask_target_token(context) if _lacks_target_token(context) else [])
+        plan(context)
+        return
     context.record(
         "Preflight",
         {"checks": result["checks"], "product": result["product"], "server_versions": result["versions"]},
         action=run.action,
     )
+
+
+def _require(context: Context, risks: Sequence[Risk]) -> None:
+    context.require(*risks)
+    if risks and not context.run.check_mode:
+        context.journal.get(RestoreRun).has_asked_about_risks = True
 
 
 def _make_plan(context: Context, chosen: ChosenSnapshot, *, is_preview: bool = False) -> dict[str, Any]:
@@ -265,13 +286,13 @@ def _make_plan(context: Context, chosen: ChosenSnapshot, *, is_preview: bool = F
         free_bytes,
         settle_timeout=30.0,
         writes=not (run.check_mode or is_preview),
-        origin=check_origin(responses, progress.origin_urls, _get_origin_id(context), settings.origin_isolated),
+        origin=check_origin(responses, progress.origin_urls, _get_origin_id(context), settings.is_drill),
         login_options=settings.login,
         login_method=settings.auth.get("auth_method") or "token",
         verify_with_key_shares=not (settings.login or is_preview),
-        replace_with_key_shares=not (settings.target_token or is_preview),
+        replace_with_key_shares=_may_replace(context) and not (settings.target_token or is_preview),
         generate_root_enabled=settings.generate_root_enabled,
-        allow_other_product=settings.allow_other_product,
+        offers_replacement=isinstance(settings.procedure, RestoreOptions),
         stopped=state["stopped"],
         is_in_pods=bool(context.run.kubernetes),
         absent_pods=state.get("absent_pods", []),
@@ -338,17 +359,13 @@ def request_origin(context: Context) -> list[Operation]:
 
 
 def note_origin(context: Context) -> None:
-    """Fail if the source cluster responds again. A cluster that is restored from its own snapshot may respond."""
+    """Stop if the source cluster responds again. A cluster that is restored from its own snapshot may respond."""
     origin_id = _get_origin_id(context)
     if context.settings.origin_isolated or origin_id in (None, "", context.journal.get(RestoreRun).plan.cluster_id):
         return
     reports = [{"item": get_host(one), "origin_responses": one.get("responses")} for one in context.answers]
     if live := sorted({one["url"] for one in _ask_origin(context, reports) if one["cluster_id"] == origin_id}):
-        raise RecoveryError(
-            f"Cannot restore: the source cluster, which the snapshot was taken from, responds again at "
-            f"{', '.join(live)}. Nothing was restored. If that cluster works, it needs no recovery. To restore a copy, "
-            "isolate the new nodes from it and set vault_recovery_origin_isolated to true."
-        )
+        context.require(describe_living_source(f"The source cluster responds again at {', '.join(live)}."))
 
 
 def check_risks(context: Context) -> None:
@@ -387,11 +404,12 @@ def judge_risks(context: Context, findings: Sequence[Finding]) -> None:
     if context.settings.is_drill:
         # The nodes of a drill cannot reach the databases, so they revoke nothing.
         risks = [risk for risk in risks if risk.name != LEASES]
+    if context.run.action != VERIFY:
+        risks += newer_state.find_missing_keys(context)
     # The question shows the risks.
     asked = [risk.text for risk in risks]
     show_findings(context, [finding for finding in findings if finding.text not in asked])
-    context.require(*risks)
-    context.journal.get(RestoreRun).has_asked_about_risks = bool(risks) and not context.run.check_mode
+    _require(context, risks)
     faults = [finding.text for finding in findings if isinstance(finding, OpenPoint)]
     context.save(
         {"risks": context.clean(list(map(describe_finding, findings))), "node_problems": context.clean(faults)}

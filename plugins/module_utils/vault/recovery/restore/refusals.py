@@ -1,16 +1,21 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The message for each refusal of `action.choose_action`."""
+"""The message for each refusal of `action.choose_action`, and the risk of a replacement."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 
+from ....report.model import Fix
+from ....report.risks import Risk, Setting
 from ....vault_api.nodes.health import NodeState
 from .action import Refusal
-from .action_facts import get_active_urls, get_cluster_name
+from .action_facts import get_active_urls, get_cluster_ids, get_cluster_name
 from .plan_inputs import PlanInputs
+
+REPLACE_CLUSTER = "replace_cluster:"
+"""The start of that risk's name."""
 
 MESSAGES = {
     Refusal.SPLIT_BY_RESTORE: (
@@ -39,12 +44,6 @@ MESSAGES = {
         "{url} is initialized and holds the data of the cluster '{name}'{confirm_hint}. To replace that data, run the "
         "playbook again with the cluster's name in vault_recovery_confirm. The playbook takes a safety snapshot "
         "first.{self_initialization_hint}"
-    ),
-    Refusal.LIVING_SOURCE_CLUSTER: (
-        "{url} already serves the cluster '{name}' that the snapshot was taken from. If its "
-        "data is correct, there is nothing to do. To replace the data with the snapshot, set "
-        "vault_recovery_confirm to the name of the cluster. You then lose everything that was written since the "
-        "snapshot."
     ),
     Refusal.UNPROVEN_RESTORE: (
         "{url} holds the data of the cluster '{name}'. A previous run sent a snapshot, but this "
@@ -86,6 +85,16 @@ def describe_refusal(refusal: Refusal, inputs: PlanInputs) -> str:
         confirm_hint=f" (vault_recovery_confirm is '{inputs.confirm}')" if inputs.confirm else "",
         self_initialization_hint=_explain_self_initialization(first),
     )
+
+
+def describe_replacement(inputs: PlanInputs) -> Risk:
+    """Return the risk of the action REPLACE."""
+    name, nodes = get_cluster_name(inputs), inputs.initialized_nodes
+    text = f"The restore REPLACES all data of the cluster {name} at {nodes[0]['url']}, after a safety snapshot."
+    advice = _explain_self_initialization(nodes[0]).strip()
+    if get_cluster_ids(nodes) == {inputs.origin_id}:
+        advice = "The snapshot was taken from this cluster. If its data is correct, there is nothing to do."
+    return Risk(REPLACE_CLUSTER + name, text, Fix(advice), Setting("vault_recovery_confirm", name), is_purpose=True)
 
 
 def _describe_members(nodes: Sequence[NodeState]) -> str:

@@ -12,6 +12,8 @@ import math
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple, Optional
 
+from ....report.model import Fix
+from ....report.risks import Risk, Setting
 from ....vault_api.failures import describe_other_storage
 from ....vault_api.nodes.health import NodeState
 from ....vault_api.products import COMPATIBLE_PRODUCTS, OPENBAO, VAULT, parse_version
@@ -45,12 +47,14 @@ class Check(NamedTuple):
         problems: reasons to refuse the recovery, one sentence each.
         skip_reason: reason why the requirement could not be checked.
         detail: text for the record if the check passed.
+        risk: the result holds only if the operator accepts this.
     """
 
     name: str
     problems: Sequence[str] = ()
     skip_reason: Optional[str] = None
     detail: str = ""
+    risk: Optional[Risk] = None
 
     def to_dict(self) -> dict[str, str]:
         """Return the check as an entry of the record."""
@@ -142,8 +146,8 @@ def find_storage_problems(nodes: Nodes) -> list[str]:
     return problems
 
 
-def check_version(nodes: Nodes, manifest: Manifest, allow_other_product: bool, newest: Optional[str]) -> Check:
-    """Check the product and its version. `allow_other_product` accepts a snapshot of the other product.
+def check_version(nodes: Nodes, manifest: Manifest, newest: Optional[str]) -> Check:
+    """Check the product and its version.
 
     `newest` is the highest version in the snapshot's passport. A node with a lower version is reported but not refused,
     because the source cluster may have been downgraded.
@@ -151,7 +155,7 @@ def check_version(nodes: Nodes, manifest: Manifest, allow_other_product: bool, n
     product = known_product(manifest)
     for node in nodes:
         if product and node["product"] not in (None, product):
-            return _check_other_product(nodes, node, manifest, allow_other_product)
+            return _check_other_product(nodes, node, manifest)
     version = manifest.get("vault_version")
     if not version:
         return Check(_VERSION_CHECK, skip_reason="the snapshot has no manifest that records its version")
@@ -172,18 +176,18 @@ def check_version(nodes: Nodes, manifest: Manifest, allow_other_product: bool, n
     return Check(_VERSION_CHECK, problems, skip_reason, release)
 
 
-def _check_other_product(nodes: Nodes, other: NodeState, manifest: Manifest, is_allowed: bool) -> Check:
+def _check_other_product(nodes: Nodes, other: NodeState, manifest: Manifest) -> Check:
     release = _describe_release(manifest)
     difference = f"{other['url']} runs {other['product']} {other['version']}, but the snapshot is from {release}"
     if all(_is_tested_pair(manifest, node) for node in nodes):
         return Check(_VERSION_CHECK, detail=f"{difference}; this pair of versions was tested")
-    if is_allowed:
-        return Check(_VERSION_CHECK, skip_reason=f"{difference}; allowed by vault_recovery_allow_other_product")
-    advice = (
-        f"Install {known_product(manifest)}. If you have tested this pair of versions, "
-        "set vault_recovery_allow_other_product to true."
+    risk = Risk(
+        "other_product",
+        f"{difference}. The two products store their data differently.",
+        Fix(f"Install {known_product(manifest)}, unless you have tested this pair of versions."),
+        Setting("vault_recovery_allow_other_product", "true"),
     )
-    return Check(_VERSION_CHECK, [f"{difference}. The two products store their data differently. {advice}"])
+    return Check(_VERSION_CHECK, skip_reason=difference, risk=risk)
 
 
 def _is_tested_pair(manifest: Manifest, node: NodeState) -> bool:

@@ -78,7 +78,7 @@ def describe_found(context: Context, found: FetchResult) -> ChosenSnapshot:
     chosen = found.to_dict()
     # The restored cluster may store a newer snapshot, which has no leases to drop.
     may_lose_flood = context.settings.restore.drop_leases and context.settings.request.kind is not Kind.FILE
-    has_two_states = passed_over.list_offered(chosen) or _get_picked(context)
+    has_two_states = passed_over.list_offered(chosen) or passed_over.list_needing_key(chosen) or _get_picked(context)
     if found.replay or found.log_notes or may_lose_flood or has_two_states:
         chosen["request"] = context.settings.snapshot
     if found.base and found.rekey != found.base.rekey:
