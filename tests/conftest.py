@@ -128,3 +128,11 @@ def pytest_runtestloop() -> None:
     """Exclude the collected tests from garbage collection, which would otherwise scan them thousands of times."""
     gc.freeze()
     gc.enable()
+
+
+@pytest.fixture(autouse=True)
+def forget_the_remarks():
+    """An action that runs in this process keeps its remarks for the end of a run."""
+    yield
+    if run_state := sys.modules.get("ansible_collections.custodes.security_dr.plugins.plugin_utils.run_state"):
+        run_state._locate().unlink(missing_ok=True)

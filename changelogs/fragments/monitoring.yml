@@ -21,6 +21,7 @@ breaking_changes:
     Host detection: the deployment fails if it cannot derive the checks of Vault and of the log backend from the inventory. Correct the variable that it names,
     or set ``host_detection_infrastructure``.
 bugfixes:
+  - "Monitoring: ``test_alert_delivery`` fails if a receiver in ``alert_delivery_receivers`` has no integration. It passed without testing that receiver."
   - "Monitoring: a reload of Alertmanager ends the proof of a receiver, whose URL may have changed."
   - "Monitoring: an installed Vault, a stopped Fluent Bit or a Loki that is down at the first ``deploy_monitoring`` pages immediately, and not after a day."
   - "Monitoring: the role's routes also group warnings by ``job``, so the warning of a second job does not wait for ``group_interval``."

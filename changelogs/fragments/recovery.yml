@@ -12,7 +12,7 @@ breaking_changes:
     are the risk ``key_shares``. Add these names to ``custodes_accept_risks``.
   - >-
     Recovery: a recovery, a quorum recovery, a failover and a replacement fail after their work if a part does not work or could not be checked, such as an
-    audit device, a plugin, a database connection, a namespace or a voter. A repeated recovery then fails, too. To tell that from a failed restore, test for
+    audit device, a plugin, a database connection, a static role, a namespace or a voter. A repeated recovery then fails, too. To tell that from a failed restore, test for
     ``status: recovered`` in the record, and read its ``remarks``. Give your own login the policy in ``roles/vault_recovery/README.md``. With namespaces or databases, run
     ``protect_vault`` again, so that the kit's login may check them.
   - >-

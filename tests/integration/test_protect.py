@@ -435,8 +435,9 @@ def test_the_login_of_the_kit_may_test_each_database_connection(user, pki):
         pki.write(f"{mount}/config/main", plugin_name="postgresql-database-plugin", **connection)
     user.protect()
     recovery = user.log_in(user.kit["vault_recovery_auth"])
-    found = Postcheck(Survey(recovery), {}, "").run(0, namespaces=len(mounts) > 1, databases=True)
-    assert found["unchecked"] == found["limits"]
+    snapshot = {"key_counts": {"namespaces" if len(mounts) > 1 else "core": 1}}
+    found = Postcheck(Survey(recovery), snapshot, "").run(0, namespaces=False, databases=True)
+    assert [subject for subject in found["unchecked"] if "verify_connection" not in subject] == []
     assert all(f" {mount}/config/main " in str(found) for mount in mounts)
     with pytest.raises(VaultError):
         recovery.request("GET", "db/config/main")

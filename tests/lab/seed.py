@@ -31,6 +31,7 @@ path "sys/mounts" { capabilities = ["read"] }
 path "sys/auth" { capabilities = ["read"] }
 path "database/config/*" { capabilities = ["list", "read"] }
 path "database/reset/*" { capabilities = ["update"] }
+path "database/static-roles/" { capabilities = ["list"] }
 path "sys/audit" { capabilities = ["read", "sudo"] }
 path "sys/audit-hash/*" { capabilities = ["update"] }
 path "sys/namespaces/*" { capabilities = ["list", "read"] }

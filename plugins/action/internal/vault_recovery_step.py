@@ -153,6 +153,9 @@ class ActionModule(Action):
         self, settings: Settings, terminal: Terminal, previous: Mapping[str, Any] | None, variables: Mapping[str, Any]
     ) -> Context:
         inventories = to_plain(variables.get("ansible_inventory_sources", []))
+        if not variables["groups"]["all"]:
+            # Without -i, Ansible names its default file, even if that does not exist.
+            inventories = [source for source in inventories if Path(source).exists()]
         is_in_kit = "vault_kit_url" in variables["hostvars"]["localhost"]
         settings = replace(settings, inventories=inventories, is_in_kit=is_in_kit, typed=read_answers(previous))
         if isinstance(settings.procedure, ReplaceOptions):

@@ -241,7 +241,8 @@ def _test(module: SecurityDrModule) -> dict[str, Any]:
     apis = {api["receiver"]: _connect(api, options["timeout"]) for api in options["verify"]}
     planned = [item["name"] for item in plan if item["result"] == "planned"]
     if not planned:
-        _fail(module, f"Cannot test any receiver of {options['url']}. See the summary.", plan)
+        reasons = " ".join(_report(plan)["summary"])
+        _fail(module, f"Cannot test any receiver of {options['url']}. {reasons}", plan)
     if timed := [item["name"] for item in plan if item["has_time_intervals"] and item["name"] in planned]:
         module.report(
             Note(f"The test bypasses the time intervals of {', '.join(timed)}. Real alerts may be muted now.")

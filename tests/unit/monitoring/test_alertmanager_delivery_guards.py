@@ -141,3 +141,8 @@ def test_unreliable_data_ends_the_test(options: dict[str, Any], message: str, mo
 def test_a_misspelled_receiver_is_refused() -> None:
     with pytest.raises(AlertingError, match="has no receiver pgae"):
         Site().connect().plan(["page", "pgae"])
+
+
+@pytest.mark.parametrize(("named", "results"), [([], []), (["page"], ["unreachable"])])
+def test_a_named_receiver_without_an_integration_is_not_dropped(named, results):
+    assert [item["result"] for item in Site(integrations="").connect().plan(named)] == results

@@ -156,7 +156,7 @@ class DeliveryTest:
         self._delay = peer_timeout * len(earlier)
 
     def plan(self, only: Sequence[str] = (), skip: Sequence[str] = ()) -> list[dict[str, Any]]:
-        """Return one result for each receiver that has an integration. The result `planned` marks those to test."""
+        """Return one result for each receiver that is named or has an integration. `planned` marks those to test."""
         names = [str(item.get("name")) for item in self._get("/api/v2/receivers", [{"name": str}])]
         integrations = count_integrations(self._config)
         if not names or len(names) != len(integrations):
@@ -171,7 +171,7 @@ class DeliveryTest:
         timed = find_timed_receivers(self._config)
         results: list[dict[str, Any]] = []
         for name, kinds in zip(names, integrations):
-            if not kinds:
+            if not kinds and name not in only:
                 continue
             items = [{"type": kind, "count": count} for kind, count in kinds.items()]
             bypasses_intervals = name.replace("'", "") in timed and self._has_test_route(name)
@@ -179,6 +179,8 @@ class DeliveryTest:
             results.append(item)
             if name in skip or (only and name not in only):
                 _set_result(item, "skipped")
+            elif not kinds:
+                _set_result(item, "unreachable", "It has no integration, so its alerts reach nobody.")
             elif name in heartbeats:
                 _set_result(item, "heartbeat")
             elif alert := self._choose_alert(item, "TEST_ID"):

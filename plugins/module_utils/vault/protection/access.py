@@ -88,7 +88,8 @@ _VERIFY: Rules = {
 _VERIFY_MOUNTS: dict[str, Rules] = {
     "namespace": {"sys/mounts": "read", "sys/auth": "read", "sys/namespaces/*": "list read"},
     # A reset only reopens a connection. Reading its settings could show a password.
-    "database": {"config/": "list", "reset/+": "update"},
+    "database": {"config/": "list", "reset/+": "update", "static-roles/": "list"},
+    **{kind: {"static-role/": "list"} for kind in ("ldap", "openldap")},
 }
 _FAIL_OVER_TO_FOLLOWERS: Rules = {"sys/capabilities-self": "update", **voters.PERMISSIONS}
 _FAIL_OVER_TO_STOPPED: Rules = {"sys/capabilities-self": "update", "sys/storage/raft/snapshot": "read"}
@@ -153,7 +154,8 @@ def plan_objects(client: VaultClient, recovery_role: str, *, follows: Optional[b
     kinds = {path: _get_kind(mount) for path, mount in mounts.items()}
     kinds.update({f"{KV_MOUNT}/": "kv2", f"auth/{AUTH_MOUNT}/": "approle"})
     failover = {} if follows is None else _FAIL_OVER_TO_FOLLOWERS if follows else _FAIL_OVER_TO_STOPPED
-    checks = _for_mounts({**kinds, **dict(_walk_namespaces(client))}, _VERIFY_MOUNTS)
+    engines = {path: kind for path, kind in kinds.items() if not path.startswith("auth/")}
+    checks = _for_mounts({**engines, **dict(_walk_namespaces(client))}, _VERIFY_MOUNTS)
     policies = {
         SNAPSHOT: approle.plan_snapshot_policy(client, recovery_role),
         RECOVERY: format_rules({**_SHARED, **_VERIFY, **failover, **_for_mounts(kinds, _REVIEW), **checks}),

@@ -15,7 +15,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.agent.snapsho
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.paths import set_up_directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ServiceError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.host import programs
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.journal import JOURNAL_LINES
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import OpenPoint
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.deployment.snapshot_service import (
     SnapshotService,
@@ -63,7 +62,7 @@ def test_a_failed_run_names_a_running_fapolicyd(tmp_path, state):
 def test_only_a_failed_snapshot_stops_the_installation(tmp_path, result, point):
     report = {"snapshot": None, "result": result, "duration": 1, "destinations": [], "skipped": None, "problem": None}
     journal = format_report({**report, "remarks": [OpenPoint(point).to_dict()]})
-    service = make_service(tmp_path, {f"--lines={JOURNAL_LINES}": journal})
+    service = make_service(tmp_path, {"--lines=200": journal})
     with pytest.raises(ServiceError) if result == "failed" else nullcontext():
         service._start("custodes-snapshot.service")
     assert (OpenPoint(point) in service._remarks) == (result == "success" and OTHER_JOB not in point)

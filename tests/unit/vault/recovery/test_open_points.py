@@ -32,6 +32,7 @@ FAULTS = {
     "mount db/ is unavailable": ("GET", "db", *DEAD),
     "connection db/config/main fails": ("POST", "db/reset/main", errors("connection refused"), 400),
     "connection db/config/main (permission denied": ("POST", "db/reset/main", *DENIED),
+    "1 static role": ("GET", "db/static-roles", {"data": {"keys": ["app"]}}, 200),
     "mounts in the namespace team/": ("GET", "team/sys/mounts", *DENIED),
     "mount team/apps/ is unavailable": ("GET", "team/apps", *DEAD),
 }
@@ -49,7 +50,7 @@ def begin(start, vault, monkeypatch):
         vault.on("GET", f"{prefix}sys/auth", {"data": {}}).on("GET", prefix + path.rstrip("/"), {"help": ""})
     vault.on("GET", "sys/namespaces", {"data": {"keys": ["team/"]}}).on("GET", "team/sys/namespaces", errors(), 404)
     vault.on("GET", "db/config", {"data": {"keys": ["main"]}}).on("GET", "db/config/main", {"data": {}})
-    vault.on("POST", "db/reset/main", {"data": {}})
+    vault.on("POST", "db/reset/main", {"data": {}}).on("GET", "db/static-roles", errors(), 404)
 
     def begin_with(**options):
         context = start(auth={"token": "t0ken"}, **options)

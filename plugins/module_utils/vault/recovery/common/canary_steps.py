@@ -127,5 +127,6 @@ def _check_dependencies(context: Context) -> PostcheckResult:
         "fixes": found.get("fixes", []),
         "limits": [context.hide(subject) for subject in found.get("limits", ())],
         "leases": found["leases"],
+        "static_roles": found.get("static_roles", []),
         "unchecked": [context.hide(subject) for subject in found["unchecked"]],
     }

@@ -28,6 +28,8 @@ from ...snapshot.chosen import ChosenSnapshot
 from ...snapshot.manifest import known_dependencies
 from ...snapshot.passport import get_passport, is_root_lease_path, secret_leases
 
+STATIC_ROLES = {"database": "static-roles", "ldap": "static-role", "openldap": "static-role"}
+"""The path that lists the static roles, by the type of the secrets engine."""
 MAX_LEASE_LOOKUPS = 100
 """Maximum number of leases per path to check for expiry. Each lease needs one request."""
 
@@ -49,6 +51,7 @@ class Postcheck:
         limits: those of `unchecked` that a healthy cluster and the kit's login have, too.
         leases: lease counts for each path: ``in_snapshot``, ``revoked``, and ``not_revoked`` (expired, but still
             present).
+        static_roles: the path that rotates each static role. Its password is that of the snapshot.
     """
 
     def __init__(self, survey: Survey, snapshot: ChosenSnapshot, pod_program: str = "") -> None:
@@ -59,6 +62,7 @@ class Postcheck:
         self.unchecked: list[str] = []
         self.limits: list[str] = []
         self.leases: list[dict[str, Any]] = []
+        self.static_roles: list[str] = []
 
     def run(self, started_at: int, namespaces: bool, databases: bool) -> dict[str, Any]:
         """Run all checks, and return the attributes.
@@ -89,7 +93,16 @@ class Postcheck:
         for path in (mount["path"] for mount in mounts if databases and mount["type"] == "database"):
             with self._checking(f"connections of {path}"):
                 self._check_connections(path)
-        return {name: getattr(self, name) for name in ("problems", "fixes", "unchecked", "limits", "leases")}
+        for mount in mounts if databases and self._snapshot else ():
+            self._list_static_roles(mount["path"], mount["type"])
+        fields = ("problems", "fixes", "unchecked", "limits", "leases", "static_roles")
+        return {name: getattr(self, name) for name in fields}
+
+    def _list_static_roles(self, mount: str, kind: str) -> None:
+        if kind in STATIC_ROLES and not mount.startswith("auth/") and "/auth/" not in mount:
+            with self._checking(f"static roles at {mount}", may_be_denied=True):
+                names = self._survey.keys(mount + STATIC_ROLES[kind])
+                self.static_roles += [f"{mount}rotate-role/{name}" for name in names]
 
     def _add_limit(self, subject: str) -> None:
         self.unchecked.append(subject)

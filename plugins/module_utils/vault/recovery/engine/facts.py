@@ -13,6 +13,7 @@ from ...snapshot.chosen import ChosenSnapshot
 class _ForOperator(TypedDict, total=False):
     fixes: list[dict[str, str]]
     limits: list[str]
+    static_roles: list[str]
 
 
 class PostcheckResult(_ForOperator):

@@ -5,14 +5,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import shlex
+from collections.abc import Iterator, Sequence
 
+from ....base.text import count
 from ....report.model import Fix, Note, OpenPoint, Remark, load_remark
+from ....vault_api.products import OPENBAO
 from ...catalog import passed_over
 from ...snapshot.chosen import PassedOver
 from .next_steps import read_steps
 from .record import COMMAND_STEP, RECOVERED, REDUNDANCY_STEP, REPAIR, RecoveryRecord
-from .summary import BEGIN_RESTORE, get_detail, has_earlier_shares
+from .summary import BEGIN_RESTORE, get_detail, has_earlier_shares, is_lossless
 
 _NEWER_DATA = (
     "This command restores it, and discards the writes since this recovery. Put other options before its -e. With "
@@ -55,11 +58,24 @@ def _iter_checks(record: RecoveryRecord) -> Iterator[Remark]:
     for subject in record["postcheck"]["unchecked"]:
         kind = Note if subject in record["postcheck"].get("limits", ()) else OpenPoint
         yield kind(f"Not checked: {subject}")
+    if (rotations := record["postcheck"].get("static_roles")) and not is_lossless(record):
+        yield _describe_static_roles(rotations, record["product"])
     for read in record["secrets"]:
         if read.get("lease_revoked") is False:
             yield OpenPoint(f"The lease of the credentials issued by {read['path']} was not revoked. Revoke it.")
     if record["status"] == RECOVERED and not record["secrets"]:
         yield Note("Canaries read: NONE: list canary secrets in vault_recovery_canaries")
+
+
+def _describe_static_roles(rotations: Sequence[str], product: str) -> OpenPoint:
+    """Only the database knows whether it still has the password, and a rotation cuts off those who use that one."""
+    text = (
+        f"Not shown to work: {count(len(rotations), 'static role')}. A role that was rotated after the snapshot "
+        "returns a password that no longer works."
+    )
+    program = "bao" if product == OPENBAO else "vault"
+    command = "; ".join(shlex.join([program, "write", "-force", path]) for path in rotations)
+    return OpenPoint(text, Fix("Rotate them, and let their applications read the new passwords:", command))
 
 
 def _iter_steps(record: RecoveryRecord) -> Iterator[Remark]:

@@ -279,8 +279,7 @@ def _check_leases(
 def _check_static_roles(dependencies: Mapping[str, Any]) -> Iterator[Finding]:
     if paths := [mount["path"] for mount in dependencies["mounts"] if mount["type"] in ("database", "openldap")]:
         yield Note(
-            f"Not checked: static roles at {', '.join(paths)}. The restored cluster rotates overdue passwords "
-            "immediately, and returns an outdated password for a role that was rotated manually after the snapshot.",
+            f"If {', '.join(paths)} has static roles, the restored cluster rotates overdue passwords immediately."
         )
 
 
