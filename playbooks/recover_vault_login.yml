@@ -32,7 +32,7 @@
     ansible_pipelining: true
     __vault_login_url: "{{ vault_login_url | default(__vault_pod_route.url) | default(lookup('custodes.security_dr._vault_default', 'url')) }}"
   module_defaults:
-    custodes.security_dr.vault_health_info: &connection
+    custodes.security_dr.vault_cluster_info: &connection
       url: "{{ __vault_login_url }}"
       ca_cert: >-
         {{ vault_recovery_ca_cert | default(lookup('custodes.security_dr._vault_default', 'ca_cert'))
@@ -62,14 +62,15 @@
       when: __vault_login_url | length == 0 or (vault_login_role is defined) == (vault_login_policies is defined)
 
     - name: Read the key threshold, if the operator must type the key shares
-      custodes.security_dr.vault_health_info:
+      custodes.security_dr.vault_cluster_info:
+        nodes: ["{{ __vault_login_url }}"]
       register: __vault_login_health
       when: not ansible_check_mode and vault_recovery_key_shares | default(vault_key_shares) | default([], true) | length == 0
 
     - name: Create the credential with a temporary root token
       custodes.security_dr.vault_recovery_login:
         key_shares: "{{ vault_recovery_key_shares | default(vault_key_shares) | default([]) | custodes.security_dr.key_shares('vault_recovery_key_shares') }}"
-        key_threshold: "{{ __vault_login_health.seal.threshold | default(omit) }}"
+        key_threshold: "{{ __vault_login_health.nodes[0].seal.threshold | default(omit) }}"
         role: "{{ vault_login_role | default(omit) }}"
         policies: "{{ vault_login_policies | default(omit) }}"
         cancel_existing: "{{ vault_login_cancel | default(false) }}"
@@ -81,7 +82,8 @@
         msg: >-
           {{ __vault_login.path }} contains
           {{ 'a new secret ID' if vault_login_role is defined else 'a token that is valid for one hour, with the policies ' ~ vault_login_policies }}.
-          The temporary root token that created this credential is revoked. Run recover_vault again, with -e @{{ __vault_login.path }} as its last option.
+          The temporary root token that created this credential is revoked.
+          Run recover_vault again, with -e {{ ("@" ~ __vault_login.path) | quote }} as its last option.
       when: not ansible_check_mode
 
 - name: Report the open points and the notes

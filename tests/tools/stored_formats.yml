@@ -122,6 +122,9 @@
 - data: "workloads of [the alerts](../guides/monitoring.md#kubernetes)"
   file: "the annotation `custodes/watched`"
   constant: monitoring.pods.record.FORMAT
+- data: "state of the Fluent Bit service that the pipeline has replaced"
+  file: "`fluent-bit.service.orig.json`"
+  constant: logs.host.earlier_service.FORMAT
 - data: "[proof](../guides/proof.md)"
   file: "`vault-proof.json`"
   constant: vault.proof.run.FORMAT

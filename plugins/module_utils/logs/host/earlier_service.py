@@ -16,6 +16,7 @@ from contextlib import suppress
 from typing import NamedTuple, Optional
 
 from ...base.errors import LogsError
+from ...base.formats import check_format
 from ...base.host.journal import read_last_run
 from ...base.untrusted import load_json
 from ...report.model import Fix, Note, OpenPoint, Remark
@@ -23,6 +24,7 @@ from ..config.inputs import UNIT
 from .install import File
 from .takeover import UNIT_FILE, Service, State
 
+FORMAT = 1
 SETTLE_SECONDS = 3.0
 """systemd reports a start as successful before Fluent Bit has read its configuration."""
 
@@ -66,7 +68,7 @@ class EarlierService(NamedTuple):
         mode = _USUAL_UNIT_MODE
         if unit:
             mode = stat.S_IMODE(os.stat(self.service.root.rstrip("/") + UNIT_FILE).st_mode)
-        record = json.dumps({**state._asdict(), "unit_mode": mode}) + "\n"
+        record = json.dumps({"format": FORMAT, **state._asdict(), "unit_mode": mode}) + "\n"
         # A unit may have secrets in any form.
         return [File(self._unit_copy, unit or None, _PRIVATE, secret=True), File(self._record_file, record)]
 
@@ -123,6 +125,7 @@ class EarlierService(NamedTuple):
             return None
         with suppress(KeyError, TypeError, ValueError):
             fields = load_json(text, dict)
+            check_format(fields, self._record_file, FORMAT)
             return _Record(State(bool(fields["is_running"]), str(fields["unit_file"])), int(fields["unit_mode"]))
         raise LogsError(
             f"Cannot read the earlier state of {UNIT}: {self._record_file} is damaged. Nothing was changed. Delete "
