@@ -22,7 +22,7 @@ def test_each_key_holder_types_one_share_and_a_wrong_one_is_asked_for_again(lab,
     variables = {
         "vault_login_url": cluster.addresses[0],
         "vault_recovery_ca_cert": str(cluster.ca_file),
-        "vault_login_policies": "recovery",
+        "vault_login_policies": "recovery-verify",
         "vault_login_file": str(tmp_path / "login.json"),
     }
     command = shlex.join([*ansible_playbook(), "playbooks/recover_vault_login.yml", "-e", json.dumps(variables)])

@@ -93,15 +93,17 @@ def test_snapshot_is_not_restored_while_its_origin_is_live(origin, target, recov
 
     # If there is no inventory, the controller queries the source cluster's nodes. Check mode does the same.
     refused = recovery.run(check=True, hosts=[], production=[])
-    assert refused.failed_step is Step.PLAN, refused.output
-    assert "(queried from the controller)" in refused.output
+    assert (refused.rc, "-e vault_recovery_origin_isolated=true" in refused.output) == (2, True), refused.output
+    assert "(queried from the controller)" in refused.flat_output
     assert all(has_newer_secret(origin, member) for member in origin.cluster.nodes)
 
 
 @pytest.mark.vault
 def test_origin_that_returns_during_the_prompt_stops_the_restore(origin, target, recovery):
     class Operator(dict):
-        def get(self, _question):
+        def get(self, question):
+            if question == "risks":
+                return None
             origin.cluster.start()
             origin.cluster.wait_ready_all()
             return " ".join(origin.keys)
