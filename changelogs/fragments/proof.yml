@@ -17,7 +17,8 @@ breaking_changes:
     Single secrets: ``recover_vault_secrets`` and ``vault_secrets_compare`` fail, also in check mode, if a path is not found, needs another run, or
     cannot be restored. The playbook still restores the other objects. Remove such paths from ``vault_secrets_paths``.
   - >-
-    Lost window: ``review_lost_window`` fails if it cannot read a source or a part of the cluster. Without ``vault_lost_window_until``, it also fails
+    Lost window: ``review_lost_window`` fails if it cannot read a source or a part of the cluster, or if only you can repeat a withdrawal.
+    Without ``vault_lost_window_until``, it also fails
     while withdrawn access is valid again, so do not let a script's repair depend on that exit code. The repair takes ``yes`` or ``no``, and stops if
     an excluded actor matches no change: correct ``vault_lost_window_exclude_actors``.
   - >-

@@ -55,7 +55,8 @@ class Outcome:
         """Return the reason to fail, for a run that has shown its open points."""
         if not self.open_points:
             return self.failure
-        return f"{self.failure} The run has {count(len(self.open_points), 'open point')}: see above.".strip()
+        failure = f"{self.failure.removesuffix('.')}. " if self.failure else ""
+        return f"{failure}The run has {count(len(self.open_points), 'open point')}: see above."
 
     def explain(self) -> str:
         """Return the reason to fail, with each open point in full."""

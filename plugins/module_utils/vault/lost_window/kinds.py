@@ -56,10 +56,11 @@ ADVICE = {
 }
 """The operator's task for each kind. The most urgent kind is first."""
 
-MANUAL = frozenset(
-    {PREFIX_REVOKED, "lease revoked", ENTITY_DELETED, "identity deleted", "identity written", "mount disabled"}
-    | {"policy deleted", "policy written", "auth role deleted", "auth role written", "namespace deleted"}
+REMOVALS = frozenset(
+    {PREFIX_REVOKED, "identity deleted", "mount disabled", "policy deleted", "auth role deleted", "namespace deleted"}
 )
+"""Kinds that have removed access, which the restore has brought back."""
+MANUAL = REMOVALS | {"lease revoked", ENTITY_DELETED, "identity written", "policy written", "auth role written"}
 """Kinds that can withdraw access, and that only an operator repeats."""
 
 _WRITE, _DELETE, _ANY = "(create|update|patch) ", "delete ", "(create|update|patch|delete) "

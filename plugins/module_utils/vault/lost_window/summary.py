@@ -169,10 +169,15 @@ def _list_remaining_work(record: ReviewRecord, rebuilt_crls: list[str]) -> Itera
     if count_withdrawals(record)["planned"]:
         # With a time in `until`, the review is the plan of the repair that follows it.
         yield Note(_STILL_VALID) if record["until"] else OpenPoint(_STILL_VALID, _WITHDRAW)
-    if manual := ", ".join(
-        f"{one['kind']} ({one['count']})" for one in record["changes"] if one["kind"] in kinds.MANUAL
-    ):
-        yield Note(f"THE REPAIR DOES NOT REPEAT these changes, which may have withdrawn access too: {manual}.")
+    # A client that logs out, as the backup agent does, has not lost its access.
+    logouts = [row for row in record["withdrawals"] if row["status"] == "open" and row["path"].endswith("/revoke-self")]
+    if (unrepeated := count_withdrawals(record)["open"] - len(logouts)) > 0:
+        text = f"Withdrawals that the repair cannot repeat, so that their access may be valid: {unrepeated}."
+        yield OpenPoint(text, Fix("The page has the reason for each, and its command if the object is known."))
+    if manual := [one for one in record["changes"] if one["kind"] in kinds.MANUAL]:
+        listed = ", ".join(f"{one['kind']} ({one['count']})" for one in manual)
+        kind = OpenPoint if any(one["kind"] in kinds.REMOVALS for one in manual) else Note
+        yield kind(f"THE REPAIR DOES NOT REPEAT these changes, which may have withdrawn access too: {listed}.")
     if mounts := ", ".join(rebuilt_crls):
         yield Note(f"The CRL numbers of {mounts} may be lower than before.", Fix("Clear the CRL caches."))
 

@@ -6,6 +6,7 @@
 import json
 from pathlib import Path
 
+import pytest
 from ansible_collections.custodes.security_dr.plugins.filter.lost_window_page import lost_window_page
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.outcome import judge
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
@@ -97,3 +98,16 @@ def test_the_confirmation_does_not_accept_a_mistyped_actor():
     record = make_result(withdrawals=[make_withdrawal("a", "planned")], unmatched_actors=["malory"])["record"]
     consent = Consent(read={"vault_lost_window_confirm": f"1 {record['cluster']['name']}"}.get)
     assert [risk.name for risk in list_risks(record) if not consent.is_accepted(risk)] == ["unmatched_actor:malory"]
+
+
+@pytest.mark.parametrize(
+    ("withdrawal", "kind", "is_success"),
+    [
+        ({}, "secret deleted", False),
+        ({"path": "auth/token/revoke-self"}, "policy written", True),
+        ({"status": "withdrawn again"}, "auth role deleted", False),
+    ],
+)
+def test_a_repair_fails_while_withdrawn_access_may_be_valid(withdrawal, kind, is_success):
+    rows = [make_withdrawal("a", "open", "it is protected") | withdrawal]
+    assert judge(build_report(make_result(withdrawals=rows, changes=[make_group(kind, "x")]))).is_success is is_success
