@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import base64
 import json
 import shutil
 from collections.abc import Iterator, Sequence
@@ -296,6 +297,17 @@ def test_recovery_resumes_after_a_kill_at_every_step(shamir: QuorumLoss, ansible
 
 
 @pytest.mark.extra
+def test_a_wrong_typed_share_is_asked_for_again(shamir: QuorumLoss, tmp_path: Path) -> None:
+    right, *others = shamir.origin.keys[: shamir.origin.threshold]
+    shamir.destroy_nodes()
+    run = shamir.recovery(tmp_path, *shamir.lost)
+    wrong = base64.b64encode(b"w" * 33).decode()
+    run.typed = {"key_shares": " ".join([wrong, *others]), "corrected_share": right}
+    result = run.run(key_shares=[])
+    assert result.rc == 0, result.output
+    shamir.assert_recovered()
+
+
 def test_failures_on_hosts_stop_the_recovery_before_the_next_change(lab: Lab, tmp_path: Path) -> None:
     loss = start(lab, "quorum-faults", awskms=False)
     first, second = sorted(loss.lost, key=loss.origin.cluster.nodes.index)
