@@ -111,11 +111,13 @@ class Consent:
     def _obtain(self, risks: Sequence[Risk]) -> None:
         described = "\n".join(line for risk in dict.fromkeys(risks) for line in _describe(risk))
         answer = confirm(self.ask, described)
+        # The message ends with a sentence, so that a caller's next sentence does not join a line that is to be pasted.
+        stopped = "The run has stopped before its change, because"
         if answer is None:
-            advice = f"No operator can answer. To accept exactly this, add: {escape_line(self._format(risks))}"
-            raise RiskError(f"The run has stopped before its change.\n{described}\n{advice}", risks)
+            advice = f"To accept exactly this, add: {escape_line(self._format(risks))}"
+            raise RiskError(f"{described}\n{advice}\n{stopped} no operator can answer.", risks)
         if not answer:
-            raise RiskError(f"The run has stopped before its change, because the answer was no.\n{described}", risks)
+            raise RiskError(f"{described}\n{stopped} the answer was no.", risks)
 
     def _format(self, risks: Sequence[Risk]) -> str:
         """Return the options of ansible-playbook. -e replaces a list, so they repeat the names that are accepted."""

@@ -109,7 +109,7 @@ def test_the_printed_setting_accepts_the_risks_and_keeps_the_earlier_ones(subjec
     with pytest.raises(RiskError) as refusal:
         Consent(read={ACCEPT: ["leases"]}.get).require(*risks)
     variables = {}
-    for argument in shlex.split(str(refusal.value).rpartition("add: ")[2])[1::2]:
+    for argument in shlex.split(f"{refusal.value} More text.".rpartition("add: ")[2].splitlines()[0])[1::2]:
         variables.update(json.loads(argument) if argument.startswith("{") else parse_kv(argument))
     assert all(map(Consent(read=variables.get).is_accepted, risks))
 
