@@ -89,6 +89,8 @@ plugin_routing:
       action_plugin: custodes.security_dr.internal._reporting
     trust_store:
       action_plugin: custodes.security_dr.internal._reporting
+    vault_raft_restore:
+      action_plugin: custodes.security_dr.internal._reporting
     vault_raft_snapshot:
       action_plugin: custodes.security_dr.internal._reporting
     vault_raft_snapshot_find:

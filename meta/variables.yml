@@ -2,7 +2,7 @@
 # The public variables that are not in the argument spec of a role. `make format` writes docs/reference/playbook-variables.md from this file.
 #
 # The fields of a playbook:
-#   only_reads  It changes no system, so it asks no question about a misspelled variable.
+#   only_reads  It changes no system.
 #   roles       It reads the variables of these roles.
 #   also        It reads these variables, which another entry or a role describes.
 #   variables   Its own variables, with their descriptions.

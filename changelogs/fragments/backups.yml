@@ -10,6 +10,9 @@ breaking_changes:
   - "Backups: ``heartbeat_ping`` fails if it cannot send the heartbeat. To go on anyway, set ``failed_when: false``, and read ``problem``."
   - "Backups: ``back_up_configuration`` fails if it cannot confirm the requested object lock. Allow ``s3:GetObjectRetention``, or set ``on_missing_protection: warn``."
   - "Backups: with ``--json``, the agent prints ``remarks`` in place of ``warnings``. Its journal has ``Open point:`` and ``Note:`` in place of ``Warning:``."
+  - >-
+    Modules: ``vault_raft_restore`` stops at a snapshot of the other product, unless ``custodes_accept_risks`` has ``other_product``. It fails after the restore
+    if a node in ``nodes`` does not serve the data. To judge ``nodes_problem`` yourself, let ``failed_when`` ignore the ``error_type`` ``OpenPoints``.
 bugfixes:
   - >-
     Backups: after a restore by hand and an election, the retention could delete the last snapshot from before the restore.

@@ -6,7 +6,7 @@ major_changes:
   - "All jobs: every confirmation takes the answer ``yes``, and every job asks for key shares in the same way. The variables that confirm keep their values."
 breaking_changes:
   - >-
-    All jobs: without a terminal, a playbook that changes something stops at a misspelled or ignored variable, at a value of ``-e`` that Ansible has cut, and at an
+    All jobs: without a terminal, every playbook but the assessments stops at a misspelled or ignored variable, at a value of ``-e`` that Ansible has cut, and at an
     inventory that Ansible misreads. Correct the input. If the variable is your own, add the printed name to ``custodes_accept_risks``.
   - "All jobs: ``--check`` fails if the real run would stop at a risk. Remove the risk, or give ``--check`` the same ``custodes_accept_risks``."
   - >-

@@ -117,6 +117,13 @@ sealed:
   returned: changed, not in check mode
   type: bool
   sample: false
+remarks:
+  description: The open point of a node that does not serve the restored data.
+    Each item has C(kind), C(text), C(advice) and C(command).
+  returned: when there is one
+  type: list
+  elements: dict
+  sample: [{kind: open_point, text: "The snapshot is restored, but not every node serves it.", advice: "", command: ""}]
 nodes_problem:
   description: Reason why a node in O(nodes) does not serve the restored data. V(null) if all nodes do.
   returned: changed, not in check mode
@@ -160,6 +167,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     VaultMissedRestoreError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import OpenPoint
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Risk
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.upload import (
     check_audit_stanzas,
     gather_peers,
@@ -171,6 +180,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.verified_upload import before_upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.journal import check_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.health import read_health
 
 
 def main() -> None:
@@ -200,13 +210,20 @@ def main() -> None:
             nodes = [VaultClient(module.connection(url)) for url in module.params["nodes"]]
             if not module.params["allow_audit_removal"]:
                 check_audit_stanzas([client, *map(client.for_node, module.params["nodes"])], path)
-        if module.check_mode:
             info = verify_expected(path, module.params["sha256"])
+            _require_same_product(module, client, info.passport["product"])
+        if module.check_mode:
             target = inspect_target(client, module.params["cluster_id"], nodes)
             return {"changed": True, "leader": target.url, "index": info.index, "sha256": info.sha256}
         return _restore(module, client, nodes, path)
 
     module.run(action)
+
+
+def _require_same_product(module: SecurityDrModule, client: VaultClient, source: str) -> None:
+    if source and (target := read_health(client, use_token=False).product) not in (None, source):
+        text = f"The snapshot is from {source}, but the cluster runs {target}. They store their data differently."
+        module.consent.require(Risk("other_product", text))
 
 
 def _restore(module: SecurityDrModule, client: VaultClient, nodes: list[VaultClient], path: Path) -> dict[str, object]:
@@ -223,8 +240,9 @@ def _restore(module: SecurityDrModule, client: VaultClient, nodes: list[VaultCli
         check=partial(check_lock, options["lock"]),
         sha256=options["sha256"],
     )
-    # The snapshot is restored, so a node problem is reported in the result and does not fail the task.
     waited, problem = wait_for_nodes(nodes, result, options["nodes_timeout"])
+    if problem is not None:
+        module.report(OpenPoint(f"The snapshot is restored, but not every node serves it. {problem}"))
     return {
         "changed": True,
         "leader": result.leader,

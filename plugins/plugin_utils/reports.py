@@ -12,6 +12,7 @@ from typing import Any
 
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import NEVER, Report
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.outcome import REMARKS, Outcome, judge
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.page import write_files
@@ -48,7 +49,7 @@ def conclude(
     if stem and not check_mode:
         fields = {**(record or {}), REMARKS: [remark.to_dict() for remark in dict.fromkeys(report.remarks)]}
         page_file, record_file = files = write_files(report, fields, Path(controller_path(str(stem))))
-        Display().display(f"\nPage: {page_file}\nJSON: {record_file}")
+        Display().display(f"\nPage: {escape_line(page_file)}\nJSON: {escape_line(record_file)}")
     return {**to_result(judge(report, fail_on)), "files": list(map(str, files))}
 
 

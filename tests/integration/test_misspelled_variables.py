@@ -62,3 +62,9 @@ def test_an_assessment_does_not_ask_and_prints_little_besides_its_report(shell, 
     first, last = (next(n for n, line in enumerate(lines) if text in line) for text in ("(survives: ", "JSON: "))
     assert "vault_RPO" in "".join(lines[first:last])
     assert len(lines[:first] + lines[last + 1 :]) <= 25, run.output
+
+
+@pytest.mark.parametrize("options", ["assess_vault -e vault_assess_failon=fails", "prove_vault -e vault_binry=bao"])
+def test_a_misspelled_gate_or_proof_does_not_pass(shell, tmp_path, options):
+    run = run_unattended(f"ansible-playbook custodes.security_dr.{options}", tmp_path, shell)
+    assert (run.returncode, "custodes_accept_risks=ignored:vault_" in run.stdout) == (2, True), run.stdout

@@ -21,7 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbook
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Risk
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.cut_values import check_cut_values
-from ansible_collections.custodes.security_dr.plugins.module_utils.settings.near_misses import describe_near_misses
+from ansible_collections.custodes.security_dr.plugins.module_utils.settings.near_misses import find_near_misses
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.location import find_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.masking import describe_masking
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.selection import (
@@ -79,7 +79,8 @@ class ActionModule(Action):
             inventory_problems=problems,
         )
         of_hosts, of_controller = _collect_names(variables), variables["hostvars"]["localhost"]
-        ignored = describe_near_misses({*map(str, variables), *of_hosts}, playbook, registry)
+        meant = find_near_misses({*map(str, variables), *of_hosts}, playbook, registry)
+        ignored = {name: f"{name} is not a variable of this collection. Did you mean {meant[name]}?" for name in meant}
         ignored.update(iter_unused(playbook, of_controller, of_hosts))
         risks = [Risk(f"ignored:{name}", message) for name, message in ignored.items()]
         risks += [Risk("cut_value", message) for message in cut_values]
@@ -89,13 +90,15 @@ class ActionModule(Action):
             return {"failed": True, "msg": refusal}
         run_state.begin_job()
         run_state.report(*map(Note, [*iter_conflicts(playbook, of_controller), *_check_kit(playbook, variables)]))
-        if registry.playbooks[playbook].only_reads:
-            run_state.report(*(Note(risk.text) for risk in risks))
-        else:
-            try:
-                self.open_consent(variables).require(*risks)
-            except CustodesError as error:
-                return {"failed": True, "msg": str(error)}
+        if playbook.startswith("assess_"):
+            # An assessment fails only by its fail_on, so only the loss of that variable can cause a wrong success.
+            gates = [f"ignored:{name}" for name in meant if meant[name].endswith("_fail_on")]
+            run_state.report(*(Note(risk.text) for risk in risks if risk.name not in gates))
+            risks = [risk for risk in risks if risk.name in gates]
+        try:
+            self.open_consent(variables).require(*risks)
+        except CustodesError as error:
+            return {"failed": True, "msg": str(error)}
         return {"changed": False, "time": time.time()}
 
 

@@ -45,11 +45,11 @@ _SERVER_PREFIX = "vault_server_"
 Words = list[str]
 
 
-def describe_near_misses(names: Collection[str], playbook: str, registry: Registry) -> dict[str, str]:
-    """Return a message for each of the names of a run that is close to one of ours, by that name."""
+def find_near_misses(names: Collection[str], playbook: str, registry: Registry) -> dict[str, str]:
+    """Return the variable that was probably meant, by each of the names of a run that is close to one of ours."""
     own = {name: name.split("_") for name in registry.list_read_by(playbook)}
     everything = own | {name: name.split("_") for name in sorted(registry.list_settings())}
-    messages = {}
+    found = {}
     for name in sorted(set(names) - registry.list_names()):
         if name.startswith(("_", "ansible_")):
             continue
@@ -58,8 +58,8 @@ def describe_near_misses(names: Collection[str], playbook: str, registry: Regist
         meant += [ours for ours, its_words in own.items() if _is_misremembered(words, its_words)]
         meant += [ours for ours, its_words in everything.items() if _is_mistyped(words, its_words)]
         if meant:
-            messages[name] = f"{name} is not a variable of this collection. Did you mean {meant[0]}?"
-    return messages
+            found[name] = meant[0]
+    return found
 
 
 def _is_mistyped(words: Words, ours: Words) -> bool:

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.passport import PassportCollector
 from lab import archives
 from unit.modules.runner import Runner, for_vault
 from unit.vault_api.fake import URL, Answer, FakeVault, RecordedRequest, Stream, errors, node
@@ -205,6 +206,12 @@ class TestRestore:
         assert "No snapshot was sent" in run.fails()["msg"]
         assert cluster.seen == []
 
+    def test_a_snapshot_of_the_other_product_is_a_risk(self, run, cluster, monkeypatch):
+        finish = PassportCollector.finish
+        monkeypatch.setattr(PassportCollector, "finish", lambda collector: {**finish(collector), "product": "OpenBao"})
+        assert [risk["name"] for risk in run.fails(force=True)["unaccepted_risks"]] == ["other_product"]
+        assert self.posts(cluster) == []
+
     def test_does_not_restore_before_all_nodes_are_raft_peers(self, run: Runner, cluster: FakeVault) -> None:
         self.peers(cluster, 2)
         assert "does not have 3 Raft peers" in run.fails(force=True, nodes=[URL] * 3, nodes_timeout=0)["msg"]
@@ -232,7 +239,7 @@ class TestRestore:
         other = "https://vault-9:8200"
         self.peers(cluster, 2)
         node(cluster, other, status, **values)
-        applied = run(force=True, nodes=[URL, other], nodes_timeout=0)
+        applied = (run.fails if problem else run)(force=True, nodes=[URL, other], nodes_timeout=0)
         assert (applied["changed"], applied["missed_restore"]) == (True, missed)
         if problem is None:
             assert applied["nodes_problem"] is None

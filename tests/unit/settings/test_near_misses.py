@@ -7,7 +7,7 @@ import pytest
 from ansible.parsing.splitter import parse_kv
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.cut_values import check_cut_values
-from ansible_collections.custodes.security_dr.plugins.module_utils.settings.near_misses import describe_near_misses
+from ansible_collections.custodes.security_dr.plugins.module_utils.settings.near_misses import find_near_misses
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import Request
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import load_registry
 
@@ -44,9 +44,7 @@ SNAPSHOT = "vault_recovery_snapshot"
     ],
 )
 def test_a_near_miss_names_the_variable(playbook, typed, meant):
-    assert list(describe_near_misses([typed, meant], playbook, REGISTRY).values()) == [
-        f"{typed} is not a variable of this collection. Did you mean {meant}?"
-    ]
+    assert find_near_misses([typed, meant], playbook, REGISTRY) == {typed: meant}
 
 
 @pytest.mark.parametrize("playbook", REGISTRY.playbooks)
@@ -54,7 +52,7 @@ def test_our_names_and_those_of_teams_and_other_roles_stay_quiet(playbook):
     of_teams = ["db_password", "password", "token", "addr", "recovery_keys", "monitoring_password", "rpm", "repo"]
     of_roles = ["data_path", "version", "storage", "namespace", "ca_cert", "cluster_addr", "seal", "log_file"]
     names = [f"vault_{name}" for name in of_teams + of_roles]
-    assert describe_near_misses([*names, *REGISTRY.list_names()], playbook, REGISTRY) == {}
+    assert find_near_misses([*names, *REGISTRY.list_names()], playbook, REGISTRY) == {}
 
 
 @pytest.mark.parametrize("time", ["2027-01-02 16:39:00 UTC", "2027-01-02 17:39 +01:00", "2027-01-02T16:39:00 UTC"])
