@@ -108,7 +108,7 @@ class VerifiedUpload(io.BufferedReader):
 
 def mark_unchanged(error: CustodesError, is_unchanged: bool = True) -> CustodesError:
     """Return the error with the field that tells a recovery that the restore has not started."""
-    error.fields = {"cluster_unchanged": is_unchanged}
+    error.fields = {**error.fields, "cluster_unchanged": is_unchanged}
     return error
 
 
