@@ -11,6 +11,7 @@ from typing import Any
 from ansible_collections.custodes.security_dr.plugins.action.internal import _piped_options
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.expected_shares import ExpectedShares
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import check_version
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.share_questions import run_with_key_shares
 
 
@@ -19,6 +20,7 @@ class ActionModule(_piped_options.ActionModule):
 
     def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
         """Run the task."""
+        check_version()
         given, run_module = self._task.args, super().run
         if not given.get("key_threshold"):
             return run_module(tmp, task_vars)

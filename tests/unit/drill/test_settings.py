@@ -83,7 +83,7 @@ def test_invalid_settings(changes, named):
 )
 def test_a_drill_needs_the_name_of_its_environment_or_a_yes(changes, named):
     drill = settings(**changes)
-    with pytest.raises(RiskError, match=f"(?s){named}.*-e dr_drill_confirm={drill.environment}$"):
+    with pytest.raises(RiskError, match=f"(?ms){named}.*-e dr_drill_confirm={drill.environment}$"):
         check(drill, TIME, Consent({"dr_drill_confirm": "another"}.get))
     assert check(drill, TIME, Consent(ask=lambda _question: "yes"))["window"]
 
