@@ -128,7 +128,7 @@ def _iter_remedies(rotation: Rotation, users: Sequence[User]) -> Iterator[Fix]:
 def offer_files(rotation: Rotation, paths: Iterable[str]) -> Fix:
     """Return the setting with which the run updates these files."""
     advice = "To let the run update the CAs and the CRLs in these files, and reload their services, set:"
-    return Fix(advice, format_setting(Remedy.FILES.value, rotation.settings.files, map(to_pattern, paths)))
+    return Fix(advice, format_setting(Remedy.FILES.value, rotation.settings.files, sorted(map(to_pattern, paths))))
 
 
 def list_restarts(run: Run, *, is_done: bool = False) -> list[Notice]:
