@@ -14,7 +14,7 @@ from ansible.errors import AnsiblePromptInterrupt, AnsiblePromptNoninteractive
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import collect_shares
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import read_answer
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.prompts import read_answer
 
 SPEC = {"prompt": {"type": "str", "required": True}, "key_threshold": {"type": "int", "default": 0}}
 

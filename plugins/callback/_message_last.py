@@ -30,7 +30,7 @@ from ansible.plugins.callback import default
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_message
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import can_read_results
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.screen import Screen
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.screen import Screen
 
 _PROGRAM_OUTPUT = ("stdout", "stderr", "module_stdout", "module_stderr")
 """The cause of a failure such as "non-zero return code" is in these fields."""

@@ -47,7 +47,7 @@ _value:
 def drill_fault_options(part: str, settings: Mapping[str, Any], hostvars: Mapping[str, Any]) -> dict[str, Any]:
     """Return the options."""
     from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault_options import fault_options
-    from ansible_collections.custodes.security_dr.plugins.plugin_utils.drill_input import read_drill_settings
+    from ansible_collections.custodes.security_dr.plugins.plugin_utils.drill.settings import read_drill_settings
 
     return fault_options(part, read_drill_settings(settings, hostvars))
 

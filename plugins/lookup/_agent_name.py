@@ -34,7 +34,7 @@ from ansible_collections.custodes.security_dr.plugins.filter.controller_path imp
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.for_kit.saved_agent import (
     SavedAgent,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import (
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.locked_kit import (
     choose_directory,
     read_agent_settings,
 )

@@ -50,9 +50,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.report.comman
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix, Note
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import evaluate
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.audit_shipping import read_shipping
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import choose_directory
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import list_inventories
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.locked_kit import choose_directory
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.logs.audit_shipping import read_shipping
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.reports import list_inventories
 
 
 class LookupModule(LookupBase):  # type: ignore[misc]

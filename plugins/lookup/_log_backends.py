@@ -60,7 +60,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core 
     is_controller,
     to_plain,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.log_searches import find_shared_search
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.logs.searches import find_shared_search
 
 _LISTS: dict[str, Callable[[Access], Any]] = {
     "searches": lambda access: access.find_searches()[0],

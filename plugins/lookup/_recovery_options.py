@@ -40,10 +40,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     RestoreOptions,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Settings
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import (
-    Reader,
-    list_role_variables,
-)
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.variables import Reader, list_role_variables
 
 _PREFIX = "vault_recovery_"
 _OTHER_VARIABLES = {

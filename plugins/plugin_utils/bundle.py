@@ -28,7 +28,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.code_bun
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.progress import showing_progress
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.progress import showing_progress
 
 MODULES = (
     *("_vault_agent_host", "_vault_kit_record", "_vault_recovered_backup", "_vault_server_host", "_vault_tls"),

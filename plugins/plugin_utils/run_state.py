@@ -29,7 +29,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.report.model 
     load_remark,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.terminal import Line, render_remarks
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.prompts import ask
 
 _HAS_EXIT_HANDLER = parent_process() is None
 """ansible-playbook imports the action of a task before its worker starts, but not one that meta/runtime.yml selects."""

@@ -13,7 +13,7 @@ from functools import partial
 from unittest import mock
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import load_registry
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.variables import load_registry
 from lab.disasters import ROLE, start_worlds
 from lab.failover import switch
 from lab.hosts import missing_hosts

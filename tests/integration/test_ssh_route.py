@@ -34,7 +34,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api imp
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.route import NO_DETOUR, Route, open_socket
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.ssh_hosts import allow_ssh
 from lab.sshd import prepare_sshd
 
 SHARED = "-o ControlMaster=auto -o ControlPersist=2s"

@@ -30,7 +30,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.con
     ENTRY_POINTS,
     SITE_ENTRY_POINTS,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import load_registry
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.variables import load_registry
 
 from .binaries import OPENBAO, Program, binary, vault_binary
 from .debian import debian_program

@@ -26,7 +26,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     RestoreOptions,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Settings
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import load_registry
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.variables import load_registry
 from tools.checkout import ROOT, role_defaults
 
 Defaults = dict[str, Any]

@@ -24,7 +24,7 @@ from ansible.utils.vars import merge_hash
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.cli import COMMANDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import renamed
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.rules import RULES
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import load_registry
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.variables import load_registry
 from lab.situations import read_rules
 from tools.checkout import ROOT, list_private_plugins, read_galaxy, role_defaults
 

@@ -4,7 +4,7 @@
 """Write the reference of the playbooks' variables from their declarations."""
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.synonyms import ORDERS
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import load_registry
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.variables import load_registry
 
 
 def _quote(names):

@@ -142,7 +142,7 @@ def test_the_drill_resolves_each_dictionary_that_it_gives_to_a_module():
     # A fault runs on its host. The paths of the last three are read in another place.
     harmless = ("_fault", "_labels", "_window", "_signature", "_heartbeats", "_alertmanager_options")
     on_hosts = {"dr_drill_logs_marker_file", "dr_drill_host_detection_directory"}
-    # plugin_utils/drill_input.py resolves the paths of the plan.
+    # plugin_utils/drill/settings.py resolves the paths of the plan.
     assert {name for name in unresolved if not name.endswith(harmless)} == {*on_hosts, "dr_drill_plan"}
 
 

@@ -17,14 +17,14 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.state import Rotation
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import HVAC_IMPORT_ERROR
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, to_plain
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.progress import showing_progress
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.rotation_controller import (
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.pki.rotation_controller import (
     FIRST_SEARCH,
     LAST_SEARCH,
     ControllerSteps,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.rotation_hosts import HostSteps, load_host
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.rotation_input import RotationInput, logging_in
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.pki.rotation_hosts import HostSteps, load_host
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.pki.rotation_input import RotationInput, logging_in
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.progress import showing_progress
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, list_login_secrets
 
 _ON_HOSTS = ("search", "trust", "confirm", "distrust")

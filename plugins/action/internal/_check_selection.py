@@ -35,10 +35,8 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core 
     masks_secrets,
     match_hosts,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.conflicts import iter_conflicts, iter_unused
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import (
-    load_registry,
-)
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.conflicts import iter_conflicts, iter_unused
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.variables import load_registry
 
 SPEC: dict[str, dict[str, Any]] = {
     "playbook": {"type": "str", "required": True},

@@ -25,7 +25,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pr
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix, Note, OpenPoint
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, evaluate, name_host
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.inventory_input import list_unset, open_inventory
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.inventory import list_unset, open_inventory
 
 _ROLES = ("alertmanager_routes", "fluent_bit", "host_detection", "monitoring_rules", "vault_canary", "watchdog")
 SPEC = {"step": {"type": "str", "required": True, "choices": [*_ROLES, "exporter_hosts", "node_exporter"]}}

@@ -20,7 +20,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill.setting
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import OpenPoint
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.drill_input import read_drill_settings
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.drill.settings import read_drill_settings
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, to_plain
 
 SPEC: dict[str, dict[str, Any]] = {

@@ -38,13 +38,13 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core 
     is_controller,
     to_plain,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.drill_input import read_drill_settings
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.log_searches import explain_missing_search
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring_input import (
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.drill.settings import read_drill_settings
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.logs.searches import explain_missing_search
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring.settings import (
     choose_forecast_host,
     read_forecast,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import list_inventories, show
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.reports import list_inventories, show
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set
 
 _REGISTERED = "__dr_drill_host"

@@ -32,10 +32,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.report.model 
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.outcome import Outcome
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.terminal import Line, render_lines
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, match_hosts, to_plain
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.fleet_input import read_start
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude, to_result
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.rollouts import read_results, summarize
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import Reader
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.detection.period import read_start
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.detection.rollouts import read_results, summarize
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.variables import Reader
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.reports import conclude, to_result
 
 _NO_HOSTS = "!all"
 

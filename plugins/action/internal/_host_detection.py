@@ -23,7 +23,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.report.model 
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.outcome import Outcome
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, name_host, to_plain
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.fleet_input import read_start
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.detection.period import read_start
 
 _MODULE, _INSTALLER = "custodes.security_dr._host_detection", "custodes.security_dr.agent_service"
 

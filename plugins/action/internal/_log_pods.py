@@ -36,9 +36,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.statefulset import pin_context
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, evaluate
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.in_process import validate_options
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import parse_manifest, write_file
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude_without_report
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.door.in_process import validate_options
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.manifest_file import (
+    parse_manifest,
+    write_file,
+)
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.reports import conclude_without_report
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, read_consent
 
 Result = dict[str, Any]

@@ -44,9 +44,13 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core 
     is_controller,
     to_plain,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.log_proof_hosts import TaskHosts
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude, list_inventories, show
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import START, Reader
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.variables import START, Reader
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.logs.proof_hosts import TaskHosts
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.reports import (
+    conclude,
+    list_inventories,
+    show,
+)
 
 Json = dict[str, Any]
 

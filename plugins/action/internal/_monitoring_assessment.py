@@ -22,15 +22,15 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pr
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import NEVER, Fix, Note, OpenPoint
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, is_controller, to_plain
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring_input import (
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.variables import Reader
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring.settings import (
     Execute,
     choose_host,
     read_place,
     read_settings,
     run_step,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude, list_inventories
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import Reader
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.reports import conclude, list_inventories
 
 
 class ActionModule(Action):

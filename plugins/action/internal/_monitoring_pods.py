@@ -34,13 +34,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.environment import read_option
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, to_plain
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.inventory_input import read_certificates
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import format_manifest, write_file
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring_input import (
-    select_cluster,
-    split_list,
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.inventory import read_certificates
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring.settings import select_cluster, split_list
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.manifest_file import (
+    format_manifest,
+    write_file,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.prompts import ask
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_consent
 
 SPEC: dict[str, dict[str, Any]] = {

@@ -13,7 +13,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Risk
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import check_version, name_host
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.piped_options import NoPipeError, PipingAction
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.door.pipe import NoPipeError, PipingAction
 
 
 class ActionModule(PipingAction, normal.ActionModule):  # type: ignore[misc]

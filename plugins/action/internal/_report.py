@@ -13,7 +13,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.report.outcom
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Risk, Setting
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, name_host, to_plain
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude_without_report
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.reports import conclude_without_report
 
 SPEC: dict[str, dict[str, Any]] = {
     "note": {"type": "str"},

@@ -52,14 +52,16 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.cli
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.server import read_pod_server
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.statefulset import open_statefulset
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import GROUPS
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import admin_login, run_state, wheels
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.bundle import BundleAction
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.pod_program import install_program
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox_channel import feed
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.uploads import uploaded
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.hosts.uploads import uploaded
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs import admin_login
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.ssh_hosts import allow_ssh
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection import wheels
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.agent_results import Registered
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.pod_program import install_program
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox.channel import feed
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.prompts import ask
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import (
     hide,
     list_login_secrets,

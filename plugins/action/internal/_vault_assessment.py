@@ -23,21 +23,21 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessm
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.settings import AssessmentSettings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import HVAC_IMPORT_ERROR
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import (
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.door.in_process import mask_result, validate_options
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.ssh_hosts import allow_ssh
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.variables import Reader
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.agent_results import (
     collect_free_bytes,
     collect_hosts,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.assessment_input import (
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.assessment_input import (
     Finder,
     describe_sites,
     list_unread,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.in_process import mask_result, validate_options
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude, list_inventories
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.reports import conclude, list_inventories
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, list_login_secrets
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import Reader
 
 _INSPECTION = "__assess_agent"
 

@@ -22,15 +22,16 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.cli
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import auth
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import admin_login, run_state
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import (
     Action,
     evaluate,
     name_host,
     to_plain,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.inventory_input import open_inventory
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs import admin_login
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.inventory import open_inventory
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.ssh_hosts import allow_ssh
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, list_login_secrets
 
 Result = dict[str, Any]

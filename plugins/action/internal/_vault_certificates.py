@@ -32,12 +32,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.con
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.auth import find_token
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.route import Route
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.node_certificates import (
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.ssh_hosts import allow_ssh
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.server.node_certificates import (
     read_ca_files,
     read_operator_certificate,
     read_trusted,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import to_plain
 
 Result = dict[str, Any]

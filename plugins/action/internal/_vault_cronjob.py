@@ -32,7 +32,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import StoreSpec
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import (
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.manifest_file import (
     build_objects,
     format_manifest,
     read_manifest,

@@ -15,7 +15,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects
     find_expected_shares,
 )
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, to_plain
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.share_questions import ask_key_shares
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.share_questions import ask_key_shares
 
 SPEC: dict[str, dict[str, Any]] = {
     "stores": {"type": "list", "elements": "dict", "required": True},

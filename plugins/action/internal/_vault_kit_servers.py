@@ -18,11 +18,14 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.for_kit import saved_servers
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.identity import identify
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered, collect_hosts
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import read_edition
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.ssh_hosts import allow_ssh
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.current_kit import CurrentKit
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.locked_kit import read_edition
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.agent_results import (
+    Registered,
+    collect_hosts,
+)
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, list_login_secrets, to_plain
 
 SPEC: dict[str, dict[str, Any]] = {"hosts": {"type": "list", "elements": "str", "required": True}}

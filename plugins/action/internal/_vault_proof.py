@@ -32,18 +32,18 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import find_key_shares
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.pod_lender import Lender
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.restore_input import (
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.hosts.uploads import uploaded
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox.channel import Channel
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox.pod_lender import Lender
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox.restore_input import (
     VARIABLES,
     ask_seal_secret,
     read_node,
     read_recovery,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox_channel import Channel
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.share_questions import ask_all_key_shares
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.uploads import uploaded
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.prompts import ask
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.reports import conclude
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.share_questions import ask_all_key_shares
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import (
     hide,
     list_login_secrets,

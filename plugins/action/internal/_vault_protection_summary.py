@@ -47,28 +47,31 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.identity import identify
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import auth
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import (
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.ssh_hosts import allow_ssh
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.variables import Reader
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.current_kit import CurrentKit
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.locked_kit import read_edition
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.agent_results import (
     Registered,
     collect_free_bytes,
     collect_protected_hosts,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.assessment_input import describe_sites, list_unread
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import read_edition
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import parse_manifest
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import (
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.assessment_input import (
+    describe_sites,
+    list_unread,
+)
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.manifest_file import parse_manifest
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.reports import (
     conclude,
     conclude_without_report,
     list_inventories,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import (
     hide,
     list_login_secrets,
     to_plain,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import Reader
 
 SPEC: dict[str, dict[str, Any]] = {
     "hosts": {"type": "list", "elements": "str", "required": True},

@@ -16,7 +16,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_wi
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects import report
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.confirmation import obtain_confirmation
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, to_plain
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude, show
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.reports import conclude, show
 
 _BUILDERS = {
     "lost_window": summary.build_report,

@@ -50,10 +50,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.environment import read_option
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import auth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import parse_key_shares
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import restore_input, run_state
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, is_controller
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.share_questions import ask_key_shares
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox import restore_input
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.prompts import ask
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.share_questions import ask_key_shares
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import (
     hide,
     list_login_secrets,

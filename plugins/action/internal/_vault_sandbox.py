@@ -28,11 +28,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.bubblewrap import find_obstacle
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods import selection as pod_selection
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state, wheels
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.pod_lender import Lender
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox_channel import Channel
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.uploads import uploaded
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.hosts.uploads import uploaded
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection import wheels
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox.channel import Channel
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox.pod_lender import Lender
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set, to_plain
 
 Result = dict[str, Any]

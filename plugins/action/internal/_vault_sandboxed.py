@@ -65,13 +65,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.log
 )
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import is_controller
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.in_process import mask_result, validate_options
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.piped_options import PipingAction
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.pod_lender import Lender, explain_obstacle
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox_channel import Channel
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.share_questions import run_with_key_shares
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.uploads import uploaded
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.door.in_process import mask_result, validate_options
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.door.pipe import PipingAction
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.hosts.uploads import uploaded
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.ssh_hosts import allow_ssh
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox.channel import Channel
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox.pod_lender import Lender, explain_obstacle
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.share_questions import run_with_key_shares
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import (
     list_login_secrets,
     read_task_variables,

@@ -16,7 +16,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.se
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.streams import open_large
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.bundle import BundleAction
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.uploads import uploaded
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.hosts.uploads import uploaded
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import to_plain
 
 Result = dict[str, Any]

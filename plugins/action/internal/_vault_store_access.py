@@ -19,8 +19,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.sto
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.options import is_url, parse_stores
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import check_kit
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.locked_kit import check_kit
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.prompts import ask
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set
 
 SPEC: dict[str, dict[str, Any]] = {

@@ -37,14 +37,17 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import read_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.own_objects import RECOVERY
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import read_edition, read_former_records
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.run_reader import RunReader, add_packages
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.typed_answers import read_answers
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.ssh_hosts import allow_ssh
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.current_kit import CurrentKit
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.locked_kit import (
+    read_edition,
+    read_former_records,
+)
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.agent_results import Registered
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.run_reader import RunReader, add_packages
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery.typed_answers import read_answers
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.prompts import ask
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, read_set, to_plain
 
 SPEC: dict[str, dict[str, Any]] = {"step": {"type": "str", "required": True, "choices": ["prepare", "report"]}}

@@ -35,12 +35,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.report.termin
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.location import find_kit
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.drill_input import read_drill_settings
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.log_searches import (
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.drill.settings import read_drill_settings
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.logs.searches import (
     explain_missing_search,
     search_marker_here,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import to_result
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.reports import to_result
 
 SPEC: dict[str, Json] = {
     "settings": {"type": "dict", "required": True},

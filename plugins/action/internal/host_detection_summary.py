@@ -9,7 +9,11 @@ from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet.rollout import Batch
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, to_plain
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.rollouts import RESULT, read_results, summarize
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.detection.rollouts import (
+    RESULT,
+    read_results,
+    summarize,
+)
 
 
 class ActionModule(Action):

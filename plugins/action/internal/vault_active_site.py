@@ -24,7 +24,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sit
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import GROUPS
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.ssh_hosts import allow_ssh
 
 SPEC: dict[str, dict[str, Any]] = {
     "answers": {"type": "list", "elements": "dict", "required": True},

@@ -11,7 +11,7 @@ from typing import Any
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment import report
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.reports import conclude
 
 SPEC: dict[str, dict[str, Any]] = {
     "assessment": {"type": "dict", "required": True},

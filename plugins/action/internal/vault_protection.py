@@ -26,17 +26,15 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import HVAC_IMPORT_ERROR
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import auth
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state, transfers
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import (
-    check_kit,
-    read_agent_settings,
-)
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.run_reader import RunReader, add_packages
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox_channel import Channel
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.hosts import transfers
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.ssh_hosts import allow_ssh
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.current_kit import CurrentKit
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.locked_kit import check_kit, read_agent_settings
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.run_reader import RunReader, add_packages
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox.channel import Channel
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.prompts import ask
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import (
     hide,
     list_login_secrets,

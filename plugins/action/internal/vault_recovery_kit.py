@@ -21,7 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.con
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.directory import write_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import GROUPS
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, evaluate
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import read_outside_options
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.ssh_hosts import read_outside_options
 
 SPEC: dict[str, dict[str, Any]] = {
     "path": {"type": "str", "required": True},

@@ -12,7 +12,7 @@ from ansible_collections.custodes.security_dr.plugins.action.internal import _pi
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.expected_shares import ExpectedShares
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import check_version
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.share_questions import run_with_key_shares
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.share_questions import run_with_key_shares
 
 
 class ActionModule(_piped_options.ActionModule):

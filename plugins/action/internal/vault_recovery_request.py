@@ -16,10 +16,11 @@ from ansible.errors import AnsibleConnectionFailure, AnsibleError
 from ansible_collections.custodes.security_dr.plugins.action.internal import hidden_command
 from ansible_collections.custodes.security_dr.plugins.filter.hide_secrets import hide_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import early_packages, run_state
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.bundle import BundleAction
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.rebuild_host import RebuildHost
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery import early_packages
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery.rebuild_host import RebuildHost
 
 _DATA = {"path": "data_path"}
 _BACKUP = {**_DATA, "wait_timeout": "stop_timeout"}

@@ -70,16 +70,22 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sit
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import GROUPS
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, evaluate
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import find_edition, read_former_records
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import parse_manifest
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.progress import showing_progress
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery_terminal import open_terminal
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.typed_answers import add_answers, read_answers
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.ssh_hosts import allow_ssh
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.locked_kit import (
+    find_edition,
+    read_former_records,
+)
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.manifest_file import parse_manifest
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery.terminal import open_terminal
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery.typed_answers import (
+    add_answers,
+    read_answers,
+)
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.progress import showing_progress
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import to_plain
 
 if TYPE_CHECKING:
-    from ...plugin_utils.current_kit import CurrentKit
+    from ...plugin_utils.kit.current_kit import CurrentKit
 
 SPEC: dict[str, dict[str, Any]] = {
     "options": {"type": "dict", "required": True},
@@ -182,7 +188,7 @@ class ActionModule(Action):
 
     def _open_kit(self, variables: Mapping[str, Any], directory: str = "") -> CurrentKit:
         # Ansible compiles each import in every run, and few recoveries need the code of protect_vault.
-        from ...plugin_utils.current_kit import CurrentKit  # noqa: PLC0415
+        from ...plugin_utils.kit.current_kit import CurrentKit  # noqa: PLC0415
 
         return CurrentKit(self._templar, variables, directory)
 

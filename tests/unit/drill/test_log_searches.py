@@ -13,7 +13,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill.preflig
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.config import fluent_bit
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host.installed import find_installed
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host.takeover import Service
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.log_searches import (
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.logs.searches import (
     explain_missing_search,
     find_shared_search,
 )

@@ -12,7 +12,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.estate import
 from ansible_collections.custodes.security_dr.plugins.module_utils.estate.host import choose_checks, write_certificates
 from ansible_collections.custodes.security_dr.plugins.module_utils.estate.inventory import Inventory
 from ansible_collections.custodes.security_dr.plugins.module_utils.estate.scraping import Installed, derive_scraping
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.inventory_input import list_unset
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.inventory import list_unset
 from lab.documented import ROOT, commands
 
 EXAMPLE = ROOT / "docs/examples/rollout"

@@ -13,7 +13,7 @@ import pytest
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks.options_pipe import read_options
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import piped_options
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.door import pipe as piped_options
 from unit.modules.test_empty_options import MODULES, ROOT, get_argument_spec
 
 

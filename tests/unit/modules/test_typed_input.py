@@ -14,7 +14,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window import job
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.secrets_compare import Selection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.auth import find_token
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.run_reader import _read_admin
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.run_reader import _read_admin
 from lab import archives
 from unit.modules.runner import Runner, for_vault
 from unit.vault.recovery.test_settings import read

@@ -17,7 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.as
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.paging import PagingLabels
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.rulebook import Rulebook
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Sample, Target
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring_input import choose_forecast_host
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring.settings import choose_forecast_host
 
 CRITICAL, PAGE = {"severity": "critical"}, {"severity": "page"}
 RECEIVERS = [

@@ -6,8 +6,8 @@
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.estate import Estate
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.job import conclude
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.assessment_input import list_unread
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.conflicts import iter_conflicts, iter_unused
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.conflicts import iter_conflicts, iter_unused
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.assessment_input import list_unread
 from unit.vault.assessment.test_assessment import BUCKET, CLUSTER, NOW, STORE
 
 OURS, OTHER = "s3://backups/prod", "s3://other/prod"

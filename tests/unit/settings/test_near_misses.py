@@ -9,7 +9,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.cut_values import check_cut_values
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.near_misses import find_near_misses
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import Request
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import load_registry
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.variables import load_registry
 
 REGISTRY = load_registry()
 SNAPSHOT = "vault_recovery_snapshot"

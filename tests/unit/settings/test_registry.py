@@ -14,7 +14,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.as
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.synonyms import list_orders
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment import settings as of_vault
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.settings import RunSettings
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import load_registry
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.variables import load_registry
 from tools.checkout import ROOT, find_plugins
 from tools.read_variables import list_names
 

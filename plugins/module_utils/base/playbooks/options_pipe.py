@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Read a module's options from the named pipe that plugin_utils/piped_options.py has made."""
+"""Read a module's options from the named pipe that plugin_utils/door/pipe.py has made."""
 
 from __future__ import annotations
 

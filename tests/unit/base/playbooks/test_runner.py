@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks import runner
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import prompts
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal import prompts
 
 ROOT = Path(__file__).parents[4]
 ARTIFACTS = "/runner/artifacts/7"

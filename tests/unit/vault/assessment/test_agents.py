@@ -30,7 +30,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.ag
     find_timer_problem,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent.units import SNAPSHOT_USER
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import collect_hosts
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.agent_results import collect_hosts
 from unit.vault.assessment.test_assessment import CLUSTER, DENIED, MANIFEST, NEED_SNAPSHOTS, NOW, STORE, snapshot, store
 
 AGENT, TIMER, ARCHIVER = "agent_missing", "timer_disabled", "log_archiver_missing"

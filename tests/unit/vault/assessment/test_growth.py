@@ -23,7 +23,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.requirements import (
     FREE_SPACE_FACTOR,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import collect_free_bytes
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.agent_results import collect_free_bytes
 from lab.situations import read_rules
 from unit.vault.assessment.test_assessment import CLUSTER, DAY, HOUR, MANIFEST, NOW, SNAPSHOT, store
 from unit.vault.assessment.test_stores import own

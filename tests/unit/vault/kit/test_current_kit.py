@@ -15,8 +15,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.run import Run
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.second_site import describe_server
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.takeover import Gap
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import current_kit
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.run_reader import RunReader
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit import current_kit
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.run_reader import RunReader
 from unit.vault.kit.test_kit import CERTIFICATE, HOSTS, REQUEST, STORE, Cipher, path, plant, source, write  # noqa: F401
 
 

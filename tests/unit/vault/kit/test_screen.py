@@ -12,7 +12,7 @@ from types import SimpleNamespace
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import ANSIBLE_CFG, INVENTORY
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import screen
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal import screen
 from lab.playbook import ROOT, ansible_playbook
 
 PLAYBOOK = """

@@ -19,7 +19,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.sta
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import moves
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import read_stores
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import read_edition, read_former_records
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.locked_kit import (
+    read_edition,
+    read_former_records,
+)
 from unit.closed_port import CLOSED
 from unit.vault.backup.test_released import copy
 from unit.vault.kit.test_kit import CERTIFICATE, STORE, path, source, write  # noqa: F401

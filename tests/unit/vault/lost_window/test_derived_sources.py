@@ -14,7 +14,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import PUBLIC_VARIABLES
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window.sources import build_sources
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.audit_shipping import read_shipping
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.logs.audit_shipping import read_shipping
 from unit.vault.kit.test_current_kit import kit, variables  # noqa: F401
 from unit.vault.kit.test_kit import CERTIFICATE, REQUEST, path, source, write  # noqa: F401
 

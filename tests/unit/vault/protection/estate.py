@@ -46,7 +46,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.work import HostPlan
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.health import NodeHealth
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import format_manifest, parse_manifest
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.manifest_file import (
+    format_manifest,
+    parse_manifest,
+)
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import to_plain
 from tools.checkout import ROOT
 

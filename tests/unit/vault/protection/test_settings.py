@@ -18,7 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
     PodSettings,
     RestoreTestSettings,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import format_manifest
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.manifest_file import format_manifest
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import to_plain
 from tools.checkout import ROOT
 

@@ -18,7 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.ag
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.settings import PackageSettings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.work import HostPlan, Packages
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import wheels
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection import wheels
 from unit.vault.protection.test_agent_settings import VARIABLES, specify
 
 PYTHON = {"version": "3.9.2", "machine": "aarch64", "glibc": "2.31", "packages": {}}

@@ -19,7 +19,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
     HostProof,
     Packages,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.agent_results import Registered
 from unit.vault.protection.estate import carry
 
 TEST = specify_for_role({"vault_restore_test_stores": ["/srv/backups"]})

@@ -7,7 +7,7 @@ import subprocess
 import sys
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import background
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.hosts import background
 
 pytestmark = pytest.mark.slow
 

@@ -8,7 +8,7 @@ from unittest.mock import Mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild import host_steps
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import early_packages
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery import early_packages
 
 
 @pytest.mark.parametrize("takes_over", [True, False, None])

@@ -25,8 +25,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import key_shares
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot import key_check
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import recovery_terminal
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.typed_answers import add_answers, read_answers
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery import terminal as recovery_terminal
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery.typed_answers import (
+    add_answers,
+    read_answers,
+)
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 

@@ -9,7 +9,7 @@ from types import SimpleNamespace
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import activity
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import transfers
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.hosts import transfers
 from lab.processes import wait_for
 
 pytestmark = pytest.mark.slow

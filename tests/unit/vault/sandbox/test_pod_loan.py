@@ -21,7 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.pod_loan import Loan, copy_programs
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.server import read_pod_server
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.statefulset import StatefulSet
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.pod_program import install_program
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.pod_program import install_program
 
 KUBECTL = r"""#!/bin/sh
 while [ "$1" != -ec ]; do shift; done

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Run on a host the cores that need a sandbox. plugin_utils/sandbox_channel.py sends this code and one request."""
+"""Run on a host the cores that need a sandbox. plugin_utils/sandbox/channel.py sends this code and one request."""
 
 from __future__ import annotations
 

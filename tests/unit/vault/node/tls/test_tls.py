@@ -20,7 +20,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     issue_temporary,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.configuration import Configuration
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.node_certificates import read_operator_certificate
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.server.node_certificates import (
+    read_operator_certificate,
+)
 from cryptography import x509
 from cryptography.hazmat.primitives import serialization
 from lab.pki import Authority

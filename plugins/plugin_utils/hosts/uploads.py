@@ -15,7 +15,7 @@ from ansible.errors import AnsibleError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.new_host.blank_host import (
     UPLOAD_DIRECTORY,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import transfers
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.hosts import transfers
 
 
 @contextmanager

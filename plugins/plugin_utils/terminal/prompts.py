@@ -17,7 +17,7 @@ from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ProtectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks import runner
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text_files import decode_text
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.progress import ASKING
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.progress import ASKING
 
 QUIET_SECONDS = 0.5
 """The longest pause within a paste. SSH delivers a paste in parts."""

@@ -29,11 +29,11 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core 
     is_controller,
     to_plain,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.inventory_input import (
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.inventory import (
     open_inventory,
     read_certificates,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import Reader
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.variables import Reader
 
 _MODULE = "custodes.security_dr._monitoring_assessment"
 _PLAYBOOK = "assess_monitoring"

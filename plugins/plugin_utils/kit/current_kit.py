@@ -39,9 +39,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
     choose_keys,
     list_gaps,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.audit_shipping import read_shipping
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import choose_directory, read_edition
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.locked_kit import choose_directory, read_edition
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.logs.audit_shipping import read_shipping
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.prompts import ask
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set
 
 _PASSWORD_QUESTION = "Password of the recovery kit, to update it. Leave it empty to skip"  # noqa: S105 - a question

@@ -20,7 +20,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core 
 
 START = "__custodes_start"
 """The result of a playbook's first task."""
-_ROOT = Path(__file__).parents[2]
+_ROOT = Path(__file__).parents[3]
 
 
 def load_registry() -> Registry:

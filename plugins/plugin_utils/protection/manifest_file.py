@@ -23,7 +23,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
     Manifest,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.settings import PodSettings
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.wheels import download_pure
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.wheels import download_pure
 
 _UNUSED = re.compile(r"^tqdm|^boto(3|core)/data/(?!s3/|sts/)[^/]+/|\.dist-info/RECORD$|/$")
 
@@ -46,7 +46,7 @@ _Dumper.add_representer(str, _Dumper.represent_str)
 
 def build_objects(settings: PodSettings) -> list[dict[str, Any]]:
     """Return the objects, with the agent and its libraries. Raises FileError."""
-    root = Path(__file__).parents[1] / "module_utils"
+    root = Path(__file__).parents[2] / "module_utils"
     agent = zipapp.build_for_pod("/usr/bin/python3", lambda path: (root / path).read_bytes())
     libraries = {} if settings.image else zipapp.pack_pod_libraries(dict(_iter_libraries(settings.wheels)))
     return Manifest(settings, agent, libraries).build_objects()

@@ -15,7 +15,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import marker_search
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.access import Access
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import read_variable
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.in_process import mask_result, validate_options
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.door.in_process import mask_result, validate_options
 
 Json = Mapping[str, Any]
 

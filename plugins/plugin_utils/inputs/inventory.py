@@ -28,7 +28,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core 
     read_variable,
     to_plain,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import list_role_variables
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.variables import list_role_variables
 
 _DERIVED = "_derived.settings."
 """The default of a derived variable reads the result of the task, as in ``__watchdog_derived.settings.NAME``."""

@@ -13,8 +13,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox
     open_program_directory,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.server import PodServer
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox_channel import Execute, feed
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.uploads import uploaded
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.hosts.uploads import uploaded
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox.channel import Execute, feed
 
 # The upload belongs to the SSH user, so only the checksum of root's copy counts.
 _INSTALL = """

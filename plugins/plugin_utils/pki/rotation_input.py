@@ -44,10 +44,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.log
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.mounts.consistency import (
     avoid_standby_reads,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.admin_login import complete
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import evaluate, match_hosts
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.in_process import validate_options
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import choose_directory
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.door.in_process import validate_options
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.admin_login import complete
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.locked_kit import choose_directory
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set, read_task_variables
 
 _TRUST_ROLE = "custodes.security_dr.trust_store"

@@ -31,8 +31,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.con
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.route import NO_DETOUR, Route
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import GROUPS
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.ssh_detour import Gateway, SshDetour
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import evaluate
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.agent_results import Registered
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set, to_plain
 
 _OPTIONS = (*SSH_VARIABLES, "host", "control_path", "control_path_dir")

@@ -20,8 +20,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends
     describe_shipping,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import GROUPS
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import read_variable, to_plain
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.agent_results import Registered
 
 _OBSERVATION = "__vault_lost_window_node"
 """The variable in which review_lost_window has a node's result of _log_sources_info."""

@@ -18,7 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.log
     collect_shares,
     drop_repeated,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.prompts import ask
 
 Result = Mapping[str, Any]
 

@@ -17,11 +17,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import Redactor
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.options import BACKEND_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.proof import host as proof_host
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import transfers
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import to_plain
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.in_process import validate_options
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.log_searches import search_marker_here
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.uploads import uploaded
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.door.in_process import validate_options
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.hosts import transfers
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.hosts.uploads import uploaded
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.logs.searches import search_marker_here
 
 Json = dict[str, Any]
 

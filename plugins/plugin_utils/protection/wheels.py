@@ -33,7 +33,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.work import HostPlan, Packages
 
-_LOCKS = Path(__file__).parents[2] / "roles" / "vault_snapshot" / "files"
+_LOCKS = Path(__file__).parents[3] / "roles" / "vault_snapshot" / "files"
 _PIP_OPTIONS = ("--quiet", "--disable-pip-version-check", "--no-input", "--retries=1", "--no-deps", "--require-hashes")
 
 

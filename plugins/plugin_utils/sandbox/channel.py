@@ -116,6 +116,6 @@ class Channel:
 
 @cache
 def _pack_code() -> str:
-    root = Path(__file__).parents[1] / "module_utils"
+    root = Path(__file__).parents[2] / "module_utils"
     library = zipapp.build_library(lambda path: (root / path).read_bytes(), sandbox_jobs)
     return base64.b64encode(library).decode()

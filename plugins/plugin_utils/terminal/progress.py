@@ -13,7 +13,7 @@ from contextlib import contextmanager
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import activity
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.progress import Progress
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import screen
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal import screen
 
 ASKING = threading.Lock()
 """Held while the operator types, so that no line interrupts the question."""

@@ -13,8 +13,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.run import Question
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import collect_shares
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.progress import TaskProgress
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.progress import TaskProgress
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.prompts import ask
 
 
 def open_terminal(progress: TaskProgress, consent: Consent) -> Terminal:

@@ -23,12 +23,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild.rewrite_secrets import (
     fill_secrets,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.node_certificates import (
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.hosts.uploads import uploaded
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery.typed_answers import read_answers
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.server.node_certificates import (
     read_ca_files,
     read_operator_certificate,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.typed_answers import read_answers
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.uploads import uploaded
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set, to_plain
 
 Result = dict[str, Any]

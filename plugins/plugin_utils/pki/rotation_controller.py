@@ -32,12 +32,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.report.model 
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.terminal import render_brief
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.directory import record_ca_files
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import reports
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import to_plain
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.rotation_hosts import Result, load_host
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.rotation_input import describe_controller
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.ssh_hosts import route_to_listener
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.pki.rotation_hosts import Result, load_host
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.pki.rotation_input import describe_controller
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.run_state import show_lines
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import route_to_listener
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal import reports
 
 NO_HOSTS = "!all"
 FIRST_SEARCH, LAST_SEARCH = "__ca_rotation_search", "__ca_rotation_last_search"

@@ -13,9 +13,9 @@ from typing import Any
 from ansible import constants
 from ansible.errors import AnsibleError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent.environment import Python
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import background
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.bundle import BundleAction, list_permits
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.uploads import uploaded
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.hosts import background
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.hosts.uploads import uploaded
 
 _OWN_CHOICES = ("vault_snapshot_python", "vault_snapshot_requirements", "vault_snapshot_wheels")
 
@@ -31,7 +31,7 @@ def send(
         return
 
     def download() -> str:
-        from ansible_collections.custodes.security_dr.plugins.plugin_utils import wheels  # noqa: PLC0415 - the task must not wait for this import
+        from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection import wheels  # noqa: PLC0415 - the task must not wait for this import
 
         missing = wheels.list_missing(python, needs_optional=needs_optional)
         # Not through base/: the directory is private to this run.

@@ -44,13 +44,14 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pod
     SHORT,
     select_pods,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state, wheels
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import as_template
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import read_agent_settings
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import read_manifest
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.current_kit import CurrentKit
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.locked_kit import read_agent_settings
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection import wheels
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.agent_results import Registered
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.manifest_file import read_manifest
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.prompts import ask
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set, to_plain
 
 _ESCROW_STORES = "vault_escrow_stores"

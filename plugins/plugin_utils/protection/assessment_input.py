@@ -37,10 +37,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.env
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.selection import SHORT, VARIABLES
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import GROUPS
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.conflicts import explain_unread
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.conflicts import explain_unread
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.variables import Reader
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.prompts import ask
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set, to_plain
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import Reader
 
 _RECOVERY_STORES = ("vault_recovery_store", "vault_recovery_other_stores")
 

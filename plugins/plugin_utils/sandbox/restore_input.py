@@ -19,7 +19,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     needs_age_key,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.prompts import ask
 
 _RECOVERY = ("store", "other_stores", "age_identity", "snapshot_candidates", "seal", "auth", "namespace", "canaries")
 """The options of a recovery that decide which snapshot it restores, and how it verifies the result."""
