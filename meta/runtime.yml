@@ -52,93 +52,93 @@ plugin_routing:
       action_plugin: ansible.builtin.normal
     # These report risks, open points or notes, which only an action can pass on.
     internal._monitoring_plan:
-      action_plugin: custodes.security_dr.internal._reporting
+      action_plugin: custodes.security_dr._call
     internal._vault_agent_host:
-      action_plugin: custodes.security_dr.internal._reporting
+      action_plugin: custodes.security_dr._call
     internal._vault_kit_record:
-      action_plugin: custodes.security_dr.internal._reporting
+      action_plugin: custodes.security_dr._call
     internal._log_service_info:
-      action_plugin: custodes.security_dr.internal._reporting
+      action_plugin: custodes.security_dr._call
     internal._vault_mounts_info:
-      action_plugin: custodes.security_dr.internal._reporting
+      action_plugin: custodes.security_dr._call
     internal._vault_server_host:
-      action_plugin: custodes.security_dr.internal._reporting
+      action_plugin: custodes.security_dr._call
     internal.agent_service:
-      action_plugin: custodes.security_dr.internal._reporting
+      action_plugin: custodes.security_dr._call
     internal.alertmanager_config:
-      action_plugin: custodes.security_dr.internal._reporting
+      action_plugin: custodes.security_dr._call
     internal.alertmanager_delivery_test:
-      action_plugin: custodes.security_dr.internal._reporting
+      action_plugin: custodes.security_dr._call
     internal.fluent_bit_config:
-      action_plugin: custodes.security_dr.internal._reporting
+      action_plugin: custodes.security_dr._call
     internal.log_index:
-      action_plugin: custodes.security_dr.internal._reporting
+      action_plugin: custodes.security_dr._call
     internal.log_marker:
-      action_plugin: custodes.security_dr.internal._reporting
+      action_plugin: custodes.security_dr._call
     internal.prometheus_reload:
-      action_plugin: custodes.security_dr.internal._reporting
+      action_plugin: custodes.security_dr._call
     internal.trust_store_configmap:
-      action_plugin: custodes.security_dr.internal._reporting
+      action_plugin: custodes.security_dr._call
     alert_receiver_info:
-      action_plugin: custodes.security_dr.internal._reporting
+      action_plugin: custodes.security_dr._call
     ca_issuer:
-      action_plugin: custodes.security_dr.internal._reporting
+      action_plugin: custodes.security_dr._call
     ca_issuer_info:
-      action_plugin: custodes.security_dr.internal._reporting
+      action_plugin: custodes.security_dr._call
     heartbeat_ping:
-      action_plugin: custodes.security_dr.internal._reporting
+      action_plugin: custodes.security_dr._call
     trust_store:
-      action_plugin: custodes.security_dr.internal._reporting
+      action_plugin: custodes.security_dr._call
     vault_raft_restore:
-      action_plugin: custodes.security_dr.internal._reporting
+      action_plugin: custodes.security_dr._call
     vault_raft_snapshot:
-      action_plugin: custodes.security_dr.internal._reporting
+      action_plugin: custodes.security_dr._call
     vault_raft_snapshot_find:
-      action_plugin: custodes.security_dr.internal._reporting
+      action_plugin: custodes.security_dr._call
     vault_snapshot_backup:
-      action_plugin: custodes.security_dr.internal._reporting
+      action_plugin: custodes.security_dr._call
     vault_snapshot_fetch:
-      action_plugin: custodes.security_dr.internal._reporting
+      action_plugin: custodes.security_dr._call
     vault_snapshot_store_info:
-      action_plugin: custodes.security_dr.internal._reporting
+      action_plugin: custodes.security_dr._call
     internal.vault_site_node:
-      action_plugin: custodes.security_dr.internal._reporting
+      action_plugin: custodes.security_dr._call
     # These return the names of files, which may not be UTF-8.
     internal.configuration_snapshot:
-      action_plugin: custodes.security_dr.internal._reporting
+      action_plugin: custodes.security_dr._call
     configuration_snapshot_fetch:
-      action_plugin: custodes.security_dr.internal._reporting
+      action_plugin: custodes.security_dr._call
     internal.configuration_archive:
-      action_plugin: custodes.security_dr.internal._reporting
+      action_plugin: custodes.security_dr._call
     internal.safe_directory:
-      action_plugin: custodes.security_dr.internal._reporting
+      action_plugin: custodes.security_dr._call
     internal.safe_file:
-      action_plugin: custodes.security_dr.internal._reporting
+      action_plugin: custodes.security_dr._call
     internal.safe_file_info:
-      action_plugin: custodes.security_dr.internal._reporting
+      action_plugin: custodes.security_dr._call
     vault_operator_init:
-      action_plugin: custodes.security_dr.internal._reporting
+      action_plugin: custodes.security_dr._call
     vault_raft_snapshot_info:
-      action_plugin: custodes.security_dr.internal._reporting
+      action_plugin: custodes.security_dr._call
     # These take key shares, which must stay out of the module's file.
     internal.vault_escrow_snapshot:
-      action_plugin: custodes.security_dr.internal._piped_options
+      action_plugin: custodes.security_dr._call
     vault_generate_root:
-      action_plugin: custodes.security_dr.internal._piped_options
+      action_plugin: custodes.security_dr._call
     vault_pods_restart:
-      action_plugin: custodes.security_dr.internal._piped_options
+      action_plugin: custodes.security_dr._call
     internal.vault_recovery_login:
       action_plugin: custodes.security_dr.internal.vault_recovery_login
     internal.vault_recovery_risk_info:
-      action_plugin: custodes.security_dr.internal._piped_options
+      action_plugin: custodes.security_dr._call
     internal.vault_secrets_compare:
-      action_plugin: custodes.security_dr.internal._piped_options
+      action_plugin: custodes.security_dr._call
     internal.vault_secrets_restore:
-      action_plugin: custodes.security_dr.internal._piped_options
+      action_plugin: custodes.security_dr._call
     internal.vault_snapshot_diff_info:
-      action_plugin: custodes.security_dr.internal._piped_options
+      action_plugin: custodes.security_dr._call
     vault_unseal:
-      action_plugin: custodes.security_dr.internal._piped_options
+      action_plugin: custodes.security_dr._call
     # Deprecated.
     disk_space_info:
       redirect: custodes.security_dr.internal.disk_space_info
@@ -186,11 +186,11 @@ plugin_routing:
     _monitoring_pods:
       redirect: custodes.security_dr.internal._monitoring_pods
     _piped_options:
-      redirect: custodes.security_dr.internal._piped_options
+      redirect: custodes.security_dr._call
     _report:
       redirect: custodes.security_dr.internal._report
     _reporting:
-      redirect: custodes.security_dr.internal._reporting
+      redirect: custodes.security_dr._call
     _vault_agent_host:
       redirect: custodes.security_dr.internal._vault_agent_host
     _vault_agent_step:
@@ -411,11 +411,11 @@ plugin_routing:
     _monitoring_pods:
       redirect: custodes.security_dr.internal._monitoring_pods
     _piped_options:
-      redirect: custodes.security_dr.internal._piped_options
+      redirect: custodes.security_dr._call
     _report:
       redirect: custodes.security_dr.internal._report
     _reporting:
-      redirect: custodes.security_dr.internal._reporting
+      redirect: custodes.security_dr._call
     _vault_agent_step:
       redirect: custodes.security_dr.internal._vault_agent_step
     _vault_assessment:

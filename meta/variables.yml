@@ -39,6 +39,26 @@ written:
   vault_protect_test_auth: In a kit, the login of the restore test.
   vault_protect_pod_auth: In a kit, the login of the CronJob.
 
+# The check for misspelled variables names the successor of each of these.
+removed:
+  dr_drill_dead_man_seconds: dr_drill_rollback_after
+  dr_drill_head: dr_drill_known_sha256
+  dr_drill_host_detection_folder: dr_drill_host_detection_directory
+  dr_drill_settle: dr_drill_alert_resolve_wait
+  dr_drill_watchers_fault: dr_drill_monitoring_fault
+  dr_drill_watchers_labels: dr_drill_monitoring_labels
+  dr_drill_watchers_objective: dr_drill_monitoring_objective
+  fluent_bit_bound_bytes: fluent_bit_queue_max_bytes
+  fluent_bit_buffer_directory: fluent_bit_local_directory
+  fluent_bit_buffer_keep: fluent_bit_local_keep
+  fluent_bit_buffer_max_bytes: fluent_bit_local_max_bytes
+  log_pipeline_ask_from: log_pipeline_query_host
+  trust_store_census: trust_store_endpoint_scan
+  trust_store_census_max_age: trust_store_endpoint_scan_max_age
+  vault_recovery_objective: vault_recovery_rto
+  vault_recovery_redundant_timeout: vault_recovery_redundancy_timeout
+  watchdog_patience: watchdog_grace_period
+
 playbooks:
   assess_hosts:
     only_reads: true

@@ -13,7 +13,8 @@
   gather_facts: false
   tasks:
     - name: Check the hosts, the tags and the variables
-      custodes.security_dr._check_selection:
+      custodes.security_dr._call:
+        on_controller: inputs.selection.check
         playbook: assess_hosts
         any_host_in: ["{{ host_detection_hosts | default('all') }}"]
       delegate_to: localhost
@@ -23,7 +24,7 @@
 
 - name: Assess the hosts
   # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
-  hosts: "{{ host_detection_hosts | default(hostvars['localhost'].host_detection_hosts) | default('all') | custodes.security_dr._hosts }}"
+  hosts: "{{ host_detection_hosts | default(hostvars['localhost'].host_detection_hosts) | default('all') | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:

@@ -12,7 +12,8 @@
   gather_facts: false
   tasks:
     - name: Check the hosts, the tags and the variables
-      custodes.security_dr._check_selection:
+      custodes.security_dr._call:
+        on_controller: inputs.selection.check
         playbook: assess_monitoring
         any_host_in: [localhost]
       delegate_to: localhost
@@ -29,10 +30,10 @@
       run_once: true # noqa: run-once[task]
       register: __monitoring_assessor
       vars:
-        __monitoring_patterns: "{{ monitoring_hosts | default(groups.prometheus) | default('!all', true) | custodes.security_dr._hosts }}"
+        __monitoring_patterns: "{{ monitoring_hosts | default(groups.prometheus) | default('!all', true) | custodes.security_dr._call('inputs.hosts.patterns') }}"
 
 - name: Assess the monitoring
-  hosts: "{{ hostvars['localhost'].__monitoring_assessor.host | default('localhost') | custodes.security_dr._hosts }}"
+  hosts: "{{ hostvars['localhost'].__monitoring_assessor.host | default('localhost') | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:

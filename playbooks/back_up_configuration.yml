@@ -13,7 +13,8 @@
   gather_facts: false
   tasks:
     - name: Check the variables
-      custodes.security_dr._check_selection:
+      custodes.security_dr._call:
+        on_controller: inputs.selection.check
         playbook: back_up_configuration
         any_host_in: []
         allow_tags: true
@@ -27,7 +28,8 @@
       when: hostvars['localhost'].configuration_hosts is undefined
 
     - name: Check the selected hosts of the active site
-      custodes.security_dr._check_selection:
+      custodes.security_dr._call:
+        on_controller: inputs.selection.check
         playbook: back_up_configuration
         any_host_in: [localhost, "{{ __configuration_hosts }}"]
         all_hosts_in: ["{{ __configuration_hosts }}"]
@@ -38,7 +40,7 @@
         __configuration_hosts: "{{ hostvars['localhost'].configuration_hosts | default(hostvars['localhost'].__vault_sites.group) | default('vault') }}"
 
 - name: Save the configuration of all hosts
-  hosts: "{{ hostvars['localhost'].configuration_hosts | default(hostvars['localhost'].__vault_sites.group) | default('vault') | custodes.security_dr._hosts }}"
+  hosts: "{{ hostvars['localhost'].configuration_hosts | default(hostvars['localhost'].__vault_sites.group) | default('vault') | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false
@@ -103,9 +105,9 @@
         - name: Encrypt and store the archives of all hosts
           custodes.security_dr.configuration_snapshot:
             stores: >-
-              {{ ((vault_recovery_store | default([]) | custodes.security_dr.stores('vault_recovery_store', controller=true)
-              or vault_store | default([]) | custodes.security_dr.stores('vault_store', controller=true))
-              + vault_recovery_other_stores | default([]) | custodes.security_dr.stores('vault_recovery_other_stores', controller=true))
+              {{ ((vault_recovery_store | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_recovery_store', controller=true)
+              or vault_store | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_store', controller=true))
+              + vault_recovery_other_stores | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_recovery_other_stores', controller=true))
               | map('combine', __configuration_keys) }}
             directory: "{{ __configuration_local.path }}"
           check_mode: "{{ ansible_check_mode }}"

@@ -20,7 +20,8 @@
   gather_facts: false
   tasks:
     - name: Check the hosts, the tags and the variables
-      custodes.security_dr._check_selection:
+      custodes.security_dr._call:
+        on_controller: inputs.selection.check
         playbook: deploy_host_detection
         allow_tags: true
         any_host_in: ["{{ host_detection_hosts | default('all') }}"]
@@ -30,7 +31,7 @@
       tags: always
 
 - name: Accept findings
-  hosts: "{{ (__host_detection_pattern if host_detection_accept is defined else '!all') | custodes.security_dr._hosts }}"
+  hosts: "{{ (__host_detection_pattern if host_detection_accept is defined else '!all') | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
   gather_facts: false
   vars: &shared
@@ -65,7 +66,7 @@
       run_once: true # noqa: run-once[task]
 
 - name: Check the hosts
-  hosts: "{{ ('!all' if host_detection_accept is defined else __host_detection_pattern) | custodes.security_dr._hosts }}"
+  hosts: "{{ ('!all' if host_detection_accept is defined else __host_detection_pattern) | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
   gather_facts: false
   vars: *shared
@@ -99,7 +100,7 @@
 - name: Deploy host detection
   hosts: >-
     {{ ('!all' if host_detection_accept is defined else hostvars['localhost']['__host_detection_plays'].deploy | default(__host_detection_pattern))
-    | custodes.security_dr._hosts }}
+    | custodes.security_dr._call('inputs.hosts.patterns') }}
   vars: *shared
   strategy: ansible.builtin.linear
   serial: "{{ host_detection_batches | default([1, '10%', '25%']) }}"
@@ -132,7 +133,7 @@
       when: inventory_hostname in __host_detection_summary.reasons
 
 - name: Report the hosts that were unreachable or broken from the start
-  hosts: "{{ hostvars['localhost']['__host_detection_plays'].report | default('!all') | custodes.security_dr._hosts }}"
+  hosts: "{{ hostvars['localhost']['__host_detection_plays'].report | default('!all') | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:

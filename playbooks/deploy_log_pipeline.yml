@@ -18,7 +18,8 @@
   gather_facts: false
   tasks:
     - name: Check the hosts, the tags and the variables
-      custodes.security_dr._check_selection:
+      custodes.security_dr._call:
+        on_controller: inputs.selection.check
         playbook: deploy_log_pipeline
         allow_tags: true
         any_host_in: ["{{ 'localhost' if __log_pipeline_in_pods else log_pipeline_hosts | default('all') }}"]
@@ -41,11 +42,11 @@
   hosts: >-
     {{ ('localhost' if fluent_bit_manifest | default(hostvars['localhost'].fluent_bit_manifest) | default('')
     or fluent_bit_kubernetes | default(hostvars['localhost'].fluent_bit_kubernetes) | default('')
-    else log_pipeline_hosts | default(hostvars['localhost'].log_pipeline_hosts) | default('all')) | custodes.security_dr._hosts }}
+    else log_pipeline_hosts | default(hostvars['localhost'].log_pipeline_hosts) | default('all')) | custodes.security_dr._call('inputs.hosts.patterns') }}
   strategy: ansible.builtin.linear
   become: "{{ not fluent_bit_manifest | default('') and not fluent_bit_kubernetes | default('') }}"
   vars:
-    __log_pipeline_query_host: "{{ log_pipeline_query_host | default(lookup('custodes.security_dr.renamed', 'log_pipeline_query_host', default='localhost')) }}"
+    __log_pipeline_query_host: "{{ log_pipeline_query_host | default('localhost') }}"
     __log_pipeline_searches: "{{ lookup('custodes.security_dr._log_backends', 'searches', query_host=__log_pipeline_query_host) }}"
     __log_pipeline_verifies_hosts: "{{ fluent_bit_state != 'absent' and not fluent_bit_manifest and not fluent_bit_kubernetes }}"
   pre_tasks:

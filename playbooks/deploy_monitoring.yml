@@ -33,13 +33,14 @@
       vault_canary: >-
         {{ monitoring_canary_hosts | default(hostvars['localhost'].monitoring_canary_hosts)
         | default('vault_canary' if 'vault_canary' in __monitoring_names else '!all') }}
-    __monitoring_servers: "{{ query('ansible.builtin.inventory_hostnames', *__monitoring_patterns.prometheus | custodes.security_dr._hosts) }}"
-    __monitoring_hosts: "{{ __monitoring_patterns.values() | reject('eq', '!all') | flatten | custodes.security_dr._hosts }}"
+    __monitoring_servers: "{{ query('ansible.builtin.inventory_hostnames', *__monitoring_patterns.prometheus | custodes.security_dr._call('inputs.hosts.patterns')) }}"
+    __monitoring_hosts: "{{ __monitoring_patterns.values() | reject('eq', '!all') | flatten | custodes.security_dr._call('inputs.hosts.patterns') }}"
     __monitoring_pods: >-
       {{ hostvars['localhost'].monitoring_kubernetes | default(hostvars['localhost'].monitoring_rules_kubernetes_manifest, true) | default('') }}
   tasks:
     - name: Check the hosts, the tags and the variables
-      custodes.security_dr._check_selection:
+      custodes.security_dr._call:
+        on_controller: inputs.selection.check
         playbook: deploy_monitoring
         allow_tags: true
         any_host_in:
@@ -74,7 +75,7 @@
       tags: always
 
 - name: Install node_exporter on the hosts that become targets
-  hosts: "{{ hostvars['localhost'].__monitoring_exporter_hosts | default('!all', true) | custodes.security_dr._hosts }}"
+  hosts: "{{ hostvars['localhost'].__monitoring_exporter_hosts | default('!all', true) | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false
@@ -85,7 +86,7 @@
         tasks_from: node_exporter
 
 - name: Configure the receivers and routes of each Alertmanager
-  hosts: "{{ __monitoring_patterns.alertmanager | custodes.security_dr._hosts }}"
+  hosts: "{{ __monitoring_patterns.alertmanager | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
   become: true
   # Update one server at a time, so that the other server keeps sending alerts.
@@ -96,7 +97,7 @@
     - role: custodes.security_dr.alertmanager_routes
 
 - name: Install the alerts on each Prometheus
-  hosts: "{{ __monitoring_patterns.prometheus | custodes.security_dr._hosts }}"
+  hosts: "{{ __monitoring_patterns.prometheus | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
   become: true
   # Update one server at a time, so that the other server keeps monitoring.
@@ -106,7 +107,7 @@
     <<: *shared
     # A later play installs the canary, so Prometheus may not have its metrics yet.
     __monitoring_rules_planned_components: >-
-      {{ ['vault_canary'] if query('ansible.builtin.inventory_hostnames', *__monitoring_patterns.vault_canary | custodes.security_dr._hosts) else [] }}
+      {{ ['vault_canary'] if query('ansible.builtin.inventory_hostnames', *__monitoring_patterns.vault_canary | custodes.security_dr._call('inputs.hosts.patterns')) else [] }}
   roles:
     - role: custodes.security_dr.monitoring_rules
   post_tasks:
@@ -115,7 +116,7 @@
         __monitoring_promtool: "{{ monitoring_rules_promtool }}"
 
 - name: Install the watchdog on a separate host
-  hosts: "{{ __monitoring_patterns.watchdog | custodes.security_dr._hosts }}"
+  hosts: "{{ __monitoring_patterns.watchdog | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false
@@ -124,7 +125,7 @@
     - role: custodes.security_dr.watchdog
 
 - name: Write the alerts for the Prometheus Operator
-  hosts: "{{ ('localhost' if __monitoring_pods or monitoring_kubernetes | default('') else '!all') | custodes.security_dr._hosts }}"
+  hosts: "{{ ('localhost' if __monitoring_pods or monitoring_kubernetes | default('') else '!all') | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
   connection: local
   gather_facts: false
@@ -148,7 +149,7 @@
 
 # This play fails if Vault is unavailable, which must not prevent the installation of the alerts.
 - name: Install the Vault canary
-  hosts: "{{ __monitoring_patterns.vault_canary | custodes.security_dr._hosts }}"
+  hosts: "{{ __monitoring_patterns.vault_canary | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false
@@ -157,7 +158,7 @@
     - role: custodes.security_dr.vault_canary
 
 - name: Assess the monitoring in the cluster
-  hosts: "{{ ('localhost' if __monitoring_pods or monitoring_kubernetes | default('') else '!all') | custodes.security_dr._hosts }}"
+  hosts: "{{ ('localhost' if __monitoring_pods or monitoring_kubernetes | default('') else '!all') | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
   connection: local
   gather_facts: false
@@ -172,7 +173,7 @@
       when: monitoring_kubernetes | default('') is truthy and monitoring_rules_state | default('present') == 'present'
 
 - name: Assess the monitoring
-  hosts: "{{ __monitoring_patterns.prometheus | custodes.security_dr._hosts }}"
+  hosts: "{{ __monitoring_patterns.prometheus | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
   gather_facts: false
   vars: *shared

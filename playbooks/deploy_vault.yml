@@ -22,7 +22,8 @@
   gather_facts: false
   tasks:
     - name: Check the hosts, the tags and the variables
-      custodes.security_dr._check_selection:
+      custodes.security_dr._call:
+        on_controller: inputs.selection.check
         playbook: deploy_vault
         allow_tags: true
         any_host_in: ["{{ vault_server_group | default('vault:vault_site_b' if 'vault_site_b' in groups else 'vault') }}"]
@@ -41,7 +42,7 @@
 - name: Plan the deployment of two sites
   hosts: >-
     {{ (hostvars['localhost'].vault_server_group | default('vault_site_b:vault') if hostvars['localhost'].__vault_sites is defined else '!all')
-    | custodes.security_dr._hosts }}
+    | custodes.security_dr._call('inputs.hosts.patterns') }}
   strategy: ansible.builtin.linear
   gather_facts: false
   any_errors_fatal: true
@@ -61,7 +62,7 @@
 
 # An upgrade reaches the followers before their leader.
 - name: Deploy the standby site
-  hosts: "{{ hostvars['localhost'].__deploy_standby | default('!all') | custodes.security_dr._hosts }}"
+  hosts: "{{ hostvars['localhost'].__deploy_standby | default('!all') | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false
@@ -74,7 +75,7 @@
 - name: Deploy Vault
   hosts: >-
     {{ hostvars['localhost'].__deploy_active | default(vault_server_group) | default(hostvars['localhost'].vault_server_group) | default('vault')
-    | custodes.security_dr._hosts }}
+    | custodes.security_dr._call('inputs.hosts.patterns') }}
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false

@@ -13,7 +13,8 @@
   gather_facts: false
   tasks:
     - name: Check the hosts, the tags and the variables
-      custodes.security_dr._check_selection:
+      custodes.security_dr._call:
+        on_controller: inputs.selection.check
         playbook: deploy_vault_restore_test
         allow_tags: true
         any_host_in: ["{{ vault_restore_test_hosts | default('vault_restore_test') }}"]
@@ -25,7 +26,7 @@
 - name: Deploy the restore test
   # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
   hosts: >-
-    {{ vault_restore_test_hosts | default(hostvars['localhost'].vault_restore_test_hosts) | default('vault_restore_test') | custodes.security_dr._hosts }}
+    {{ vault_restore_test_hosts | default(hostvars['localhost'].vault_restore_test_hosts) | default('vault_restore_test') | custodes.security_dr._call('inputs.hosts.patterns') }}
   strategy: ansible.builtin.linear
   become: true
   roles:

@@ -13,7 +13,8 @@
   gather_facts: false
   tasks:
     - name: Check the hosts, the tags and the variables
-      custodes.security_dr._check_selection:
+      custodes.security_dr._call:
+        on_controller: inputs.selection.check
         playbook: deploy_vault_snapshots
         allow_tags: true
         any_host_in:
@@ -27,7 +28,7 @@
 
 - name: Deploy Vault snapshots to hosts
   # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
-  hosts: "{{ vault_snapshot_hosts | default(hostvars['localhost'].vault_snapshot_hosts) | default(__vault_snapshot_groups) | custodes.security_dr._hosts }}"
+  hosts: "{{ vault_snapshot_hosts | default(hostvars['localhost'].vault_snapshot_hosts) | default(__vault_snapshot_groups) | custodes.security_dr._call('inputs.hosts.patterns') }}"
   vars:
     __vault_snapshot_groups: "{{ 'vault:vault_site_b' if 'vault_site_b' in groups else 'vault' }}"
   strategy: ansible.builtin.linear

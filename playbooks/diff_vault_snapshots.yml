@@ -11,7 +11,8 @@
   gather_facts: false
   tasks:
     - name: Check the hosts, the tags and the variables
-      custodes.security_dr._check_selection:
+      custodes.security_dr._call:
+        on_controller: inputs.selection.check
         playbook: diff_vault_snapshots
         any_host_in: [localhost]
       delegate_to: localhost
@@ -38,11 +39,11 @@
   vars:
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
     __vault_diff_stores: >-
-      {{ vault_secrets_store | default([]) | custodes.security_dr.stores('vault_secrets_store', controller=true)
-      or vault_recovery_store | default([]) | custodes.security_dr.stores('vault_recovery_store', controller=true)
-      or vault_store | default([]) | custodes.security_dr.stores('vault_store', controller=true) }}
+      {{ vault_secrets_store | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_secrets_store', controller=true)
+      or vault_recovery_store | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_recovery_store', controller=true)
+      or vault_store | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_store', controller=true) }}
     __vault_diff_node: >-
-      {{ ({'key_shares': vault_key_shares | custodes.security_dr.key_shares('vault_key_shares')} if vault_key_shares | default(none) else {})
+      {{ ({'key_shares': vault_key_shares | custodes.security_dr._call('inputs.logins.key_shares', 'vault_key_shares')} if vault_key_shares | default(none) else {})
       | combine(vault_secrets_node | default({})) }}
   tasks:
     - name: Compare the snapshots

@@ -21,7 +21,8 @@
   gather_facts: false
   tasks:
     - name: Check the hosts, the tags and the variables
-      custodes.security_dr._check_selection:
+      custodes.security_dr._call:
+        on_controller: inputs.selection.check
         playbook: dr_drill
         allow_tags: true
         any_host_in: [localhost]
@@ -56,7 +57,7 @@
 
 # With a DR cluster, this play has no hosts. A refused store or a missing sandbox fails the Vault part, so that the record has the reason.
 - name: Prepare the isolated node
-  hosts: "{{ hostvars.localhost.__dr_drill_checked.sandbox_hosts | default('!all') | custodes.security_dr._hosts }}"
+  hosts: "{{ hostvars.localhost.__dr_drill_checked.sandbox_hosts | default('!all') | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
   gather_facts: false
   tags: always
@@ -122,7 +123,7 @@
 
 # The failover works on the hosts of both sites simultaneously. Without that part, this play has no hosts.
 - name: Drill the failover
-  hosts: "{{ hostvars.localhost.__dr_drill_checked.failover_hosts | default('!all') | custodes.security_dr._hosts }}"
+  hosts: "{{ hostvars.localhost.__dr_drill_checked.failover_hosts | default('!all') | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
   gather_facts: false
   tags: always

@@ -13,7 +13,8 @@
   gather_facts: false
   tasks:
     - name: Check the hosts, the tags and the variables
-      custodes.security_dr._check_selection:
+      custodes.security_dr._call:
+        on_controller: inputs.selection.check
         playbook: escrow_vault_snapshot
         any_host_in: [localhost, "{{ vault_escrow_host | default('localhost') }}"]
       delegate_to: localhost
@@ -28,7 +29,7 @@
       when:
         - vault_escrow_host is undefined and hostvars['localhost'].vault_escrow_host is undefined
         # No host can write to a directory of the controller.
-        - "'filesystem' not in __vault_escrow_stores | custodes.security_dr.stores('vault_escrow_stores', controller=true) | map(attribute='type')"
+        - "'filesystem' not in __vault_escrow_stores | custodes.security_dr._call('inputs.stores.stores', 'vault_escrow_stores', controller=true) | map(attribute='type')"
 
 - name: Choose the snapshot
   hosts: localhost
@@ -52,17 +53,17 @@
 
 - name: Create the escrow snapshot
   # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
-  hosts: "{{ vault_escrow_host | default(hostvars['localhost'].vault_escrow_host) | default('localhost') | custodes.security_dr._hosts }}"
+  hosts: "{{ vault_escrow_host | default(hostvars['localhost'].vault_escrow_host) | default('localhost') | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
   gather_facts: false
   vars:
     __vault_escrow_snapshot: "{{ hostvars['localhost'].__vault_escrow_snapshot }}"
-    __vault_escrow_remote: "{{ not lookup('custodes.security_dr._is_controller') }}"
+    __vault_escrow_remote: "{{ not lookup('custodes.security_dr._call', 'hosts.play.is_controller') }}"
     __vault_escrow_paths:
       vault_binary: "{{ vault_escrow_binary | default('bao' if __vault_escrow_snapshot.manifest.product | default('') == 'OpenBao' else 'vault') }}"
       work_directory: "{{ vault_escrow_work_directory | default('') }}"
     __vault_escrow_node: >-
-      {{ __vault_escrow_paths if __vault_escrow_remote or __vault_sandbox.host is defined else __vault_escrow_paths | custodes.security_dr._operator_path }}
+      {{ __vault_escrow_paths if __vault_escrow_remote or __vault_sandbox.host is defined else __vault_escrow_paths | custodes.security_dr._call('inputs.paths.operator_path') }}
     __vault_escrow_source: >-
       {{ [__vault_escrow_directory.path, __vault_escrow_snapshot.path | basename] | path_join if __vault_escrow_remote
       else __vault_escrow_snapshot.path }}
@@ -111,7 +112,7 @@
             seal_type: "{{ vault_escrow_seal_type | default('awskms') }}"
             seal_options: "{{ vault_escrow_seal | default({}) }}"
             seal_credentials: "{{ vault_escrow_seal_credentials | default({}) }}"
-            stores: "{{ vault_escrow_stores | custodes.security_dr.stores('vault_escrow_stores', controller=not __vault_escrow_remote) }}"
+            stores: "{{ vault_escrow_stores | custodes.security_dr._call('inputs.stores.stores', 'vault_escrow_stores', controller=not __vault_escrow_remote) }}"
             canaries: "{{ vault_escrow_canaries | default([]) }}"
             must_not_reach: "{{ vault_escrow_must_not_reach | default([]) }}"
             vault_binary: "{{ __vault_escrow_node.vault_binary }}"
@@ -131,7 +132,7 @@
             module: vault_escrow_snapshot
             options: *escrow_options
             defaults:
-              key_shares: "{{ vault_escrow_key_shares | default(vault_key_shares) | default([]) | custodes.security_dr.key_shares('vault_escrow_key_shares') }}"
+              key_shares: "{{ vault_escrow_key_shares | default(vault_key_shares) | default([]) | custodes.security_dr._call('inputs.logins.key_shares', 'vault_escrow_key_shares') }}"
             key_threshold: "{{ __vault_escrow_snapshot.passport.threshold }}"
           delegate_to: "{{ __vault_sandbox.host | default(inventory_hostname) }}"
           become: "{{ true if __vault_sandbox.host is defined else omit }}"

@@ -12,7 +12,8 @@
   gather_facts: false
   tasks:
     - name: Check the hosts, the tags and the variables
-      custodes.security_dr._check_selection:
+      custodes.security_dr._call:
+        on_controller: inputs.selection.check
         playbook: fail_back_vault
         needs_nodes: true
         any_host_in: [localhost]

@@ -16,7 +16,8 @@
   gather_facts: false
   tasks:
     - name: Check the hosts, the tags and the variables
-      custodes.security_dr._check_selection:
+      custodes.security_dr._call:
+        on_controller: inputs.selection.check
         playbook: install_vault_certificates
         any_host_in: [vault, localhost]
         all_hosts_in: [vault]
@@ -66,16 +67,18 @@
         __vault_takeover: "{{ __vault_certificates_change.takeover }}"
 
     - name: Report the notes about the agents and the kit
-      custodes.security_dr._report:
-        note: "{{ __vault_takeover_result.notes | join(' ') }}"
-      when: lookup('custodes.security_dr._is_controller')
+      custodes.security_dr._call:
+        on_controller: terminal.remarks.note
+        text: "{{ __vault_takeover_result.notes | join(' ') }}"
+      when: lookup('custodes.security_dr._call', 'hosts.play.is_controller')
 
     - name: Report that the agents or the kit were not updated
-      custodes.security_dr._report:
-        open_point: >-
+      custodes.security_dr._call:
+        on_controller: terminal.remarks.open_point
+        text: >-
           The nodes have their new certificates, but the backups may have stopped. {{ __vault_takeover_result.problem }}
           Fix the cause, and run the playbook again in the recovery kit.
-      when: lookup('custodes.security_dr._is_controller') and __vault_takeover_result.problem is truthy
+      when: lookup('custodes.security_dr._call', 'hosts.play.is_controller') and __vault_takeover_result.problem is truthy
 
     - name: Show the result
       ansible.builtin.debug:
@@ -83,7 +86,7 @@
       vars:
         nodes: "{{ groups['vault'] | select('in', ansible_play_hosts) | join(', ') }}"
         installed: "INSTALLED. The new certificates are on {{ nodes }}. Nothing renews them, so set up their renewal."
-      when: lookup('custodes.security_dr._is_controller')
+      when: lookup('custodes.security_dr._call', 'hosts.play.is_controller')
 
 - name: Report the open points and the notes
   ansible.builtin.import_playbook: plays/_end_job.yml

@@ -12,7 +12,8 @@
   gather_facts: false
   tasks:
     - name: Check the hosts, the tags and the variables
-      custodes.security_dr._check_selection:
+      custodes.security_dr._call:
+        on_controller: inputs.selection.check
         playbook: list_vault_snapshots
         any_host_in: [localhost]
       delegate_to: localhost
@@ -33,12 +34,12 @@
   vars:
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
     __vault_snapshot_configured: >-
-      {{ (vault_recovery_store | default([]) | custodes.security_dr.stores('vault_recovery_store', controller=true)
-      or vault_store | default([]) | custodes.security_dr.stores('vault_store', controller=true))
-      + vault_recovery_other_stores | default([]) | custodes.security_dr.stores('vault_recovery_other_stores', controller=true) }}
+      {{ (vault_recovery_store | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_recovery_store', controller=true)
+      or vault_store | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_store', controller=true))
+      + vault_recovery_other_stores | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_recovery_other_stores', controller=true) }}
     __vault_snapshot_listed: >-
       {{ (vault_recovery_snapshot | default('')
-      | custodes.security_dr.snapshot_source('vault_recovery_snapshot', __vault_snapshot_configured, controller=true)).stores }}
+      | custodes.security_dr._call('inputs.stores.snapshot_source', 'vault_recovery_snapshot', __vault_snapshot_configured, controller=true)).stores }}
   tasks:
     - name: Fail if no store or directory is set
       ansible.builtin.fail:

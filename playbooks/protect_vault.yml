@@ -27,14 +27,15 @@
       nodes: "{{ __vault_protect_groups | map('extract', groups) | flatten }}"
       agents: >-
         {{ q('ansible.builtin.inventory_hostnames', hostvars['localhost'].vault_snapshot_hosts | default(__vault_protect_groups)
-        | custodes.security_dr._hosts | join(',') or '!all') if __vault_protect_groups else [] }}
+        | custodes.security_dr._call('inputs.hosts.patterns') | join(',') or '!all') if __vault_protect_groups else [] }}
       testers: "{{ groups['vault_restore_test'] | default([]) }}"
     __vault_protect_options: "{{ __vault_protect_hosts | combine(dict(facts='__vault_snapshot_inspection', sites=__vault_protect_sites)) }}"
     __vault_protect_first: "{{ __vault_protect_hosts.nodes | first | default('localhost') }}"
     __vault_protect_wanted: "{{ hostvars[__vault_protect_first].vault_protect_state | default(vault_protect_state) | default('present', true) }}"
   tasks:
     - name: Check the hosts, the tags and the variables
-      custodes.security_dr._check_selection:
+      custodes.security_dr._call:
+        on_controller: inputs.selection.check
         playbook: protect_vault
         needs_nodes: true
         any_host_in: [localhost]
@@ -56,9 +57,9 @@
           name: "{{ lookup('custodes.security_dr._agent_name') }}"
           python: "{{ vault_snapshot_python | default(omit) }}"
           service: "{{ vault_recovery_service | default(omit, true) }}"
-          port: "{{ vault_api_addr | default('') | custodes.security_dr.server_address | urlsplit('port') | default(omit, true) }}"
+          port: "{{ vault_api_addr | default('') | custodes.security_dr._call('inputs.texts.server_address') | urlsplit('port') | default(omit, true) }}"
           directories: >-
-            {{ vault_store | default([]) | custodes.security_dr.stores('vault_store') | selectattr('type', 'eq', 'filesystem')
+            {{ vault_store | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_store') | selectattr('type', 'eq', 'filesystem')
             | map(attribute='path') }}
       become: true
       register: __vault_snapshot_inspection
@@ -93,7 +94,7 @@
 - name: Install the agents
   hosts: >-
     {{ (__vault_protect_plan.hosts | list if __vault_protect_plan.continues | default(false) and __vault_protect_plan.hosts else '!all')
-    | custodes.security_dr._hosts }}
+    | custodes.security_dr._call('inputs.hosts.patterns') }}
   strategy: ansible.builtin.linear
   gather_facts: false
   any_errors_fatal: true
@@ -154,7 +155,7 @@
 - name: Save the servers, so that the kit can rebuild them
   hosts: >-
     {{ (['localhost'] + __vault_protect_saved if __vault_protect_plan.continues | default(false) and __vault_protect_saved else '!all')
-    | custodes.security_dr._hosts }}
+    | custodes.security_dr._call('inputs.hosts.patterns') }}
   strategy: ansible.builtin.linear
   gather_facts: false
   vars:

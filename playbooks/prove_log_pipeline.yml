@@ -15,7 +15,8 @@
   gather_facts: false
   tasks:
     - name: Check the hosts, the tags and the variables
-      custodes.security_dr._check_selection:
+      custodes.security_dr._call:
+        on_controller: inputs.selection.check
         playbook: prove_log_pipeline
         allow_tags: true
         any_host_in: ["{{ 'localhost' if hostvars['localhost'].fluent_bit_kubernetes | default('') else log_pipeline_hosts | default('all') }}"]
@@ -28,12 +29,12 @@
   # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
   hosts: >-
     {{ ('localhost' if fluent_bit_kubernetes | default(hostvars['localhost'].fluent_bit_kubernetes) | default('')
-    else log_pipeline_hosts | default(hostvars['localhost'].log_pipeline_hosts) | default('all')) | custodes.security_dr._hosts }}
+    else log_pipeline_hosts | default(hostvars['localhost'].log_pipeline_hosts) | default('all')) | custodes.security_dr._call('inputs.hosts.patterns') }}
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false
   vars:
-    __log_pipeline_query_host: "{{ log_pipeline_query_host | default(lookup('custodes.security_dr.renamed', 'log_pipeline_query_host', default='localhost')) }}"
+    __log_pipeline_query_host: "{{ log_pipeline_query_host | default('localhost') }}"
     __log_pipeline_tasks: "{{ lookup('custodes.security_dr._log_backends', 'tasks', query_host=__log_pipeline_query_host).value }}"
   tasks:
     - name: Choose the way of the proof

@@ -16,7 +16,8 @@
   gather_facts: false
   tasks:
     - name: Check the hosts, the tags and the variables
-      custodes.security_dr._check_selection:
+      custodes.security_dr._call:
+        on_controller: inputs.selection.check
         playbook: prove_vault
         any_host_in: [localhost]
       delegate_to: localhost

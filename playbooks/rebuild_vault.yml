@@ -22,7 +22,8 @@
   gather_facts: false
   tasks:
     - name: Check the variables
-      custodes.security_dr._check_selection:
+      custodes.security_dr._call:
+        on_controller: inputs.selection.check
         playbook: rebuild_vault
         any_host_in: []
         allow_tags: true
@@ -43,7 +44,8 @@
         __active_site_alone: true
 
     - name: Check the selected hosts of the active site
-      custodes.security_dr._check_selection:
+      custodes.security_dr._call:
+        on_controller: inputs.selection.check
         playbook: rebuild_vault
         any_host_in: [localhost, "{{ __rebuild_group }}"]
         all_hosts_in: ["{{ __rebuild_group }}"]
@@ -62,9 +64,9 @@
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
     __rebuild_hosts: "{{ groups[hostvars['localhost'].__vault_sites.group | default('vault')] }}"
     __rebuild_stores: >-
-      {{ (vault_recovery_store | default([]) | custodes.security_dr.stores('vault_recovery_store', controller=true)
-      or vault_store | default([]) | custodes.security_dr.stores('vault_store', controller=true))
-      + vault_recovery_other_stores | default([]) | custodes.security_dr.stores('vault_recovery_other_stores', controller=true) }}
+      {{ (vault_recovery_store | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_recovery_store', controller=true)
+      or vault_store | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_store', controller=true))
+      + vault_recovery_other_stores | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_recovery_other_stores', controller=true) }}
     __rebuild_given: "{{ vault_recovery_age_identity | default(__rebuild_stores[0].age_identity, true) | default('') }}"
     __rebuild_identity: "{{ __rebuild_given or __rebuild_prompt.user_input | default('') }}"
   tasks:
@@ -127,7 +129,7 @@
       no_log: true
 
 - name: Check what the operator must bring
-  hosts: "{{ hostvars['localhost'].__vault_sites.group | default('vault') | custodes.security_dr._hosts }}"
+  hosts: "{{ hostvars['localhost'].__vault_sites.group | default('vault') | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false
@@ -171,7 +173,7 @@
       when: hostvars['localhost'].__vault_sites is defined
 
 - name: Install Vault on the bare hosts
-  hosts: "{{ hostvars['localhost'].__vault_sites.group | default('vault') | custodes.security_dr._hosts }}"
+  hosts: "{{ hostvars['localhost'].__vault_sites.group | default('vault') | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false
@@ -198,8 +200,9 @@
   gather_facts: false
   tasks:
     - name: Note what the rebuild leaves to the operator
-      custodes.security_dr._report:
-        note: "{{ item }}"
+      custodes.security_dr._call:
+        on_controller: terminal.remarks.note
+        text: "{{ item }}"
       loop:
         - THE NEW HOSTS HAVE NO BACKUP. Run protect_vault, and deploy the monitoring and the log pipeline again.
         - "The decrypted files are in {{ __rebuild_saved.path | dirname }}/configuration-*. Delete them after the incident."

@@ -30,7 +30,8 @@
   gather_facts: false
   tasks:
     - name: Check the hosts, the tags and the variables
-      custodes.security_dr._check_selection:
+      custodes.security_dr._call:
+        on_controller: inputs.selection.check
         playbook: recover_vault
         needs_nodes: true
         any_host_in: [localhost]
@@ -54,7 +55,7 @@
 
 # plugins/module_utils/vault/recovery/restore/decide.py decides what each step does. The steps run on the first host, localhost.
 - name: Recover Vault
-  hosts: "{{ (['localhost'] + [hostvars['localhost'].__vault_sites.group | default('vault')] | select('in', groups) | list) | custodes.security_dr._hosts }}"
+  hosts: "{{ (['localhost'] + [hostvars['localhost'].__vault_sites.group | default('vault')] | select('in', groups) | list) | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
   gather_facts: false
   vars:

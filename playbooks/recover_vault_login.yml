@@ -14,7 +14,8 @@
   gather_facts: false
   tasks:
     - name: Check the hosts, the tags and the variables
-      custodes.security_dr._check_selection:
+      custodes.security_dr._call:
+        on_controller: inputs.selection.check
         playbook: recover_vault_login
         any_host_in: [localhost]
       delegate_to: localhost
@@ -30,20 +31,20 @@
   vars:
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
     ansible_pipelining: true
-    __vault_login_url: "{{ vault_login_url | default(__vault_pod_route.url) | default(lookup('custodes.security_dr._vault_default', 'url')) }}"
+    __vault_login_url: "{{ vault_login_url | default(__vault_pod_route.url) | default(lookup('custodes.security_dr._call', 'inputs.logins.vault_default', 'url')) }}"
   module_defaults:
     custodes.security_dr.vault_cluster_info: &connection
       url: "{{ __vault_login_url }}"
       ca_cert: >-
-        {{ vault_recovery_ca_cert | default(lookup('custodes.security_dr._vault_default', 'ca_cert'))
+        {{ vault_recovery_ca_cert | default(lookup('custodes.security_dr._call', 'inputs.logins.vault_default', 'ca_cert'))
         | custodes.security_dr.controller_path | default(omit, true) }}
       tls_server_name: "{{ vault_recovery_tls_server_name | default(omit, true) }}"
       resolve: "{{ vault_recovery_resolve | default(omit, true) }}"
       cert_auth_public_key: >-
-        {{ vault_recovery_auth.cert_auth_public_key | default(lookup('custodes.security_dr._vault_default', 'cert_auth_public_key'), true)
+        {{ vault_recovery_auth.cert_auth_public_key | default(lookup('custodes.security_dr._call', 'inputs.logins.vault_default', 'cert_auth_public_key'), true)
         | custodes.security_dr.controller_path | default(omit, true) }}
       cert_auth_private_key: >-
-        {{ vault_recovery_auth.cert_auth_private_key | default(lookup('custodes.security_dr._vault_default', 'cert_auth_private_key'), true)
+        {{ vault_recovery_auth.cert_auth_private_key | default(lookup('custodes.security_dr._call', 'inputs.logins.vault_default', 'cert_auth_private_key'), true)
         | custodes.security_dr.controller_path | default(omit, true) }}
       kubernetes: "{{ __vault_pod_route.kubernetes | default(omit) }}"
       namespace: ""
@@ -69,7 +70,7 @@
 
     - name: Create the credential with a temporary root token
       custodes.security_dr.vault_recovery_login:
-        key_shares: "{{ vault_recovery_key_shares | default(vault_key_shares) | default([]) | custodes.security_dr.key_shares('vault_recovery_key_shares') }}"
+        key_shares: "{{ vault_recovery_key_shares | default(vault_key_shares) | default([]) | custodes.security_dr._call('inputs.logins.key_shares', 'vault_recovery_key_shares') }}"
         key_threshold: "{{ __vault_login_health.nodes[0].seal.threshold | default(omit) }}"
         role: "{{ vault_login_role | default(omit) }}"
         policies: "{{ vault_login_policies | default(omit) }}"

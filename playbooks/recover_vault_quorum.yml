@@ -18,7 +18,8 @@
   gather_facts: false
   tasks:
     - name: Check the variables
-      custodes.security_dr._check_selection:
+      custodes.security_dr._call:
+        on_controller: inputs.selection.check
         playbook: recover_vault_quorum
         any_host_in: []
         allow_tags: true
@@ -34,7 +35,8 @@
         __active_site_alone: true
 
     - name: Check the selected hosts of the active site
-      custodes.security_dr._check_selection:
+      custodes.security_dr._call:
+        on_controller: inputs.selection.check
         playbook: recover_vault_quorum
         needs_nodes: true
         any_host_in: [localhost]

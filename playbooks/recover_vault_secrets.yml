@@ -13,7 +13,8 @@
   gather_facts: false
   tasks:
     - name: Check the hosts, the tags and the variables
-      custodes.security_dr._check_selection:
+      custodes.security_dr._call:
+        on_controller: inputs.selection.check
         playbook: recover_vault_secrets
         any_host_in: ["{{ vault_secrets_host | default('localhost') }}"]
       delegate_to: localhost
@@ -39,18 +40,18 @@
 
 - name: Restore single objects from a snapshot
   # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
-  hosts: "{{ vault_secrets_host | default(hostvars['localhost'].vault_secrets_host) | default('localhost') | custodes.security_dr._hosts }}"
+  hosts: "{{ vault_secrets_host | default(hostvars['localhost'].vault_secrets_host) | default('localhost') | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
   gather_facts: false
   vars:
-    __vault_secrets_is_local: "{{ lookup('custodes.security_dr._is_controller') }}"
+    __vault_secrets_is_local: "{{ lookup('custodes.security_dr._call', 'hosts.play.is_controller') }}"
     __vault_secrets_configured: >-
-      {{ vault_secrets_store | default([]) | custodes.security_dr.stores('vault_secrets_store', controller=__vault_secrets_is_local)
-      or vault_recovery_store | default([]) | custodes.security_dr.stores('vault_recovery_store', controller=__vault_secrets_is_local)
-      or vault_store | default([]) | custodes.security_dr.stores('vault_store', controller=__vault_secrets_is_local) }}
+      {{ vault_secrets_store | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_secrets_store', controller=__vault_secrets_is_local)
+      or vault_recovery_store | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_recovery_store', controller=__vault_secrets_is_local)
+      or vault_store | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_store', controller=__vault_secrets_is_local) }}
     __vault_secrets_source: >-
       {{ vault_secrets_snapshot | default(vault_secrets_since) | default('latest')
-      | custodes.security_dr.snapshot_source('vault_secrets_snapshot', __vault_secrets_configured, controller=__vault_secrets_is_local) }}
+      | custodes.security_dr._call('inputs.stores.snapshot_source', 'vault_secrets_snapshot', __vault_secrets_configured, controller=__vault_secrets_is_local) }}
     __vault_secrets_stores: "{{ __vault_secrets_source.stores }}"
     __vault_secrets_node: "{{ vault_secrets_node | default({}) }}"
     __vault_secrets_directory: >-
@@ -58,16 +59,16 @@
       else vault_secrets_directory | default('~/vault-secrets-recovery') }}
     __vault_secrets_live: >-
       {{ vault_secrets_vault | default({}) | combine(__vault_pod_route | default({}))
-      | custodes.security_dr.with_token(__vault_token.user_input | default(none)) }}
+      | custodes.security_dr._call('inputs.logins.with_token', __vault_token.user_input | default(none)) }}
     __vault_secrets_options: >-
-      {{ {'key_shares': vault_key_shares | default([]) | custodes.security_dr.key_shares('vault_key_shares')
+      {{ {'key_shares': vault_key_shares | default([]) | custodes.security_dr._call('inputs.logins.key_shares', 'vault_key_shares')
       or __vault_secrets_shares.key_shares | default([])}
       | combine(__vault_secrets_live, __vault_secrets_node) }}
     __vault_secrets_restores: "{{ not ansible_check_mode and __vault_secrets_comparison.restorable > 0 }}"
     __vault_secrets_files: "{{ __vault_sandbox.secrets_directory | default(__vault_secrets_directory) }}"
     __vault_secrets_place: "{{ __vault_sandbox.host | default(inventory_hostname) }}"
     __vault_secrets_defaults: >-
-      {{ __vault_secrets_options | custodes.security_dr.controller_connection if __vault_secrets_is_local else __vault_secrets_options }}
+      {{ __vault_secrets_options | custodes.security_dr._call('inputs.paths.controller_connection') if __vault_secrets_is_local else __vault_secrets_options }}
   tasks:
     - name: Rescue secrets without a cluster
       when: vault_secrets_to is defined
@@ -136,7 +137,8 @@
       register: __vault_secrets_comparison
 
     - name: Write the comparison as a page
-      custodes.security_dr.safe_file:
+      custodes.security_dr._call:
+        on_host: services.safe_files.ensure_file
         path: "{{ __vault_secrets_directory }}/comparison.html"
         content: "{{ __vault_secrets_comparison | custodes.security_dr.comparison_page | b64encode }}"
         mode: "0600"
@@ -183,7 +185,8 @@
 
       always:
         - name: Add the result to the page
-          custodes.security_dr.safe_file:
+          custodes.security_dr._call:
+            on_host: services.safe_files.ensure_file
             path: "{{ __vault_secrets_directory }}/comparison.html"
             content: "{{ __vault_secrets_comparison | combine({'restore': __vault_secrets_result}) | custodes.security_dr.comparison_page | b64encode }}"
             mode: "0600"

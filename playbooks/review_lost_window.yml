@@ -13,7 +13,8 @@
   gather_facts: false
   tasks:
     - name: Check the hosts, the tags and the variables
-      custodes.security_dr._check_selection:
+      custodes.security_dr._call:
+        on_controller: inputs.selection.check
         playbook: review_lost_window
         any_host_in: [localhost]
       delegate_to: localhost
@@ -57,8 +58,8 @@
       {{ vault_lost_window_sources if vault_lost_window_sources is defined else lookup('custodes.security_dr._audit_sources', 'sources') }}
     __vault_lost_window_page: "{{ __vault_lost_window_directory }}/lost-window.html"
     __vault_lost_window_vault: >-
-      {{ vault_lost_window_vault | default({}) | combine(__vault_pod_route | default({})) | custodes.security_dr.controller_connection
-      | custodes.security_dr.with_token(__vault_token.user_input | default(none)) }}
+      {{ vault_lost_window_vault | default({}) | combine(__vault_pod_route | default({})) | custodes.security_dr._call('inputs.paths.controller_connection')
+      | custodes.security_dr._call('inputs.logins.with_token', __vault_token.user_input | default(none)) }}
   module_defaults:
     group/custodes.security_dr.vault: >-
       {{ __vault_lost_window_vault | combine(vault_protect_previous_auth[__vault_kit_login.position] if __vault_kit_login.position is defined else {}) }}
@@ -99,7 +100,7 @@
     - name: Compare the audit log with the restored cluster # noqa: jinja[spacing]
       custodes.security_dr.vault_lost_window_review:
         sources: >-
-          {{ __vault_lost_window_sources | custodes.security_dr.controller_connection(environment=false) | custodes.security_dr._operator_path }}
+          {{ __vault_lost_window_sources | custodes.security_dr._call('inputs.paths.controller_connection', environment=false) | custodes.security_dr._call('inputs.paths.operator_path') }}
         recovery: "{{ omit if __vault_lost_window_has_times else __vault_lost_window_recovery }}"
         failover: "{{ omit if __vault_lost_window_has_times or vault_lost_window_recovery is defined else __vault_lost_window_failover }}"
         start: "{{ vault_lost_window_start | default(omit) }}"
@@ -114,7 +115,8 @@
       register: __vault_lost_window_review
 
     - name: Write the review as a page
-      custodes.security_dr.safe_file:
+      custodes.security_dr._call:
+        on_host: services.safe_files.ensure_file
         path: "{{ __vault_lost_window_page }}"
         content: "{{ __vault_lost_window_review | custodes.security_dr.lost_window_page | b64encode }}"
         mode: "0600"
@@ -143,7 +145,8 @@
 
       always:
         - name: Update the page
-          custodes.security_dr.safe_file:
+          custodes.security_dr._call:
+            on_host: services.safe_files.ensure_file
             path: "{{ __vault_lost_window_page }}"
             content: "{{ __vault_lost_window_repair | custodes.security_dr.lost_window_page | b64encode }}"
             mode: "0600"

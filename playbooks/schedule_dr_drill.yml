@@ -13,7 +13,8 @@
   gather_facts: false
   tasks:
     - name: Check the hosts, the tags and the variables
-      custodes.security_dr._check_selection:
+      custodes.security_dr._call:
+        on_controller: inputs.selection.check
         playbook: schedule_dr_drill
         any_host_in: ["{{ dr_drill_schedule_hosts | default('dr_drill_controller') }}"]
       delegate_to: localhost
@@ -23,7 +24,7 @@
 
 - name: Schedule the weekly rehearsal
   # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
-  hosts: "{{ dr_drill_schedule_hosts | default(hostvars['localhost'].dr_drill_schedule_hosts) | default('dr_drill_controller') | custodes.security_dr._hosts }}"
+  hosts: "{{ dr_drill_schedule_hosts | default(hostvars['localhost'].dr_drill_schedule_hosts) | default('dr_drill_controller') | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false

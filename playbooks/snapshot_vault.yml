@@ -11,7 +11,8 @@
   gather_facts: false
   tasks:
     - name: Check the hosts, the tags and the variables
-      custodes.security_dr._check_selection:
+      custodes.security_dr._call:
+        on_controller: inputs.selection.check
         playbook: snapshot_vault
         any_host_in: [localhost]
       delegate_to: localhost
@@ -32,23 +33,23 @@
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
     __vault_snapshot_hosts: "{{ groups[hostvars['localhost'].__vault_sites.group | default('vault')] | default([]) }}"
     __vault_snapshot_pod_urls: "{{ __vault_snapshot_pods.pods | default([]) | map(attribute='url') | list }}"
-    __vault_snapshot_addr: "{{ lookup('custodes.security_dr._vault_default', 'url') }}"
+    __vault_snapshot_addr: "{{ lookup('custodes.security_dr._call', 'inputs.logins.vault_default', 'url') }}"
     __vault_snapshot_nodes: >-
       {{ vault_snapshot_nodes | default(__vault_snapshot_pod_urls or __vault_snapshot_hosts | map('extract', hostvars, 'vault_api_addr') | list
       or [__vault_snapshot_addr] | select | list) }}
     __vault_snapshot_connection:
       ca_cert: >-
-        {{ vault_snapshot_ca_cert | default(lookup('custodes.security_dr._vault_default', 'ca_cert'), true)
+        {{ vault_snapshot_ca_cert | default(lookup('custodes.security_dr._call', 'inputs.logins.vault_default', 'ca_cert'), true)
         | custodes.security_dr.controller_path | default(omit, true) }}
       cert_auth_public_key: >-
-        {{ lookup('custodes.security_dr._vault_default', 'cert_auth_public_key') | custodes.security_dr.controller_path | default(omit, true) }}
+        {{ lookup('custodes.security_dr._call', 'inputs.logins.vault_default', 'cert_auth_public_key') | custodes.security_dr.controller_path | default(omit, true) }}
       cert_auth_private_key: >-
-        {{ lookup('custodes.security_dr._vault_default', 'cert_auth_private_key') | custodes.security_dr.controller_path | default(omit, true) }}
+        {{ lookup('custodes.security_dr._call', 'inputs.logins.vault_default', 'cert_auth_private_key') | custodes.security_dr.controller_path | default(omit, true) }}
       tls_server_name: "{{ vault_recovery_tls_server_name | default(omit, true) }}"
       resolve: "{{ vault_recovery_resolve | default(omit, true) }}"
       kubernetes: "{{ vault_recovery_kubernetes | default({}) | custodes.security_dr._pods(vault_kubernetes | default('')) | default(omit, true) }}"
     __vault_snapshot_options: >-
-      {{ __vault_snapshot_connection | combine(vault_snapshot_auth | default({}) | custodes.security_dr.controller_connection(environment=false)) }}
+      {{ __vault_snapshot_connection | combine(vault_snapshot_auth | default({}) | custodes.security_dr._call('inputs.paths.controller_connection', environment=false)) }}
   module_defaults:
     group/custodes.security_dr.vault: "{{ __vault_snapshot_options }}"
   tasks:

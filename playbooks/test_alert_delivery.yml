@@ -26,7 +26,8 @@
     __alert_delivery_hosts: "{{ 'localhost' if __alert_delivery_in_pods | bool else __alert_delivery_group or __alert_delivery_finder }}"
   tasks:
     - name: Check the hosts, the tags and the variables
-      custodes.security_dr._check_selection:
+      custodes.security_dr._call:
+        on_controller: inputs.selection.check
         playbook: test_alert_delivery
         any_host_in:
           - "{{ __alert_delivery_hosts }}"
@@ -36,7 +37,7 @@
       tags: always
 
 - name: Test the delivery from each Alertmanager
-  hosts: "{{ __alert_delivery_hosts | custodes.security_dr._hosts }}"
+  hosts: "{{ __alert_delivery_hosts | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
   gather_facts: false
   vars:
@@ -89,12 +90,11 @@
       when: not ansible_check_mode
       block:
         - name: Ask for confirmation
-          custodes.security_dr._report:
-            risk:
-              name: test_page
-              text: Each instance sends one test alert for each planned receiver. This pages people.
-              variable: alert_delivery_confirm
-              is_purpose: true
+          custodes.security_dr._call:
+            on_controller: terminal.remarks.confirm
+            name: test_page
+            text: Each instance sends one test alert for each planned receiver. This pages people.
+            variable: alert_delivery_confirm
           when: not alert_delivery_confirm | default(false) | bool
 
         - name: Send a test alert to each receiver

@@ -14,7 +14,8 @@
   gather_facts: false
   tasks:
     - name: Check the hosts, the tags and the variables
-      custodes.security_dr._check_selection:
+      custodes.security_dr._call:
+        on_controller: inputs.selection.check
         playbook: verify_drill_records
         any_host_in: [localhost]
       delegate_to: localhost
@@ -29,7 +30,7 @@
   vars:
     # Resolve a relative path against the working directory. By default, Ansible would use the playbook directory.
     __dr_drill_directory: "{{ dr_drill_records | default('dr-drills') | custodes.security_dr.controller_path }}"
-    __dr_drill_known_sha256: "{{ dr_drill_known_sha256 | default(lookup('custodes.security_dr.renamed', 'dr_drill_known_sha256')) }}"
+    __dr_drill_known_sha256: "{{ dr_drill_known_sha256 | default(none) }}"
     __dr_drill_kit_signer: {method: ssh, key: dr-drill, allowed_signers: dr-drill-key/allowed_signers}
     __dr_drill_default_signer: "{{ __dr_drill_kit_signer if __kit_entry_point is defined and not dr_drill_signature | default({}) else {} }}"
     __dr_drill_signer: "{{ dr_drill_verify_signature | default(__dr_drill_default_signer) }}"
@@ -52,7 +53,7 @@
         state: verified
         allowed_signers: "{{ __dr_drill_signer.allowed_signers | default('') | custodes.security_dr.controller_path | default(omit, true) }}"
       module_defaults:
-        custodes.security_dr.drill_signature: "{{ __dr_drill_signer | custodes.security_dr.controller_connection }}"
+        custodes.security_dr.drill_signature: "{{ __dr_drill_signer | custodes.security_dr._call('inputs.paths.controller_connection') }}"
       register: __dr_drill_signatures
       when: __dr_drill_signer | length > 0
 

@@ -8,8 +8,8 @@
   gather_facts: false
   tasks:
     - name: Report the open points and the notes
-      custodes.security_dr._report:
-        end: job
+      custodes.security_dr._call:
+        on_controller: terminal.remarks.end_job
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
       tags: always

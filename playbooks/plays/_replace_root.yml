@@ -10,7 +10,7 @@
   vars: &controller
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
   module_defaults: &connection
-    group/custodes.security_dr.vault: "{{ ca_rotation_vault | default({}) | custodes.security_dr._operator_path | custodes.security_dr.controller_connection }}"
+    group/custodes.security_dr.vault: "{{ ca_rotation_vault | default({}) | custodes.security_dr._call('inputs.paths.operator_path') | custodes.security_dr._call('inputs.paths.controller_connection') }}"
   tasks:
     - name: Ask for the token in a recovery kit
       ansible.builtin.import_tasks: ../tasks/ask_token.yml
@@ -21,7 +21,7 @@
         tasks_from: preflight
 
 - name: Step 2 - Find the users of the old root
-  hosts: "{{ hostvars['localhost'].__ca_rotation.plays.search | default('!all') | custodes.security_dr._hosts }}"
+  hosts: "{{ hostvars['localhost'].__ca_rotation.plays.search | default('!all') | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
   become: true
   # The operator's variables and tasks may use facts. Without a new root, the run only lists the users.
@@ -46,7 +46,7 @@
         tasks_from: prepare
 
 - name: Step 4 - Trust the new root on every host
-  hosts: "{{ hostvars['localhost'].__ca_rotation.plays.trust | default('!all') | custodes.security_dr._hosts }}"
+  hosts: "{{ hostvars['localhost'].__ca_rotation.plays.trust | default('!all') | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false
@@ -58,7 +58,7 @@
         tasks_from: trust
 
 - name: Step 5 - Sign with the new root
-  hosts: "{{ hostvars['localhost'].__ca_rotation.plays.controller | default('!all') | custodes.security_dr._hosts }}"
+  hosts: "{{ hostvars['localhost'].__ca_rotation.plays.controller | default('!all') | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
   connection: local
   gather_facts: false
@@ -71,7 +71,7 @@
         tasks_from: activate
 
 - name: Step 6 - Update the CA files after the operator's activation tasks
-  hosts: "{{ hostvars['localhost'].__ca_rotation.plays.trust_again | default('!all') | custodes.security_dr._hosts }}"
+  hosts: "{{ hostvars['localhost'].__ca_rotation.plays.trust_again | default('!all') | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false
@@ -83,7 +83,7 @@
         tasks_from: update_files
 
 - name: Step 7 - Check the certificates that the CA issues
-  hosts: "{{ hostvars['localhost'].__ca_rotation.plays.controller | default('!all') | custodes.security_dr._hosts }}"
+  hosts: "{{ hostvars['localhost'].__ca_rotation.plays.controller | default('!all') | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
   connection: local
   gather_facts: false
@@ -96,7 +96,7 @@
         tasks_from: check_signing
 
 - name: Step 8 - Reissue the host certificates
-  hosts: "{{ hostvars['localhost'].__ca_rotation.plays.renew | default('!all') | custodes.security_dr._hosts }}"
+  hosts: "{{ hostvars['localhost'].__ca_rotation.plays.renew | default('!all') | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false
@@ -109,7 +109,7 @@
         tasks_from: reissue
 
 - name: Step 9 - Reissue the certificates in Kubernetes
-  hosts: "{{ hostvars['localhost'].__ca_rotation.plays.controller | default('!all') | custodes.security_dr._hosts }}"
+  hosts: "{{ hostvars['localhost'].__ca_rotation.plays.controller | default('!all') | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
   connection: local
   gather_facts: false
@@ -122,7 +122,7 @@
         tasks_from: cert_manager
 
 - name: Step 10 - Find the remaining users of the old root
-  hosts: "{{ hostvars['localhost'].__ca_rotation.plays.search_again | default('!all') | custodes.security_dr._hosts }}"
+  hosts: "{{ hostvars['localhost'].__ca_rotation.plays.search_again | default('!all') | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false
@@ -134,7 +134,7 @@
         tasks_from: search_again
 
 - name: Step 11 - Verify every server
-  hosts: "{{ hostvars['localhost'].__ca_rotation.plays.controller | default('!all') | custodes.security_dr._hosts }}"
+  hosts: "{{ hostvars['localhost'].__ca_rotation.plays.controller | default('!all') | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
   connection: local
   gather_facts: false
@@ -147,7 +147,7 @@
         tasks_from: verify
 
 - name: Step 12 - Remove the retired root from every host
-  hosts: "{{ hostvars['localhost'].__ca_rotation_verified.plays.remove | default('!all') | custodes.security_dr._hosts }}"
+  hosts: "{{ hostvars['localhost'].__ca_rotation_verified.plays.remove | default('!all') | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false
@@ -159,7 +159,7 @@
         tasks_from: remove_root
 
 - name: Step 13 - Verify every server after the retirement
-  hosts: "{{ hostvars['localhost'].__ca_rotation_verified.plays.controller | default('!all') | custodes.security_dr._hosts }}"
+  hosts: "{{ hostvars['localhost'].__ca_rotation_verified.plays.controller | default('!all') | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
   connection: local
   gather_facts: false

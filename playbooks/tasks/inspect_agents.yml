@@ -3,7 +3,7 @@
   custodes.security_dr.vault_protection_host_info:
     name: "{{ vault_snapshot_name | default(vault_protect_agent.variables.vault_snapshot_name) | default('') }}"
     service: "{{ vault_recovery_service | default(omit, true) }}"
-    port: "{{ vault_api_addr | default('') | custodes.security_dr.server_address | urlsplit('port') | default(omit, true) }}"
+    port: "{{ vault_api_addr | default('') | custodes.security_dr._call('inputs.texts.server_address') | urlsplit('port') | default(omit, true) }}"
   become: true
   register: __assess_agent
   # The result has secrets. Without it, the assessment reports that no store is known.
@@ -12,5 +12,5 @@
   ignore_unreachable: true
   vars:
     __assess_backup_hosts: >-
-      {{ q('ansible.builtin.inventory_hostnames', vault_snapshot_hosts | default([]) | custodes.security_dr._hosts | join(',') or '!all') }}
+      {{ q('ansible.builtin.inventory_hostnames', vault_snapshot_hosts | default([]) | custodes.security_dr._call('inputs.hosts.patterns') | join(',') or '!all') }}
   when: group_names | intersect(['vault', 'vault_site_b']) | length > 0 or inventory_hostname in __assess_backup_hosts

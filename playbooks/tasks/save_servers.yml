@@ -39,7 +39,7 @@
       custodes.security_dr._vault_kit_servers:
         hosts: "{{ __save_servers_nodes }}"
       register: __save_servers_written
-      when: lookup('custodes.security_dr._is_controller')
+      when: lookup('custodes.security_dr._call', 'hosts.play.is_controller')
 
     - name: Record in the store which cluster the kit describes
       custodes.security_dr._bundled:

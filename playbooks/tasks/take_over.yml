@@ -37,7 +37,7 @@
         step: prepare
       register: __vault_takeover_prepared
       no_log: true
-      when: lookup('custodes.security_dr._is_controller')
+      when: lookup('custodes.security_dr._call', 'hosts.play.is_controller')
 
     - name: Install the Python packages with pip
       ansible.builtin.include_role:
@@ -67,4 +67,4 @@
   custodes.security_dr._vault_takeover:
     step: report
   register: __vault_takeover_result
-  when: lookup('custodes.security_dr._is_controller')
+  when: lookup('custodes.security_dr._call', 'hosts.play.is_controller')

@@ -11,8 +11,8 @@ from typing import Any
 
 from ansible.errors import AnsibleFilterError
 from ansible_collections.custodes.security_dr.plugins.filter._pods import pods
-from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths import controller_connection
 
 DOCUMENTATION = r"""
 name: _pod_route

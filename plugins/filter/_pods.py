@@ -8,11 +8,11 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.filter.controller_kubeconfig import controller_kubeconfig
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.selection import (
     VARIABLES,
     select_pods,
 )
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths import controller_kubeconfig
 
 DOCUMENTATION = r"""
 name: _pods

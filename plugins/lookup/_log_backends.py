@@ -51,7 +51,6 @@ from functools import partial
 from typing import Any
 
 from ansible.plugins.lookup import LookupBase
-from ansible_collections.custodes.security_dr.plugins.filter._operator_path import operator_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.access import ALIASES, Access
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host import ca_files
@@ -60,6 +59,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core 
     is_controller,
     to_plain,
 )
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths import operator_path
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.logs.searches import find_shared_search
 
 _LISTS: dict[str, Callable[[Access], Any]] = {

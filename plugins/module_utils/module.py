@@ -21,7 +21,8 @@ from .base.hiding.redaction import (
     PRIVATE,
     Redactor,
     describe_options,
-    iter_private_values,
+    is_private,
+    iter_values,
     list_named_secrets,
     list_values,
     mask_values,
@@ -146,13 +147,14 @@ def register_secrets(secrets: Iterable[str]) -> None:
 
 
 def _unwrap(options: dict[str, Any]) -> dict[str, Any]:
-    """Return the options of this module and those of Ansible, even if they come from _bundled or from a pipe."""
-    if options and options_pipe.OPTION in options:
-        own = options_pipe.read_options(options[options_pipe.OPTION])
-    elif options and options.keys() >= {"module_options", "bundle"}:
-        own = options["module_options"]
-    else:
+    """Return the options of this module and those of Ansible, even if they come through the door or from a pipe."""
+    if not options:
         return options
+    own = options["arguments"] if options.keys() >= {"on_host", "code"} else options
+    if options.keys() >= {"module_options", "bundle"}:
+        own = options["module_options"]
+    if options_pipe.OPTION in own:
+        own = options_pipe.read_options(own[options_pipe.OPTION])
     of_ansible = {name: value for name, value in options.items() if name.startswith("_")}
     return {**own, **of_ansible}
 
@@ -200,6 +202,7 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         **kwargs: Any,
     ) -> None:
         self._earlier_keys = earlier_keys or {}
+        self.no_log_values: set[str]
         shared_spec = {**(CONNECTION_SPEC if vault else {}), **(AUTH_SPEC if login and vault else {})}
         self._is_inspected = False
         self._params: dict[str, Any] = {}
@@ -251,8 +254,8 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         options.pop(ACCEPTED_OPTION, None)
         self._is_inspected = True
         # Only `params` has the fallbacks from the environment, and the converted stores.
-        private = list(iter_private_values(self.argument_spec, options))
-        private += iter_private_values(self.argument_spec, self.params)
+        private = list(iter_values(self.argument_spec, options, is_private))
+        private += iter_values(self.argument_spec, self.params, is_private)
         self.no_log_values.update(list_values(private))
         register_secrets(secret for value in private for secret in list_named_secrets(value))
         # Escaping changes a secret that has control characters. The escaped form must be masked too.
@@ -312,7 +315,7 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         super().fail_json(**self._prepare_result({**kwargs, "msg": escape_message(msg)}))
 
     def report(self, *remarks: Remark) -> None:
-        """Add open points and notes to the result. meta/runtime.yml must give such a module one of our actions."""
+        """Add open points and notes to the result. meta/runtime.yml must route such a module to `_call`."""
         self._remarks += remarks
 
     @property
@@ -328,8 +331,21 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         """Fail if hvac is missing. A module calls this method if only some of its options need Vault."""
         from .vault_api.client import HVAC_IMPORT_ERROR  # noqa: PLC0415
 
-        if HVAC_IMPORT_ERROR is not None:
-            self.fail_json(msg=missing_required_lib("hvac"), exception=str(HVAC_IMPORT_ERROR))
+        self.require_library("hvac", HVAC_IMPORT_ERROR)
+
+    def require_library(self, name: str, import_error: object) -> None:
+        """Fail with Ansible's message for a missing library, unless `import_error` is None."""
+        if import_error is not None:
+            self.fail_json(msg=missing_required_lib(name), exception=str(import_error))
+
+    def mask_only(self, secrets: Iterable[str]) -> None:
+        """Mask these values in the result, instead of all values of the secret and private options."""
+        self.no_log_values = set(secrets)
+
+    @property
+    def diff_mode(self) -> bool:
+        """Whether the result should have a ``diff``."""
+        return bool(self._diff)
 
     def connection(self, url: str | None = None) -> Connection:
         """Return the connection settings. If `url` is given, it overrides the url option. Raises VaultConfigError."""
@@ -370,6 +386,16 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
             return 127, ""
         code, out, err = self.run_command([program, *command[1:]])
         return code, out + err
+
+    def run_with(self, command: Sequence[str], environment: Mapping[str, str]) -> tuple[int, str, str]:
+        """Run a program with further variables. Return its exit code (127 if it cannot start), stdout and stderr."""
+        try:
+            code, out, err = self.run_command(
+                list(command), environ_update=environment, handle_exceptions=False, expand_user_and_vars=False
+            )
+        except OSError as error:
+            return 127, "", f"{command[0]}: {error.strerror}"
+        return code, out, err
 
     def run(self, action: Callable[[], Mapping[str, Any]]) -> None:
         """Run the action and exit with its result. Report a CustodesError as a module failure."""

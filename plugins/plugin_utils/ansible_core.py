@@ -9,7 +9,7 @@ Ansible marks what a task returns. `to_plain` drops the marks, so never give its
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from functools import partial
 from typing import Any
@@ -31,6 +31,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks 
     load_risk,
 )
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
+
+Result = dict[str, Any]
 
 OLDEST = "2.16"
 _FIELDS_OF_FAILURE = ("failed", "msg", "error_type", "exception")
@@ -92,13 +94,29 @@ class Action(ActionBase):  # type: ignore[misc]
         task_vars: dict[str, Any] | None = None,
         **kwargs: Any,
     ) -> dict[str, Any]:
-        """Run a module, ask about the risks at which it stops, and keep its remarks for the result of the run."""
-        variables = task_vars or {}
+        def execute(options: Mapping[str, Any]) -> Result:
+            is_repeated = ACCEPTED_OPTION in options
+            if is_repeated:
+                options = {**self.repeat_options(given), ACCEPTED_OPTION: options[ACCEPTED_OPTION]}
+            return self.execute_plainly(module_name, options, task_vars or {}, **kwargs)
+
+        given = self._task.args if module_args is None else module_args
+        return self.run_with_consent(execute, given, task_vars or {})
+
+    def execute_plainly(
+        self, name: str | None, options: Mapping[str, Any], variables: dict[str, Any], **kwargs: Any
+    ) -> Result:
+        """Run a module once, as Ansible's own action does."""
+        result: Result = unpack_names(super()._execute_module(name, dict(options), task_vars=variables, **kwargs))
+        return result
+
+    def run_with_consent(
+        self, execute: Callable[[Mapping[str, Any]], Result], options: Mapping[str, Any], variables: Mapping[str, Any]
+    ) -> Result:
+        """Run code on a host, ask about the risks at which it stops, and keep its remarks for the result of the run."""
         host = name_host(variables, self._task.delegate_to)
-        execute = partial(super()._execute_module, module_name, task_vars=task_vars, **kwargs)
-        options = self._task.args if module_args is None else module_args
         accepted: list[str] = []
-        result: dict[str, Any] = unpack_names(execute(module_args))
+        result = execute(options)
         while result.get("failed") and (risks := list(map(load_risk, to_plain(result.get(RISKS, []))))):
             if all(risk.name in accepted for risk in risks):
                 break
@@ -107,7 +125,7 @@ class Action(ActionBase):  # type: ignore[misc]
             except CustodesError as error:
                 return {"failed": True, "msg": str(error), "error_type": type(error).__name__}
             accepted += [risk.name for risk in risks]
-            result = unpack_names(execute({**self.repeat_options(options), ACCEPTED_OPTION: accepted}))
+            result = execute({**options, ACCEPTED_OPTION: accepted})
         is_concluded_later = run_state.is_in_job() or variables.get("ansible_collection_name") == COLLECTION
         if result.get("error_type") == OPEN_POINTS:
             if not is_concluded_later:
@@ -185,7 +203,8 @@ def evaluate(templar: template.Templar, expression: str, **texts: str) -> Any:
 
 def match_hosts(templar: template.Templar, pattern: str) -> list[str]:
     """Return the matching hosts of the whole inventory. Only this lookup is a public interface to host patterns."""
-    expression = "q('ansible.builtin.inventory_hostnames', *pattern | custodes.security_dr._hosts)"
+    patterns = "pattern | custodes.security_dr._call('inputs.hosts.patterns')"
+    expression = f"q('ansible.builtin.inventory_hostnames', *{patterns})"
     return list(evaluate(templar, expression, pattern=pattern))
 
 

@@ -19,7 +19,7 @@ ADVISE = """
   gather_facts: false
   tasks:
     - set_fact: {lacks: "{{ lookup('custodes.security_dr._audit_sources', 'kit_advice') }}"}
-    - custodes.security_dr._report: {end: job}
+    - custodes.security_dr._call: {on_controller: terminal.remarks.end_job}
 """
 
 

@@ -31,9 +31,15 @@ def work():
 
 module.run(work)
 """
-ROUTING = {"plugin_routing": {"modules": {"work": {"action_plugin": "custodes.security_dr.internal._reporting"}}}}
-BEGIN = {"custodes.security_dr._check_selection": {"playbook": "snapshot_vault", "any_host_in": ["all"]}}
-END = {"custodes.security_dr._report": {"end": "job"}, "run_once": True}
+ROUTING = {"plugin_routing": {"modules": {"work": {"action_plugin": "custodes.security_dr._call"}}}}
+BEGIN = {
+    "custodes.security_dr._call": {
+        "on_controller": "inputs.selection.check",
+        "playbook": "snapshot_vault",
+        "any_host_in": ["all"],
+    }
+}
+END = {"custodes.security_dr._call": {"on_controller": "terminal.remarks.end_job"}, "run_once": True}
 FAIL = {"ansible.builtin.fail": {}}
 COMMAND = "ansible-playbook -i a,b -c local play.yml"
 

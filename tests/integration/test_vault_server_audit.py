@@ -21,7 +21,7 @@ def test_the_device_is_enabled_or_an_open_point(lab, tmp_path):
     tasks = [
         {"ansible.builtin.set_fact": {"__vault_server_outdated": False}},
         {"ansible.builtin.include_role": {"name": "custodes.security_dr.vault_server", "tasks_from": "verify"}},
-        {"custodes.security_dr._report": {"end": "job"}, "run_once": True},
+        {"custodes.security_dr._call": {"on_controller": "terminal.remarks.end_job"}, "run_once": True},
     ]
     variables = {"vault_server_audit_file": str(audit_file), "vault_server_ca_cert": str(cluster.ca_file)}
     inventory, play = tmp_path / "inventory.json", tmp_path / "play.json"

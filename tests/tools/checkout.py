@@ -20,16 +20,12 @@ ROOT = Path(__file__).resolve().parents[2]
 
 
 def role_defaults(role):
-    """Return the defaults of a role. They have the values that they get without earlier names, vault_rpo and groups."""
+    """Return the defaults of a role. They have the values that they get without vault_rpo and groups."""
     defaults = yaml.safe_load((ROOT / "roles" / role / "defaults" / "main.yml").read_text())
     for name, value in defaults.items():
-        if match := re.fullmatch(
-            rf"{{{{ lookup\('custodes.security_dr.renamed', '{name}', default=(.*)\) }}}}", str(value)
-        ):
-            defaults[name] = ast.literal_eval(re.sub(r"^__\S+ \| default", "", match[1]))
-        elif match := re.fullmatch(r"{{ vault_rpo \| default\((\d+), true\) }}", str(value)):
+        if match := re.fullmatch(r"{{ vault_rpo \| default\((\d+), true\) }}", str(value)):
             defaults[name] = int(match[1])
-        elif match := re.fullmatch(r"{{ __\w+_derived\.[\w.]+ \| default\(([^_]*)\) }}", str(value)):
+        elif match := re.fullmatch(r"{{ __\w+_(?:derived|defaults)\.[\w.]+ \| default\(([^_]*)\) }}", str(value)):
             defaults[name] = ast.literal_eval(match[1])
         elif value == "{{ __fluent_bit_default_inputs }}":
             template = yaml.safe_load((ROOT / "roles" / role / "vars" / "main.yml").read_text())[value.strip("{} ")]

@@ -4,7 +4,7 @@
 """The kubeconfig of a StatefulSet is relative to the operator's directory."""
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.filter.controller_kubeconfig import controller_kubeconfig
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths import controller_kubeconfig
 
 
 @pytest.mark.parametrize(

@@ -16,12 +16,12 @@ import pytest
 import yaml
 from ansible.module_utils.common.parameters import PASS_VARS
 from ansible.module_utils.testing import patch_module_args
-from ansible_collections.custodes.security_dr.plugins.filter.hide_secrets import hide_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ServiceError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding import redaction
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import fault, fault_commands
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.services.desired_state import DesiredState
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.secrets import hide_secrets
 from unit.planted_secrets import SECRET
 from unit.test_secrets_stay_hidden import run
 from unit.test_task_paths import load_tasks

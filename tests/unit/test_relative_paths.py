@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 import yaml
 from ansible_collections.custodes.security_dr.plugins.action.internal._vault_sandboxed import settle_diff
-from ansible_collections.custodes.security_dr.plugins.filter._operator_path import operator_path
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths import operator_path
 from jinja2 import Environment, nodes
 from tools.checkout import find_plugins
 from unit.test_task_paths import ROOT, load_tasks, walk
@@ -167,7 +167,7 @@ def test_only_a_file_of_the_users_own_playbook_comes_first(variables, tmp_path, 
     for file in map(Path, (expected, other)):
         file.parent.mkdir(parents=True, exist_ok=True)
         file.touch()
-    assert operator_path(variables, Path(expected).name, folder) == str(tmp_path / expected)
+    assert operator_path(Path(expected).name, folder, variables=variables) == str(tmp_path / expected)
 
 
 @pytest.mark.parametrize(
@@ -178,7 +178,7 @@ def test_only_a_file_of_the_users_own_playbook_comes_first(variables, tmp_path, 
     ],
 )
 def test_other_values_stay(variables, value):
-    assert operator_path(variables, value) == value
+    assert operator_path(value, variables=variables) == value
 
 
 def test_the_paths_in_options_are_resolved(variables, tmp_path):
@@ -188,5 +188,5 @@ def test_the_paths_in_options_are_resolved(variables, tmp_path):
             {"type": "audit_file", "url": path, "vault_binary": path, "read_only_paths": [path]},
         ]
 
-    assert operator_path(variables, build("./a")) == build(f"{tmp_path}/a")
+    assert operator_path(build("./a"), variables=variables) == build(f"{tmp_path}/a")
     assert settle_diff({"old": "./a.snap", "new": "latest"}) == {"old": f"{tmp_path}/a.snap", "new": "latest"}

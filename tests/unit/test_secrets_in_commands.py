@@ -13,7 +13,6 @@ import pytest
 import yaml
 from ansible.errors import AnsibleConnectionFailure
 from ansible_collections.custodes.security_dr.plugins.action.internal import hidden_command
-from ansible_collections.custodes.security_dr.plugins.filter.hide_secrets import hide_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError, VaultConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import find_inline_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.signature import SshSigner
@@ -26,6 +25,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.e
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.failures import describe_proxy
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.server_log import hide_in_server_error
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.secrets import hide_secrets
 from unit.detection.excerpts import extract_lines
 
 SHARE = "SesameXyZAbCdEfGhIjKlMnOpQrStUvWxYz012345678"

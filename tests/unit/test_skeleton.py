@@ -39,7 +39,7 @@ def python_files(*directories: str) -> list[Path]:
 MODULES = python_files("plugins/modules")
 MODULE_FILES = find_plugins("modules")
 MODULE_UTILS = python_files("plugins/module_utils")
-PLAYBOOKS = sorted(path for path in (ROOT / "playbooks").glob("*.yml") if not path.is_symlink())
+PLAYBOOKS = sorted(path for path in (ROOT / "playbooks").glob("*.yml"))
 
 each_module = pytest.mark.parametrize("module", MODULES, ids=lambda path: path.stem)
 
@@ -172,9 +172,7 @@ def test_examples_are_valid_tasks(module: Path) -> None:
                 task_options
             )
             assert not missing_options, f"{name} needs {missing_options}"
-    # No task names these actions. meta/runtime.yml selects them.
-    if module.stem not in ("_piped_options", "_reporting"):
-        assert f"{COLLECTION}.{module.stem}" in used_modules
+    assert f"{COLLECTION}.{module.stem}" in used_modules
 
 
 @pytest.mark.slow
@@ -326,22 +324,6 @@ def test_private_variables_are_defined() -> None:
     # __param_target is a label of Prometheus, and __value is a variable of Grafana.
     set_elsewhere = {"__param_target", "__value", "__kit_entry_point"}
     assert set(re.findall(r"\b__[a-z]\w+[a-z]\b", text)) - defined - set_elsewhere == set()
-
-
-def test_each_private_module_of_a_task_has_an_action() -> None:
-    """See the comment in meta/runtime.yml."""
-    text = "".join(file.read_text() for name in ("roles", "playbooks") for file in (ROOT / name).rglob("*.yml"))
-    routing = yaml.safe_load((ROOT / "meta/runtime.yml").read_text())["plugin_routing"]["modules"]
-    actions = set(find_plugins("action"))
-    actions |= {name.removeprefix("internal.") for name, route in routing.items() if "action_plugin" in route}
-    assert set(re.findall(r"custodes\.security_dr\.(_\w+):", text)) - actions == set()
-
-
-@pytest.mark.parametrize("kind", ["modules", "action"])
-def test_each_internal_plugin_has_a_redirect(kind: str) -> None:
-    routing = yaml.safe_load((ROOT / "meta/runtime.yml").read_text())["plugin_routing"][kind]
-    redirects = {name for name, route in routing.items() if route.get("redirect") == f"{COLLECTION}.internal.{name}"}
-    assert redirects == {path.stem for path in python_files(f"plugins/{kind}/internal")}
 
 
 @pytest.mark.slow

@@ -14,7 +14,6 @@ from pathlib import Path
 from typing import Any
 
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.filter._operator_path import operator_path
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import check_unused
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import parse_start
@@ -44,6 +43,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core 
     is_controller,
     to_plain,
 )
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths import operator_path
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.variables import START, Reader
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.logs.proof_hosts import TaskHosts
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.reports import (

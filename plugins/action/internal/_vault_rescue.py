@@ -15,9 +15,7 @@ from typing import Any
 
 from ansible.errors import AnsibleError
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.filter._operator_path import operator_path
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
-from ansible_collections.custodes.security_dr.plugins.filter.snapshot_source import snapshot_source
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     ConfigError,
     CustodesError,
@@ -52,6 +50,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.log
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import parse_key_shares
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, is_controller
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths import operator_path
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.stores import snapshot_source
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox import restore_input
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.prompts import ask
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.share_questions import ask_key_shares
@@ -131,7 +131,7 @@ def _read_node(task_vars: Options, variables: Options) -> NodeOptions:
     options["vault_binary"] = variables.get("vault_binary") or options.get("vault_binary")
     options["key_shares"] = parse_key_shares(options.get("key_shares") or variables.get("vault_key_shares"))
     namespace = variables.get("vault_secrets_vault", {}).get("namespace") or read_option(os.environ, "namespace")
-    return restore_input.read_node({"namespace": namespace, **operator_path(task_vars, options)})
+    return restore_input.read_node({"namespace": namespace, **operator_path(options, variables=task_vars)})
 
 
 def _require_sandbox() -> None:

@@ -18,7 +18,6 @@ from typing import Any
 
 from ansible.errors import AnsibleError
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.filter._operator_path import operator_path
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.paths import make_directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, EscrowError
@@ -68,6 +67,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core 
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.door.in_process import mask_result, validate_options
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.door.pipe import PipingAction
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.hosts.uploads import uploaded
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths import operator_path
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.ssh_hosts import allow_ssh
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox.channel import Channel
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox.pod_lender import Lender, explain_obstacle
@@ -121,7 +121,7 @@ class ActionModule(PipingAction):
                     Note("The sandbox is on a host, so it ignores vault_binary, a file of the controller.")
                 )
         if is_here:
-            given = operator_path(variables, given)
+            given = operator_path(given, variables=variables)
         if module == "vault_snapshot_diff_info" and not host:
             given = settle_diff(given)
         run = partial(self._run_once, module, variables, host, lender, has_own_program or bool(program))

@@ -12,7 +12,6 @@ from pathlib import Path
 from typing import Any
 
 from ansible.errors import AnsibleError
-from ansible_collections.custodes.security_dr.plugins.filter._operator_path import operator_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, DrillError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line, escape_message
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import steps, subjects
@@ -36,6 +35,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.loc
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.drill.settings import read_drill_settings
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths import operator_path
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.logs.searches import (
     explain_missing_search,
     search_marker_here,
@@ -82,7 +82,7 @@ class ActionModule(Action):
     def _conclude(self, settings: Settings, results: Json, variables: Json) -> Json:
         summary, outcome, is_ping_due = conclude(settings, results, run_state.end_job(), self._task.check_mode)
         if is_ping_due:
-            heartbeat = operator_path(variables, settings.heartbeats[settings.mode])
+            heartbeat = operator_path(settings.heartbeats[settings.mode], variables=variables)
             options = {"heartbeat": heartbeat, "success": outcome.is_success}
             pinged = self._execute_module("custodes.security_dr.heartbeat_ping", options, task_vars=variables)
             if pinged.get("failed"):

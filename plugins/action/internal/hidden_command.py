@@ -11,9 +11,9 @@ from __future__ import annotations
 from typing import Any
 
 from ansible.errors import AnsibleConnectionFailure
-from ansible_collections.custodes.security_dr.plugins.filter.hide_secrets import hide_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import HIDDEN
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, without_verbosity
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.secrets import hide_secrets
 
 _MAX_OUTPUT_LENGTH = 2000
 

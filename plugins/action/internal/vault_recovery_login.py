@@ -8,14 +8,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.action.internal import _piped_options
+from ansible_collections.custodes.security_dr.plugins.action import _call
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.expected_shares import ExpectedShares
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import check_version
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.share_questions import run_with_key_shares
 
 
-class ActionModule(_piped_options.ActionModule):
+class ActionModule(_call.ActionModule):
     """See the module of the same name for documentation."""
 
     def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:

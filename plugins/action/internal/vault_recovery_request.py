@@ -14,11 +14,11 @@ from typing import Any
 
 from ansible.errors import AnsibleConnectionFailure, AnsibleError
 from ansible_collections.custodes.security_dr.plugins.action.internal import hidden_command
-from ansible_collections.custodes.security_dr.plugins.filter.hide_secrets import hide_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.bundle import BundleAction
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.secrets import hide_secrets
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery import early_packages
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery.rebuild_host import RebuildHost
 

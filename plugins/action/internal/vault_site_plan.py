@@ -9,11 +9,11 @@ from collections.abc import Mapping
 from typing import Any
 
 from ansible.module_utils.parsing.convert_bool import boolean
-from ansible_collections.custodes.security_dr.plugins.filter.server_address import server_address
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.plan import Host, plan_deployment
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import GROUPS
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.texts import server_address
 
 SPEC: dict[str, dict[str, Any]] = {
     "sites": {"type": "dict", "required": True},

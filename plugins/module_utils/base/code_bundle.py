@@ -1,9 +1,9 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Import the collection's code on a host from one ZIP file, and keep that file and its byte code between calls.
+"""Import the collection's code on a host from ZIP files, and keep them and their byte code between calls.
 
-The directory is only a cache. It can vanish at any time, because a call holds the ZIP file in its memory.
+The directory is only a cache. It can vanish at any time, because a call holds the ZIP files in its memory.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ import marshal
 import os
 import sys
 import zipfile
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from importlib.machinery import ModuleSpec
 from importlib.util import MAGIC_NUMBER
@@ -29,7 +29,10 @@ _CHECKSUM_BYTES = 32
 
 
 class Cache:
-    """A directory that only this user can access. Any other directory counts as empty, and gets no file."""
+    """A directory that only this user can access. Any other directory counts as empty, and gets no file.
+
+    So does the path "".
+    """
 
     def __init__(self, path: str) -> None:
         self._directory: int | None = None
@@ -71,10 +74,11 @@ class Cache:
 class Importer:
     """A finder and loader for ``sys.meta_path``. Unlike zipimport, it keeps the byte code that it compiles."""
 
-    def __init__(self, archive: bytes, cache: Cache) -> None:
-        self._archive = zipfile.ZipFile(io.BytesIO(archive))
+    def __init__(self, archives: Iterable[bytes], cache: Cache) -> None:
+        opened = [zipfile.ZipFile(io.BytesIO(archive)) for archive in archives]
+        self._archives = {path: archive for archive in opened for path in archive.namelist()}
         self.cache = cache
-        self._paths = {_name_module(path): _ROOT + path for path in self._archive.namelist()}
+        self._paths = {_name_module(path): _ROOT + path for path in self._archives}
 
     def find_spec(self, name: str, *_search: object) -> ModuleSpec | None:
         """Return how to load a module, or None if the bundle lacks it."""
@@ -94,10 +98,10 @@ class Importer:
 
     def get_data(self, path: str) -> bytes:
         """Return a file, from which a host builds the agent. Raises OSError."""
-        try:
-            return self._archive.read(path.removeprefix(_ROOT))
-        except KeyError:
-            raise FileNotFoundError(path) from None
+        name = path.removeprefix(_ROOT)
+        if name not in self._archives:
+            raise FileNotFoundError(path)
+        return self._archives[name].read(name)
 
     def get_source(self, name: str) -> str:
         """Return the source of a module. Tracebacks use it too."""
@@ -126,7 +130,26 @@ def open_bundle(sha256: str, sent: bytes, prefix: str = PREFIX) -> Importer | No
         return None
     if sent:
         cache.write(_ARCHIVE, sent)
-    return Importer(archive, cache)
+    return Importer([archive], cache)
+
+
+def open_parts(parts: Mapping[str, bytes], directory: str) -> Importer | None:
+    """Return the importer of the ZIP files, or None if one of them is missing or damaged.
+
+    Args:
+        parts: the ZIP files by their SHA-256. One that the controller has sent before is empty.
+        directory: where the host keeps the code, or "" if it must keep nothing.
+    """
+    cache = Cache(directory)
+    archives = []
+    for sha256, sent in parts.items():
+        archive = sent or cache.read(sha256)
+        if hashlib.sha256(archive).hexdigest() != sha256:
+            return None
+        if sent:
+            cache.write(sha256, sent)
+        archives.append(archive)
+    return Importer(archives, cache)
 
 
 def remember(key: str, build: Callable[[], bytes]) -> bytes:

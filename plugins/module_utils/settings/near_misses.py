@@ -54,7 +54,8 @@ def find_near_misses(names: Collection[str], playbook: str, registry: Registry) 
         if name.startswith(("_", "ansible_")):
             continue
         words = re.split("[_-]+", name.lower())
-        meant = [ours for ours, its_words in own.items() if _is_mistyped(words, its_words)]
+        meant = [registry.removed[name]] if name in registry.removed else []
+        meant += [ours for ours, its_words in own.items() if _is_mistyped(words, its_words)]
         meant += [ours for ours, its_words in own.items() if _is_misremembered(words, its_words)]
         meant += [ours for ours, its_words in everything.items() if _is_mistyped(words, its_words)]
         if meant:

@@ -11,8 +11,6 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from ..base import renamed
-
 
 class Playbook(NamedTuple):
     """An entry of meta/variables.yml, which describes these fields."""
@@ -30,6 +28,7 @@ class Registry(NamedTuple):
     roles: Mapping[str, Sequence[str]]
     shared: Mapping[str, str]
     written: Mapping[str, str]
+    removed: Mapping[str, str]
 
     def list_read_by(self, name: str) -> list[str]:
         """Return the variables of a playbook."""
@@ -43,5 +42,5 @@ class Registry(NamedTuple):
         return {name for group in groups for name in group}
 
     def list_names(self) -> set[str]:
-        """Return the settings, their earlier names, and the variables that the collection writes."""
-        return {*self.list_settings(), *renamed.VARIABLES, *self.written}
+        """Return the settings, and the variables that the collection writes."""
+        return {*self.list_settings(), *self.written}

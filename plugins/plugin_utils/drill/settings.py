@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.filter._operator_path import operator_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.plan.values import read_settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import to_plain
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths import operator_path
 
 
 def read_drill_settings(values: Mapping[str, Any], hostvars: Mapping[str, Mapping[str, Any]]) -> Settings:
@@ -25,4 +25,4 @@ def read_drill_settings(values: Mapping[str, Any], hostvars: Mapping[str, Mappin
 def _resolve(entry: Any, hostvars: Mapping[str, Mapping[str, Any]]) -> Any:
     """In a kit, the plan names its CA files without a directory, so that a copy of the kit works too."""
     has_file = isinstance(entry, dict) and "ca_cert" in entry
-    return operator_path(hostvars["localhost"], entry) if has_file else entry
+    return operator_path(entry, variables=hostvars["localhost"]) if has_file else entry

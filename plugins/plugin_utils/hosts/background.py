@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import fcntl
+import hashlib
 import os
 import signal
 import time
@@ -14,11 +15,22 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TypeVar
 
+from ansible import constants
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import without_verbosity
 
 Prepared = TypeVar("Prepared")
 
 _MAX_SECONDS = 300
+
+
+def locate_permit(host: str) -> Path:
+    """Return the file through which the tasks of a run control the work on a host."""
+    return Path(constants.DEFAULT_LOCAL_TMP, f"custodes-permit-{hashlib.sha256(os.fsencode(host)).hexdigest()}")
+
+
+def list_permits() -> list[Path]:
+    """Return the permits of all hosts."""
+    return list(Path(constants.DEFAULT_LOCAL_TMP).glob("custodes-permit-*"))
 
 
 def start(permit: Path, prepare: Callable[[], Prepared], work: Callable[[Prepared], object]) -> None:

@@ -12,7 +12,6 @@ from pathlib import Path
 from typing import Any
 
 from ansible.template import Templar
-from ansible_collections.custodes.security_dr.plugins.filter._operator_path import operator_path
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import explain, read_regular
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
@@ -28,6 +27,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core 
     read_variable,
     to_plain,
 )
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths import operator_path
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.variables import list_role_variables
 
 _DERIVED = "_derived.settings."
@@ -61,7 +61,7 @@ def open_inventory(templar: Templar, task_vars: Mapping[str, Any]) -> Inventory:
         groups=to_plain(task_vars["groups"]),
         read=read,
         match=partial(match_hosts, templar),
-        resolve=cache(lambda path: operator_path(task_vars, str(Path(path).expanduser()), "files")),
+        resolve=cache(lambda path: operator_path(str(Path(path).expanduser()), "files", variables=task_vars)),
         read_ca=read_certificates,
         shell_ca=controller_path(shell_ca) if shell_ca else "",
     )

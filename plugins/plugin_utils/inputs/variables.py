@@ -11,8 +11,6 @@ from typing import Any
 
 from ansible.module_utils.common.yaml import yaml_load
 from ansible.template import Templar
-from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.module_utils.base import renamed
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis, Group
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.registry import Playbook, Registry
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.synonyms import list_orders
@@ -28,7 +26,7 @@ def load_registry() -> Registry:
     declared = yaml_load((_ROOT / "meta" / "variables.yml").read_bytes())
     playbooks = {name: Playbook(**entry) for name, entry in declared["playbooks"].items()}
     roles = {file.parts[-3]: _list_options(file) for file in _ROOT.glob("roles/*/meta/argument_specs.yml")}
-    return Registry(playbooks, roles, declared["shared"], declared["written"])
+    return Registry(playbooks, roles, declared["shared"], declared["written"], declared["removed"])
 
 
 def list_role_variables(role: str) -> list[str]:
@@ -61,18 +59,10 @@ class Reader:
         return self.seen[name]
 
     def find(self, name: str) -> Any:
-        """Return the variable, or else a synonym, or else its earlier name, or None. Raises AnsibleError."""
+        """Return the variable, or else a synonym, or None. Raises AnsibleError."""
         for synonym in self._synonyms.get(name, [name]):
             if synonym in self._task_vars:
                 return self.get(synonym)
-        for earlier, current in renamed.VARIABLES.items():
-            if current == name and earlier in self._task_vars:
-                Display().deprecated(
-                    f"The variable {earlier} is deprecated. Use {name}.",
-                    date="9999-12-31",
-                    collection_name="custodes.security_dr",
-                )
-                return self.get(earlier)
         return None
 
     def read(self, group: type[Group]) -> Group:

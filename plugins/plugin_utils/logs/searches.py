@@ -10,12 +10,12 @@ from functools import partial
 from typing import Any
 
 from ansible.errors import AnsibleError
-from ansible_collections.custodes.security_dr.plugins.filter._operator_path import operator_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, LogsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import marker_search
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.access import Access
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import read_variable
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.door.in_process import mask_result, validate_options
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths import operator_path
 
 Json = Mapping[str, Any]
 

@@ -11,7 +11,6 @@ from typing import Any
 
 from ansible.template import Templar
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.filter.controller_kubeconfig import controller_kubeconfig
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError, ConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.programs import find_installed
@@ -33,6 +32,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.invent
     open_inventory,
     read_certificates,
 )
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths import controller_kubeconfig
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.variables import Reader
 
 _MODULE = "custodes.security_dr._monitoring_assessment"

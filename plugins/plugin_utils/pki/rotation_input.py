@@ -14,7 +14,6 @@ from typing import Any
 
 from ansible.errors import AnsibleError
 from ansible.template import Templar
-from ansible_collections.custodes.security_dr.plugins.filter._operator_path import operator_path
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import WHOLE_SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError
@@ -47,6 +46,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.mou
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import evaluate, match_hosts
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.door.in_process import validate_options
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.admin_login import complete
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths import operator_path
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.locked_kit import choose_directory
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set, read_task_variables
 
@@ -105,7 +105,7 @@ class RotationInput:
         return Rotation(is_recovery, Settings(**values), hosts)
 
     def _require_tasks(self, *names: str) -> None:
-        paths = [operator_path(self._variables, name, "tasks") for name in names]
+        paths = [operator_path(name, "tasks", variables=self._variables) for name in names]
         if missing := [path for path in paths if Path(path).is_absolute() and not Path(path).is_file()]:
             raise CaError(
                 f"Cannot find the task files {', '.join(missing)} on the controller. Nothing was changed. Correct the "
@@ -139,7 +139,7 @@ class RotationInput:
             # The output may refer to a secret that this run does not have.
             with suppress(AnsibleError):
                 if path := self._get(f"({output} | default({{}})).ca_file | default('')"):
-                    yield operator_path(self._variables, str(Path(path).expanduser()), "files")
+                    yield operator_path(str(Path(path).expanduser()), "files", variables=self._variables)
 
     def read_login(self) -> dict[str, Any]:
         """Return the connection to Vault: that of the variables, or else of the kit, or else of the environment."""
@@ -153,7 +153,9 @@ class RotationInput:
             # The kit's value refers to hostvars, which only the variables of a task have.
             options = read_own("vault_secrets_vault")
         typed = (controller.get("__vault_token") or {}).get("user_input")
-        return complete(auth.with_token(operator_path(self._variables, options or {}), typed), "ca_rotation_vault")
+        return complete(
+            auth.with_token(operator_path(options or {}, variables=self._variables), typed), "ca_rotation_vault"
+        )
 
     def locate_kit(self) -> Path:
         """Return the directory of the recovery kit, which may not exist."""

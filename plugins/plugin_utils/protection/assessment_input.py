@@ -18,9 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.action.internal.vault_reco
     read_kit_without_secrets,
 )
 from ansible_collections.custodes.security_dr.plugins.filter._pod_route import pod_route
-from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
-from ansible_collections.custodes.security_dr.plugins.filter.stores import stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     ConfigError,
     FileError,
@@ -38,6 +36,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pod
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import GROUPS
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.conflicts import explain_unread
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths import controller_connection
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.stores import stores
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.variables import Reader
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.prompts import ask
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set, to_plain

@@ -10,7 +10,6 @@ from dataclasses import fields, replace
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_step import read_settings
-from ansible_collections.custodes.security_dr.plugins.filter.stores import stores as read_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import parse_duration
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.secret_values import clean_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import (
@@ -19,6 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     needs_age_key,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.stores import stores as read_stores
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.prompts import ask
 
 _RECOVERY = ("store", "other_stores", "age_identity", "snapshot_candidates", "seal", "auth", "namespace", "canaries")

@@ -86,5 +86,5 @@
   when: ansible_check_mode and __alertmanager_routes_installed is changed
 
 - name: Fail if a point is open
-  custodes.security_dr._report:
-    end: role
+  custodes.security_dr._call:
+    on_controller: terminal.remarks.end_role

@@ -39,7 +39,8 @@
       when: __alertmanager_routes_has_peers
 
     - name: Write the peers drop-in
-      custodes.security_dr.safe_file:
+      custodes.security_dr._call:
+        on_host: services.safe_files.ensure_file
         content: "{{ lookup('ansible.builtin.template', 'peers.conf.j2') | b64encode }}"
         path: "{{ __alertmanager_routes_drop_in }}"
         mode: "0644"
@@ -49,7 +50,8 @@
       register: __alertmanager_routes_drop_in_written
 
     - name: Remove the peers drop-in
-      custodes.security_dr.safe_file:
+      custodes.security_dr._call:
+        on_host: services.safe_files.ensure_file
         path: "{{ __alertmanager_routes_drop_in }}"
         state: absent
       when: not __alertmanager_routes_has_peers
@@ -68,7 +70,7 @@
     - name: Wait until Alertmanager responds
       custodes.security_dr.http_request:
         # Remove any credentials from the URL, because -vvv shows the URL. This check works without them.
-        url: "{{ alertmanager_routes_url | regex_replace('://.*@', '://') | custodes.security_dr.server_address('alertmanager') }}/-/ready"
+        url: "{{ alertmanager_routes_url | regex_replace('://.*@', '://') | custodes.security_dr._call('inputs.texts.server_address', 'alertmanager') }}/-/ready"
         ca_cert: "{{ alertmanager_routes_ca_cert | default(omit, true) }}"
         use_proxy: false
         # A 401 response also shows that Alertmanager is running.
@@ -88,7 +90,8 @@
       when: __alertmanager_routes_drop_in_existing.stat.exists
 
     - name: Remove the new drop-in
-      custodes.security_dr.safe_file:
+      custodes.security_dr._call:
+        on_host: services.safe_files.ensure_file
         path: "{{ __alertmanager_routes_drop_in }}"
         state: absent
       when: not __alertmanager_routes_drop_in_existing.stat.exists

@@ -13,11 +13,11 @@
   block:
     - name: Wait until the kubelets have updated the mounted ConfigMaps
       ansible.builtin.wait_for:
-        timeout: "{{ ca_rotation_configmap_delay | custodes.security_dr.duration('ca_rotation_configmap_delay', whole=true) }}"
-      when: ca_rotation_configmap_delay | custodes.security_dr.duration('ca_rotation_configmap_delay', whole=true) > 0
+        timeout: "{{ ca_rotation_configmap_delay | custodes.security_dr._call('inputs.texts.duration', 'ca_rotation_configmap_delay', whole=true) }}"
+      when: ca_rotation_configmap_delay | custodes.security_dr._call('inputs.texts.duration', 'ca_rotation_configmap_delay', whole=true) > 0
 
     - name: Run the operator's tasks to load the roots in the pods
-      ansible.builtin.include_tasks: "{{ ca_rotation_reload_pods_tasks | custodes.security_dr._operator_path('tasks') }}"
+      ansible.builtin.include_tasks: "{{ ca_rotation_reload_pods_tasks | custodes.security_dr._call('inputs.paths.operator_path', 'tasks') }}"
       when: ca_rotation_reload_pods_tasks | length > 0
 
 - name: Predict the renewal of the cert-manager Certificates

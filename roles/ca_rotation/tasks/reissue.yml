@@ -1,6 +1,6 @@
 ---
 - name: Run the operator's tasks to renew the certificates
-  ansible.builtin.include_tasks: "{{ ca_rotation_reissue_tasks | custodes.security_dr._operator_path('tasks') }}"
+  ansible.builtin.include_tasks: "{{ ca_rotation_reissue_tasks | custodes.security_dr._call('inputs.paths.operator_path', 'tasks') }}"
   when: ca_rotation_reissue_tasks | length > 0
 
 - name: Restart the services that use the certificates

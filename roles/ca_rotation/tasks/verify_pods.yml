@@ -11,5 +11,5 @@
     root: "{{ __ca_rotation_state.new_root }}"
     renew: false
   module_defaults:
-    custodes.security_dr.cert_manager_certificate: "{{ ca_rotation_kubernetes | custodes.security_dr._operator_path }}"
+    custodes.security_dr.cert_manager_certificate: "{{ ca_rotation_kubernetes | custodes.security_dr._call('inputs.paths.operator_path') }}"
   when: ca_rotation_cert_manager | length > 0

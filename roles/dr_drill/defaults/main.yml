@@ -21,7 +21,7 @@ dr_drill_records: "{{ 'dr-drills' | custodes.security_dr.controller_path }}"
 # Whether the drill aborts if one of its parts fails.
 dr_drill_stop_on_failure: false
 # Seconds until the rollback timer on the host rolls a fault back.
-dr_drill_rollback_after: "{{ lookup('custodes.security_dr.renamed', 'dr_drill_rollback_after', default=600) }}"
+dr_drill_rollback_after: 600
 # Maximum number of seconds to wait for a fault to take effect, or for the service to recover.
 dr_drill_fault_wait: 60
 # Owner of new findings (default: the operator), and number of days until they are due.
@@ -48,7 +48,7 @@ dr_drill_abort_ignore: [Watchdog, DR_DRILL_TEST]
 # Seconds without a response from any Alertmanager until the drill rolls its fault back and aborts.
 dr_drill_abort_unreachable_after: 30
 # Seconds to wait before the next drill part until the drill's own alerts resolve.
-dr_drill_alert_resolve_wait: "{{ lookup('custodes.security_dr.renamed', 'dr_drill_alert_resolve_wait', default=180) }}"
+dr_drill_alert_resolve_wait: 180
 # Options for the alert_receiver_info module, which checks that an alert arrived.
 dr_drill_receiver: {}
 
@@ -82,13 +82,13 @@ dr_drill_alerting_objective: 120
 dr_drill_host_detection_host: ""
 dr_drill_host_detection_fault: {}
 dr_drill_host_detection_command: [systemctl, start, custodes-detection.service]
-dr_drill_host_detection_directory: "{{ lookup('custodes.security_dr.renamed', 'dr_drill_host_detection_directory', default='/var/tmp') }}"
+dr_drill_host_detection_directory: /var/tmp
 dr_drill_host_detection_receiver: "{{ dr_drill_receiver }}"
 dr_drill_host_detection_objective: 120
 
-dr_drill_monitoring_fault: "{{ lookup('custodes.security_dr.renamed', 'dr_drill_monitoring_fault', default={}) }}"
-dr_drill_monitoring_labels: "{{ lookup('custodes.security_dr.renamed', 'dr_drill_monitoring_labels', default={'alertname': 'PrometheusDown'}) }}"
-dr_drill_monitoring_objective: "{{ lookup('custodes.security_dr.renamed', 'dr_drill_monitoring_objective', default=120) }}"
+dr_drill_monitoring_fault: {}
+dr_drill_monitoring_labels: {alertname: PrometheusDown}
+dr_drill_monitoring_objective: 120
 
 dr_drill_failover_objective: 300
 

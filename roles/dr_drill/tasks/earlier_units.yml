@@ -13,7 +13,8 @@
   when: __dr_drill_earlier_timer.stat.exists
 
 - name: Remove the earlier service and timer
-  custodes.security_dr.safe_file:
+  custodes.security_dr._call:
+    on_host: services.safe_files.ensure_file
     path: "/etc/systemd/system/{{ item }}"
     state: absent
   loop: [dr-drill-rehearsal.service, dr-drill-rehearsal.timer]

@@ -14,8 +14,8 @@
 - name: Fail if dr_drill_finding_days or vault_rpo is not valid
   ansible.builtin.assert:
     that:
-      - vault_rpo | default(1, true) | custodes.security_dr.duration('vault_rpo') is number
-      - dr_drill_finding_days | custodes.security_dr.duration('dr_drill_finding_days', 'd', whole=true) is number
+      - vault_rpo | default(1, true) | custodes.security_dr._call('inputs.texts.duration', 'vault_rpo') is number
+      - dr_drill_finding_days | custodes.security_dr._call('inputs.texts.duration', 'dr_drill_finding_days', 'd', whole=true) is number
     quiet: true
 
 - name: Take the drill lock, and start the drill record
@@ -37,8 +37,9 @@
   register: __dr_drill_start_result
 
 - name: Report a previous drill that was killed
-  custodes.security_dr._report:
-    note: "The previous drill was killed. Its record is {{ __dr_drill_start_result.killed_record }}, with the outcome aborted."
+  custodes.security_dr._call:
+    on_controller: terminal.remarks.note
+    text: "The previous drill was killed. Its record is {{ __dr_drill_start_result.killed_record }}, with the outcome aborted."
   when: __dr_drill_start_result.killed_record is not none
 
 - name: Record the restore tests and the state of the log archive

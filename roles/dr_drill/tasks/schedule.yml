@@ -13,10 +13,11 @@
     msg: >-
       Cannot schedule the rehearsal: dr_drill_schedule_command contains a secret, and every user could read it in the systemd unit. Nothing was
       changed. Move the secret to a file that only {{ dr_drill_schedule_user }} can read, and pass that file with -e @FILE.
-  when: "{'command': dr_drill_schedule_command} | custodes.security_dr.inline_secrets | length > 0"
+  when: "{'command': dr_drill_schedule_command} | custodes.security_dr._call('inputs.secrets.inline_secrets') | length > 0"
 
 - name: Create the systemd service and timer for the rehearsal
-  custodes.security_dr.safe_file:
+  custodes.security_dr._call:
+    on_host: services.safe_files.ensure_file
     path: "/etc/systemd/system/{{ item }}"
     content: "{{ lookup('ansible.builtin.template', item) | b64encode }}"
     uid: 0

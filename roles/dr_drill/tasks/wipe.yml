@@ -11,7 +11,8 @@
     __dr_drill_data_path: "{{ hostvars[item].dr_drill_vault_data_path | default(dr_drill_vault_data_path) }}"
   block:
     - name: Start Vault on the DR cluster, because a killed or failed restore may have stopped Vault
-      custodes.security_dr.hidden_command:
+      custodes.security_dr._call:
+        on_controller: hosts.commands.run
         command: "{{ __dr_drill_start }}"
       delegate_to: "{{ item }}"
       become: true
@@ -39,7 +40,8 @@
       register: __dr_drill_wipe
 
     - name: Stop Vault on the DR cluster
-      custodes.security_dr.hidden_command:
+      custodes.security_dr._call:
+        on_controller: hosts.commands.run
         command: "{{ __dr_drill_stop }}"
       delegate_to: "{{ item }}"
       become: true
@@ -56,7 +58,8 @@
       failed_when: false
 
     - name: Start the empty DR cluster for the next drill
-      custodes.security_dr.hidden_command:
+      custodes.security_dr._call:
+        on_controller: hosts.commands.run
         command: "{{ __dr_drill_start }}"
       delegate_to: "{{ item }}"
       become: true

@@ -32,17 +32,14 @@ fluent_bit_metrics_directory: /var/lib/prometheus/node-exporter
 # queue on disk. The disk needs room for three queues, because the local file has one too.
 fluent_bit_outage_hours: 4
 fluent_bit_bytes_per_second: 100000
-fluent_bit_queue_max_bytes: >-
-  {{ lookup('custodes.security_dr.renamed', 'fluent_bit_queue_max_bytes', default=__fluent_bit_defaults.queue_max_bytes | default(3000000000)) }}
+fluent_bit_queue_max_bytes: "{{ __fluent_bit_defaults.queue_max_bytes | default(3000000000) }}"
 fluent_bit_storage_directory: /var/lib/fluent-bit/storage
 
 # The file all.log is a local copy of all log lines. These options set its directory, its maximum size, and the number of rotated files to keep.
 # With the default number, a host compresses the rotated files instead, and keeps enough of them to outlast a full queue.
-fluent_bit_local_directory: >-
-  {{ lookup('custodes.security_dr.renamed', 'fluent_bit_local_directory',
-  default=__fluent_bit_defaults.local_directory | default('/var/lib/fluent-bit/local')) }}
-fluent_bit_local_max_bytes: "{{ lookup('custodes.security_dr.renamed', 'fluent_bit_local_max_bytes', default=100000000) }}"
-fluent_bit_local_keep: "{{ lookup('custodes.security_dr.renamed', 'fluent_bit_local_keep', default=10) }}"
+fluent_bit_local_directory: "{{ __fluent_bit_defaults.local_directory | default('/var/lib/fluent-bit/local') }}"
+fluent_bit_local_max_bytes: 100000000
+fluent_bit_local_keep: 10
 
 # Metrics listen address. If empty, Fluent Bit listens on 127.0.0.1 on hosts and 0.0.0.0 in pods.
 # If monitoring_rules_install derives its targets, a host listens on all addresses by default.

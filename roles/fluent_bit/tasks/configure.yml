@@ -14,7 +14,8 @@
   when: fluent_bit_state == 'present'
 
 - name: Create the queue and local log directories
-  custodes.security_dr.safe_directory:
+  custodes.security_dr._call:
+    on_host: services.safe_files.ensure_directory
     path: "{{ item }}"
     owner: root
     group: root
@@ -36,7 +37,7 @@
     dead_letter_max_bytes: "{{ fluent_bit_dead_letter_max_bytes }}"
     local_file: "{{ __fluent_bit_local_file }}"
     queue_max_bytes: "{{ fluent_bit_queue_max_bytes }}"
-    outage_seconds: "{{ ((fluent_bit_outage_hours | custodes.security_dr.duration('fluent_bit_outage_hours', 'h')) * 3600) | int }}"
+    outage_seconds: "{{ ((fluent_bit_outage_hours | custodes.security_dr._call('inputs.texts.duration', 'fluent_bit_outage_hours', 'h')) * 3600) | int }}"
     bytes_per_second: "{{ fluent_bit_bytes_per_second }}"
     storage_path: "{{ fluent_bit_storage_directory }}"
     metrics_listen: "{{ fluent_bit_metrics_listen | default(omit, true) }}"

@@ -27,5 +27,5 @@
     __fluent_bit_host_tasks: "{{ 'check.yml' if ansible_check_mode else 'configure.yml' }}"
 
 - name: Fail if a part of the pipeline is not done
-  custodes.security_dr._report:
-    end: role
+  custodes.security_dr._call:
+    on_controller: terminal.remarks.end_role

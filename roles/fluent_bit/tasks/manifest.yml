@@ -19,7 +19,7 @@
     s3: "{{ fluent_bit_s3 }}"
     local_file: "{{ __fluent_bit_local_file }}"
     queue_max_bytes: "{{ fluent_bit_queue_max_bytes }}"
-    outage_seconds: "{{ ((fluent_bit_outage_hours | custodes.security_dr.duration('fluent_bit_outage_hours', 'h')) * 3600) | int }}"
+    outage_seconds: "{{ ((fluent_bit_outage_hours | custodes.security_dr._call('inputs.texts.duration', 'fluent_bit_outage_hours', 'h')) * 3600) | int }}"
     bytes_per_second: "{{ fluent_bit_bytes_per_second }}"
     storage_path: "{{ fluent_bit_storage_directory }}"
     metrics_listen: "{{ fluent_bit_metrics_listen | default(omit, true) }}"

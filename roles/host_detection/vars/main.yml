@@ -16,7 +16,7 @@ __host_detection_config: >-
     'state_directory': host_detection_state_directory,
     'log_directory': host_detection_log_directory,
     'metrics_file': (host_detection_metrics_directory ~ '/host_detection.prom') if host_detection_metrics_directory | length > 0 else none,
-    'reminder_hours': host_detection_reminder_hours | custodes.security_dr.duration('host_detection_reminder_hours', 'h'),
+    'reminder_hours': host_detection_reminder_hours | custodes.security_dr._call('inputs.texts.duration', 'host_detection_reminder_hours', 'h'),
     'log_max_bytes': host_detection_log_max_bytes | int,
     'log_keep': host_detection_log_keep | int,
     'processes': host_detection_processes,

@@ -21,7 +21,8 @@
 
 # The package starts the service, so its files come first. The exporter probes any address for any client, so it stays on loopback.
 - name: Write the configuration of blackbox_exporter
-  custodes.security_dr.safe_file:
+  custodes.security_dr._call:
+    on_host: services.safe_files.ensure_file
     path: "{{ item.path }}"
     content: "{{ item.content | b64encode }}"
     mode: "0644"

@@ -1,12 +1,14 @@
 ---
 # The Prometheus user may own these directories, and could replace a file with a link to a secret that only root can read.
 - name: Check which files exist, and that no other user has replaced them with links
-  custodes.security_dr.safe_file_info:
+  custodes.security_dr._call:
+    on_host: services.safe_files.read_files
     paths: "{{ __monitoring_rules_paths + __monitoring_rules_other_files + __monitoring_rules_backup_files }}"
   register: __monitoring_rules_existing
 
 - name: Save the existing files for a possible rollback
-  custodes.security_dr.safe_file_info:
+  custodes.security_dr._call:
+    on_host: services.safe_files.read_files
     paths: "{{ __monitoring_rules_paths + __monitoring_rules_other_files }}"
     return_content: true
   # A prometheus.yml that the role did not write may contain secrets.
@@ -19,13 +21,15 @@
   when: __monitoring_rules_adds_entries and 'problem' in __monitoring_rules_edited_config
 
 - name: Create the rules directory
-  custodes.security_dr.safe_directory:
+  custodes.security_dr._call:
+    on_host: services.safe_files.ensure_directory
     path: "{{ monitoring_rules_directory }}"
     mode: "0755"
   when: __monitoring_rules_present and not __monitoring_rules_plan.has_directory
 
 - name: Write the rules
-  custodes.security_dr.safe_file:
+  custodes.security_dr._call:
+    on_host: services.safe_files.ensure_file
     path: "{{ monitoring_rules_directory }}/{{ item }}.yml"
     content: "{{ lookup('ansible.builtin.template', 'rules.yml.j2') | b64encode }}"
     mode: "0644"
@@ -35,14 +39,16 @@
   register: __monitoring_rules_written
 
 - name: Remove the rules for unselected components
-  custodes.security_dr.safe_file:
+  custodes.security_dr._call:
+    on_host: services.safe_files.ensure_file
     path: "{{ item }}"
     state: absent
   loop: "{{ __monitoring_rules_existing.files | map(attribute='path') | select('in', __monitoring_rules_obsolete_paths) }}"
   register: __monitoring_rules_removed
 
 - name: Write the scrape jobs
-  custodes.security_dr.safe_file:
+  custodes.security_dr._call:
+    on_host: services.safe_files.ensure_file
     path: "{{ monitoring_rules_scrape_file }}"
     content: "{{ lookup('ansible.builtin.template', 'scrape.yml.j2') | b64encode }}"
     mode: "0644"
@@ -52,14 +58,16 @@
   register: __monitoring_rules_scrape_written
 
 - name: Remove the scrape jobs
-  custodes.security_dr.safe_file:
+  custodes.security_dr._call:
+    on_host: services.safe_files.ensure_file
     path: "{{ monitoring_rules_scrape_file }}"
     state: absent
   when: not __monitoring_rules_present and monitoring_rules_scrape_file | length > 0
   register: __monitoring_rules_scrape_removed
 
 - name: Back up the configuration if this role did not write it
-  custodes.security_dr.safe_file:
+  custodes.security_dr._call:
+    on_host: services.safe_files.ensure_file
     path: "{{ __monitoring_rules_backup_file }}"
     content: "{{ __monitoring_rules_config_stat.content }}"
     uid: "{{ __monitoring_rules_config_stat.uid }}"
@@ -74,7 +82,8 @@
   register: __monitoring_rules_config_backup
 
 - name: Write the Prometheus configuration
-  custodes.security_dr.safe_file:
+  custodes.security_dr._call:
+    on_host: services.safe_files.ensure_file
     path: "{{ __monitoring_rules_config_file }}"
     content: "{{ lookup('ansible.builtin.template', 'prometheus.yml.j2') | b64encode }}"
     # The owner chose the mode, and may have replaced the file since it was read. Never apply that mode to a file of another user.
@@ -88,7 +97,8 @@
   register: __monitoring_rules_configured
 
 - name: Add the rules to rule_files
-  custodes.security_dr.safe_file:
+  custodes.security_dr._call:
+    on_host: services.safe_files.ensure_file
     path: "{{ __monitoring_rules_config_file }}"
     content: "{{ __monitoring_rules_edited_config.content }}"
     uid: "{{ __monitoring_rules_config_stat.uid }}"

@@ -1,18 +1,21 @@
 ---
 # The Grafana user often owns the dashboard directory or its parent, and could replace the dashboard with a link.
 - name: Check that no other user has replaced the dashboard with a link
-  custodes.security_dr.safe_file_info:
+  custodes.security_dr._call:
+    on_host: services.safe_files.read_files
     paths: ["{{ monitoring_rules_dashboard_directory }}/security-infrastructure.json"]
   register: __monitoring_rules_dashboard
 
 - name: Create the dashboard directory
-  custodes.security_dr.safe_directory:
+  custodes.security_dr._call:
+    on_host: services.safe_files.ensure_directory
     path: "{{ monitoring_rules_dashboard_directory }}"
     mode: "0755"
   when: __monitoring_rules_present
 
 - name: Install the Grafana dashboard
-  custodes.security_dr.safe_file:
+  custodes.security_dr._call:
+    on_host: services.safe_files.ensure_file
     path: "{{ monitoring_rules_dashboard_directory }}/security-infrastructure.json"
     content: "{{ (__monitoring_rules_json | replace(__monitoring_rules_default_link, __monitoring_rules_link | to_json)
       if __monitoring_rules_runbook_url else __monitoring_rules_json) | b64encode }}"
@@ -29,7 +32,8 @@
   when: __monitoring_rules_present
 
 - name: Remove the Grafana dashboard
-  custodes.security_dr.safe_file:
+  custodes.security_dr._call:
+    on_host: services.safe_files.ensure_file
     path: "{{ monitoring_rules_dashboard_directory }}/security-infrastructure.json"
     state: absent
   when: not __monitoring_rules_present

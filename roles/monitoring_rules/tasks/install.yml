@@ -15,7 +15,8 @@
 # Debian starts Prometheus with the package's targets. After the role has removed them, their last samples would fire alerts.
 # The condition holds again as soon as this file is removed.
 - name: Keep the package from starting Prometheus
-  custodes.security_dr.safe_file:
+  custodes.security_dr._call:
+    on_host: services.safe_files.ensure_file
     content: "{{ __monitoring_rules_hold | b64encode }}"
     path: "{{ __monitoring_rules_hold_file }}"
     mode: "0644"

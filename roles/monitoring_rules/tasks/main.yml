@@ -38,5 +38,5 @@
   when: __monitoring_rules_present
 
 - name: Fail if a point is open
-  custodes.security_dr._report:
-    end: role
+  custodes.security_dr._call:
+    on_controller: terminal.remarks.end_role

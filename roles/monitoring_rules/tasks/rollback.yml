@@ -1,6 +1,7 @@
 ---
 - name: Restore the previous files
-  custodes.security_dr.safe_file:
+  custodes.security_dr._call:
+    on_host: services.safe_files.ensure_file
     path: "{{ item.path }}"
     content: "{{ item.content }}"
     uid: "{{ item.uid }}"
@@ -10,7 +11,8 @@
   no_log: true
 
 - name: Remove the files that did not exist before
-  custodes.security_dr.safe_file:
+  custodes.security_dr._call:
+    on_host: services.safe_files.ensure_file
     path: "{{ item }}"
     state: absent
   loop: >-
@@ -18,7 +20,8 @@
     | reject('in', __monitoring_rules_existing.files | default([]) | map(attribute='path') | list) }}
 
 - name: Remove the configuration backup that this run created
-  custodes.security_dr.safe_file:
+  custodes.security_dr._call:
+    on_host: services.safe_files.ensure_file
     path: "{{ __monitoring_rules_backup_file }}"
     state: absent
   when: __monitoring_rules_config_backup is defined and __monitoring_rules_config_backup is changed

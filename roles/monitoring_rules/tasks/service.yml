@@ -12,7 +12,7 @@
 
 - name: Wait until the new Prometheus is ready
   custodes.security_dr.http_request:
-    url: "{{ monitoring_rules_url | regex_replace('://.*@', '://') | custodes.security_dr.server_address('prometheus') }}/-/ready"
+    url: "{{ monitoring_rules_url | regex_replace('://.*@', '://') | custodes.security_dr._call('inputs.texts.server_address', 'prometheus') }}/-/ready"
     ca_cert: "{{ monitoring_rules_ca_cert | default(omit, true) }}"
     use_proxy: false
   register: __monitoring_rules_ready

@@ -142,7 +142,7 @@ __monitoring_rules_rule_settings:
   monitoring_rules_overrides: "{{ monitoring_rules_overrides }}"
   monitoring_rules_runbook_url: "{{ monitoring_rules_runbook_url }}"
   custodes_docs_url: "{{ __monitoring_rules_docs_url }}"
-__monitoring_rules_inline_secrets: "{{ __monitoring_rules_public_settings | custodes.security_dr.inline_secrets }}"
+__monitoring_rules_inline_secrets: "{{ __monitoring_rules_public_settings | custodes.security_dr._call('inputs.secrets.inline_secrets') }}"
 __monitoring_rules_scrape_jobs: "{{ monitoring_rules_targets | dict2items | selectattr('value') | map(attribute='key') | sort }}"
 __monitoring_rules_reload:
   url: "{{ monitoring_rules_url }}"
@@ -172,4 +172,4 @@ __monitoring_rules_manifest:
 __monitoring_rules_kubernetes_labels_default: {prometheus: k8s, role: alert-rules}
 __monitoring_rules_kubernetes_labels: >-
   {{ monitoring_rules_kubernetes_labels
-  | custodes.security_dr._merged_default(__monitoring_rules_kubernetes_labels_default, lookup('ansible.builtin.config', 'DEFAULT_HASH_BEHAVIOUR')) }}
+  | custodes.security_dr._call('inputs.texts.merged_default', __monitoring_rules_kubernetes_labels_default, lookup('ansible.builtin.config', 'DEFAULT_HASH_BEHAVIOUR')) }}

@@ -26,6 +26,6 @@ trust_store_reload_services: []
 
 # The 'certificates' value that tls_endpoint_info returns for all endpoints. It proves that no server still needs a root
 # that you want to remove.
-trust_store_endpoint_scan: "{{ lookup('custodes.security_dr.renamed', 'trust_store_endpoint_scan', default=[]) }}"
+trust_store_endpoint_scan: []
 # Maximum age of the endpoint scan, in seconds.
-trust_store_endpoint_scan_max_age: "{{ lookup('custodes.security_dr.renamed', 'trust_store_endpoint_scan_max_age', default=3600) }}"
+trust_store_endpoint_scan_max_age: 3600

@@ -6,7 +6,7 @@
     endpoint_scan: "{{ trust_store_endpoint_scan }}"
     endpoint_scan_max_age: "{{ trust_store_endpoint_scan_max_age }}"
   module_defaults:
-    custodes.security_dr.trust_store_configmap: "{{ trust_store_kubernetes | combine(trust_store_configmap) | custodes.security_dr._operator_path }}"
+    custodes.security_dr.trust_store_configmap: "{{ trust_store_kubernetes | combine(trust_store_configmap) | custodes.security_dr._call('inputs.paths.operator_path') }}"
   check_mode: "{{ __trust_store_dry_run or ansible_check_mode }}"
   register: __trust_store_published
   changed_when: __trust_store_published is changed and not __trust_store_dry_run

@@ -14,5 +14,5 @@
   when: not ansible_check_mode
 
 - name: Fail if the trust stores have an open point
-  custodes.security_dr._report:
-    end: role
+  custodes.security_dr._call:
+    on_controller: terminal.remarks.end_role

@@ -9,7 +9,7 @@ vault_recovery_kubernetes: {}
 vault_recovery_tls_server_name: ""
 # HOST:PORT to connect to, by the HOST:PORT of a node.
 vault_recovery_resolve: {}
-vault_recovery_ca_cert: "{{ lookup('custodes.security_dr._vault_default', 'ca_cert') }}"
+vault_recovery_ca_cert: "{{ lookup('custodes.security_dr._call', 'inputs.logins.vault_default', 'ca_cert') }}"
 vault_recovery_namespace: ""
 
 # Path to a snapshot or to a directory of snapshots. If vault_recovery_store is set, the value can also be "latest",
@@ -72,10 +72,10 @@ vault_recovery_dynamic_canaries: []
 
 # Recovery time objective and recovery point objective, in seconds. The default RPO matches the VaultSnapshotStale alert
 # threshold. The record shows whether the objectives were met. A missed objective does not fail the recovery.
-vault_recovery_rto: "{{ lookup('custodes.security_dr.renamed', 'vault_recovery_rto', default=900) }}"
+vault_recovery_rto: 900
 vault_recovery_rpo: "{{ vault_rpo | default(93600, true) }}"
 vault_recovery_wait_timeout: 120
-vault_recovery_redundancy_timeout: "{{ lookup('custodes.security_dr.renamed', 'vault_recovery_redundancy_timeout', default=120) }}"
+vault_recovery_redundancy_timeout: 120
 
 # Directory on the controller for the journal, the lock, the temporary keys and the records. Each cluster needs its own
 # directory.

@@ -20,5 +20,5 @@
     role: vault_restore_test
 
 - name: Fail if a point is open
-  custodes.security_dr._report:
-    end: role
+  custodes.security_dr._call:
+    on_controller: terminal.remarks.end_role

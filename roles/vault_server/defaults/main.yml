@@ -43,7 +43,7 @@ vault_server_extra_config: ""
 # PEM file on the controller that contains the CA certificates. It is also copied to the hosts, because the nodes verify
 # each other when they join. If this option is empty, the system trust store is used.
 vault_server_ca_cert: >-
-  {{ vault_recovery_ca_cert | default(lookup('custodes.security_dr._vault_default', 'ca_cert')) }}
+  {{ vault_recovery_ca_cert | default(lookup('custodes.security_dr._call', 'inputs.logins.vault_default', 'ca_cert')) }}
 # Certificate and key files on the controller. Leave them empty if another tool writes vault_server_tls_cert_file and
 # vault_server_tls_key_file on the host.
 vault_server_tls_cert: ""

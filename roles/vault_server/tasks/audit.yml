@@ -1,8 +1,9 @@
 ---
 # Vault enables an audit device only through its API. The tasks run once per play.
 - name: Note that a new cluster has no audit device yet
-  custodes.security_dr._report:
-    note: >-
+  custodes.security_dr._call:
+    on_controller: terminal.remarks.note
+    text: >-
       Vault is not initialized, so it has no audit device for {{ vault_server_audit_file }} yet. Unless you restore a snapshot,
       initialize Vault, log in, and run deploy_vault again.
   run_once: true # noqa: run-once[task]
@@ -36,8 +37,9 @@
       when: __vault_server_serving_urls | length > 0
 
     - name: Report that the audit device needs a run on every node
-      custodes.security_dr._report:
-        open_point: >-
+      custodes.security_dr._call:
+        on_controller: terminal.remarks.open_point
+        text: >-
           Vault has no audit device for {{ vault_server_audit_file }}. The role enables it only in a run that configures every node.
           Run deploy_vault without --limit.
       when: __vault_server_audit is changed and not __vault_server_may_enable
@@ -55,8 +57,9 @@
       when: not __vault_server_is_answered
 
     - name: Report that the audit device is not enabled
-      custodes.security_dr._report:
-        open_point: >-
+      custodes.security_dr._call:
+        on_controller: terminal.remarks.open_point
+        text: >-
           No node writes {{ vault_server_audit_file }}, and the role cannot enable the audit device.
           {{ __vault_server_audit.msg | default('No node serves requests.') }}
           Run deploy_vault again with an unsealed cluster, and with vault_server_auth or your own token.

@@ -9,5 +9,6 @@
   when: __vault_server_version_text | regex_search('[0-9]+[.][0-9]+') | default('0', true) is version('2.7', '>=')
 
 - name: Note that the next version needs a KMS plugin
-  custodes.security_dr._report:
-    note: "OpenBao 2.7 has no built-in {{ vault_server_seal_type }} seal. Set vault_server_kms_plugin before you upgrade."
+  custodes.security_dr._call:
+    on_controller: terminal.remarks.note
+    text: "OpenBao 2.7 has no built-in {{ vault_server_seal_type }} seal. Set vault_server_kms_plugin before you upgrade."

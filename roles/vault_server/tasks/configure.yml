@@ -27,17 +27,17 @@
         path: "{{ __vault_server_ca_file }}"
         mode: "0644"
         content: >-
-          {{ lookup('ansible.builtin.file', vault_server_ca_cert | custodes.security_dr._operator_path('files'), rstrip=false)
+          {{ lookup('ansible.builtin.file', vault_server_ca_cert | custodes.security_dr._call('inputs.paths.operator_path', 'files'), rstrip=false)
           | custodes.security_dr.file_text if vault_server_ca_cert else '' }}
       - name: server.pem
         path: "{{ vault_server_tls_cert_file }}"
         content: >-
-          {{ lookup('ansible.builtin.file', vault_server_tls_cert | custodes.security_dr._operator_path('files'), rstrip=false)
+          {{ lookup('ansible.builtin.file', vault_server_tls_cert | custodes.security_dr._call('inputs.paths.operator_path', 'files'), rstrip=false)
           | custodes.security_dr.file_text if vault_server_tls_cert else '' }}
       - name: server.key
         path: "{{ vault_server_tls_key_file }}"
         content: >-
-          {{ lookup('ansible.builtin.file', vault_server_tls_key | custodes.security_dr._operator_path('files'), rstrip=false)
+          {{ lookup('ansible.builtin.file', vault_server_tls_key | custodes.security_dr._call('inputs.paths.operator_path', 'files'), rstrip=false)
           | custodes.security_dr.file_text if vault_server_tls_key else '' }}
     directories:
       # Other programs, such as the snapshot agent, read the CA certificate in this directory.

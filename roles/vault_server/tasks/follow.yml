@@ -1,7 +1,8 @@
 ---
 - name: Report that there is no cluster to follow
-  custodes.security_dr._report:
-    note: "{{ __vault_server_unverified if __vault_server_active_is_new else omit }}"
+  custodes.security_dr._call:
+    on_controller: terminal.remarks.note
+    text: "{{ __vault_server_unverified if __vault_server_active_is_new else omit }}"
     open_point: "{{ omit if __vault_server_active_is_new else __vault_server_unverified }}"
   vars:
     __vault_server_unverified: >-

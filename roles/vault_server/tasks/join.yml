@@ -19,7 +19,7 @@
   become: false
   vars:
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
-    __vault_server_url: "{{ hostvars[__vault_server_node].vault_api_addr | custodes.security_dr.server_address }}"
+    __vault_server_url: "{{ hostvars[__vault_server_node].vault_api_addr | custodes.security_dr._call('inputs.texts.server_address') }}"
   module_defaults:
     group/custodes.security_dr.vault: "{{ __vault_server_connection }}"
   when: not __vault_server_lacks_keys
@@ -28,7 +28,7 @@
     - name: "Unseal {{ __vault_server_node }}"
       custodes.security_dr.vault_unseal:
         url: "{{ __vault_server_url }}"
-        key_shares: "{{ vault_server_unseal_keys | custodes.security_dr.key_shares('vault_server_unseal_keys') }}"
+        key_shares: "{{ vault_server_unseal_keys | custodes.security_dr._call('inputs.logins.key_shares', 'vault_server_unseal_keys') }}"
         reset: true
         wait_timeout: "{{ vault_server_wait_timeout }}"
       when: vault_server_seal_type == 'shamir'

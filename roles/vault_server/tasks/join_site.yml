@@ -22,6 +22,7 @@
     service: "{{ vault_server_service }}"
 
 - name: Note that the server stays stopped
-  custodes.security_dr._report:
-    note: "{{ __vault_server_traits.title }} is configured and stopped. Only fail_over_vault or fail_back_vault starts it on this host."
+  custodes.security_dr._call:
+    on_controller: terminal.remarks.note
+    text: "{{ __vault_server_traits.title }} is configured and stopped. Only fail_over_vault or fail_back_vault starts it on this host."
   when: __vault_server_stays_stopped

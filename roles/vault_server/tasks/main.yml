@@ -67,5 +67,5 @@
   when: not __vault_server_stays_stopped and not ansible_check_mode
 
 - name: Fail if a part of the deployment is not done
-  custodes.security_dr._report:
-    end: role
+  custodes.security_dr._call:
+    on_controller: terminal.remarks.end_role

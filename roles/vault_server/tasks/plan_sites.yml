@@ -7,8 +7,8 @@
     __vault_server_found: "{{ hostvars['localhost'].__vault_sites }}"
     __vault_server_urls: >-
       {{ (__vault_server_found.hosts | map('extract', hostvars) | map(attribute='vault_api_addr', default='') | select
-      or [lookup('custodes.security_dr._vault_default', 'url')] | select)
-      | map('custodes.security_dr.server_address') }}
+      or [lookup('custodes.security_dr._call', 'inputs.logins.vault_default', 'url')] | select)
+      | map('custodes.security_dr._call', 'inputs.texts.server_address') }}
   block:
     - name: Read the state of the active site
       custodes.security_dr.vault_cluster_info:

@@ -1,7 +1,8 @@
 ---
 # One host controls the restarts and needs the results of all other hosts.
 - name: Fail if the hosts of this play do not run each task together
-  custodes.security_dr.linear_strategy:
+  custodes.security_dr._call:
+    on_controller: hosts.play.require_linear_strategy
 
 - name: Fail if the role would make site B a cluster of its own
   ansible.builtin.fail:
@@ -13,7 +14,7 @@
     that:
       - __vault_server_api_addr is match('https://[^/]+:[0-9]+$')
       - inventory_hostname in __vault_server_hosts
-      - vault_server_wait_timeout | custodes.security_dr.duration('vault_server_wait_timeout') is number
+      - vault_server_wait_timeout | custodes.security_dr._call('inputs.texts.duration', 'vault_server_wait_timeout') is number
       - vault_server_install_method != 'archive' or (vault_server_archive | length > 0 and vault_server_checksum is match('sha256:'))
       - vault_server_install_method != 'binary' or (vault_server_binary | length > 0 and vault_server_checksum | length > 0)
       - (vault_server_tls_cert | length > 0) == (vault_server_tls_key | length > 0)
@@ -43,7 +44,7 @@
   vars:
     __vault_server_unknown: >-
       {{ __vault_server_hosts | zip(__vault_server_hosts | map('extract', hostvars) | map(attribute='vault_api_addr', default='')
-      | map('custodes.security_dr.server_address')) | rejectattr(1, 'match', 'https://[^/]+:[0-9]+$') | map('first') | list }}
+      | map('custodes.security_dr._call', 'inputs.texts.server_address')) | rejectattr(1, 'match', 'https://[^/]+:[0-9]+$') | map('first') | list }}
   when: __vault_server_unknown | length > 0
 
 - name: Fail if the seal options contain a secret
@@ -71,7 +72,8 @@
       (sha256:…) and command.
 
 - name: Read the existing configuration
-  custodes.security_dr.safe_file_info:
+  custodes.security_dr._call:
+    on_host: services.safe_files.read_files
     paths: ["{{ __vault_server_config_file }}"]
     return_content: true
   register: __vault_server_old

@@ -3,7 +3,7 @@
 # A run that unseals no node must work with placeholders, so the preflight cannot check the key shares.
 - name: Fail if a key share is invalid
   ansible.builtin.assert:
-    that: vault_server_unseal_keys | custodes.security_dr.key_shares('vault_server_unseal_keys') | length > 0
+    that: vault_server_unseal_keys | custodes.security_dr._call('inputs.logins.key_shares', 'vault_server_unseal_keys') | length > 0
     quiet: true
   when:
     - vault_server_unseal_keys | length > 0
@@ -23,7 +23,7 @@
   vars:
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
     __vault_server_others: >-
-      {{ __vault_server_nodes | reject('==', hostvars[__vault_server_node].vault_api_addr | custodes.security_dr.server_address) | list }}
+      {{ __vault_server_nodes | reject('==', hostvars[__vault_server_node].vault_api_addr | custodes.security_dr._call('inputs.texts.server_address')) | list }}
   # Do not wait if no node serves requests, because a restart then interrupts nothing.
   when:
     - __vault_server_serves

@@ -81,7 +81,7 @@
 - name: Unseal the node with the key shares
   custodes.security_dr.vault_unseal:
     url: "{{ vault_api_addr }}"
-    key_shares: "{{ vault_server_unseal_keys | custodes.security_dr.key_shares('vault_server_unseal_keys') }}"
+    key_shares: "{{ vault_server_unseal_keys | custodes.security_dr._call('inputs.logins.key_shares', 'vault_server_unseal_keys') }}"
     reset: true
   module_defaults:
     group/custodes.security_dr.vault: "{{ __vault_server_connection }}"

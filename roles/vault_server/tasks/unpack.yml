@@ -1,8 +1,8 @@
 ---
 - name: Unpack the archive and copy the program
   vars:
-    __vault_server_has_credentials: "{{ {'url': __vault_server_archive} | custodes.security_dr.inline_secrets | length > 0 }}"
-    __vault_server_shown_archive: "{{ __vault_server_archive | custodes.security_dr.hide_secrets(options={'url': __vault_server_archive}) }}"
+    __vault_server_has_credentials: "{{ {'url': __vault_server_archive} | custodes.security_dr._call('inputs.secrets.inline_secrets') | length > 0 }}"
+    __vault_server_shown_archive: "{{ __vault_server_archive | custodes.security_dr._call('inputs.secrets.hide_secrets', options={'url': __vault_server_archive}) }}"
   block:
     - name: Create a temporary directory for the archive
       ansible.builtin.tempfile:
@@ -42,7 +42,7 @@
         msg: >-
           Cannot download {{ __vault_server_shown_archive }}:
           {{ (__vault_server_result.msg ~ ' ' ~ __vault_server_result.response | default(''))
-          | custodes.security_dr.hide_secrets(options={'url': __vault_server_archive}) }}
+          | custodes.security_dr._call('inputs.secrets.hide_secrets', options={'url': __vault_server_archive}) }}
           The archive was not installed.{{ ' Redirects are not followed if the URL contains credentials.' if __vault_server_has_credentials else '' }}
       vars:
         __vault_server_result: "{{ __vault_server_private_download if __vault_server_has_credentials else __vault_server_download }}"
@@ -53,7 +53,7 @@
 
     - name: Copy the archive
       ansible.builtin.copy:
-        src: "{{ __vault_server_archive | custodes.security_dr._operator_path('files') }}"
+        src: "{{ __vault_server_archive | custodes.security_dr._call('inputs.paths.operator_path', 'files') }}"
         dest: "{{ __vault_server_unpack.path }}/archive"
         mode: "0600"
       when: __vault_server_archive is not match('https?://')

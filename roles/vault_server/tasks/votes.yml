@@ -11,7 +11,7 @@
   custodes.security_dr._vault_standby_votes:
     url: "{{ __vault_server_sites.serving_url }}"
     copies: "{{ __vault_server_batch | map('extract', hostvars) | map(attribute='__vault_server_stored.votes') }}"
-    standby: "{{ __vault_server_hosts | map('extract', hostvars, 'vault_api_addr') | map('custodes.security_dr.server_address') }}"
+    standby: "{{ __vault_server_hosts | map('extract', hostvars, 'vault_api_addr') | map('custodes.security_dr._call', 'inputs.texts.server_address') }}"
     wait_timeout: "{{ vault_server_wait_timeout }}"
   module_defaults:
     group/custodes.security_dr.vault: "{{ __vault_server_login }}"

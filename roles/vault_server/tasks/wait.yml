@@ -4,7 +4,7 @@
   become: false
   vars:
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
-    __vault_server_url: "{{ hostvars[__vault_server_node].vault_api_addr | custodes.security_dr.server_address }}"
+    __vault_server_url: "{{ hostvars[__vault_server_node].vault_api_addr | custodes.security_dr._call('inputs.texts.server_address') }}"
   module_defaults:
     group/custodes.security_dr.vault: "{{ __vault_server_connection }}"
   block:
@@ -27,7 +27,7 @@
     - name: "Unseal {{ __vault_server_node }}"
       custodes.security_dr.vault_unseal:
         url: "{{ __vault_server_url }}"
-        key_shares: "{{ vault_server_unseal_keys | custodes.security_dr.key_shares('vault_server_unseal_keys') }}"
+        key_shares: "{{ vault_server_unseal_keys | custodes.security_dr._call('inputs.logins.key_shares', 'vault_server_unseal_keys') }}"
         reset: true
       when:
         - vault_server_unseal_keys | length > 0

@@ -47,5 +47,5 @@
       when: groups['vault_site_b'] | default([]) | length > 0
 
 - name: Fail if a point is open
-  custodes.security_dr._report:
-    end: role
+  custodes.security_dr._call:
+    on_controller: terminal.remarks.end_role

@@ -22,7 +22,7 @@
 
 - name: Copy the wheels to the host
   ansible.builtin.copy:
-    src: "{{ vault_snapshot_wheels | custodes.security_dr._operator_path('files') }}/"
+    src: "{{ vault_snapshot_wheels | custodes.security_dr._call('inputs.paths.operator_path', 'files') }}/"
     dest: "{{ __vault_snapshot_home }}/wheels/"
     owner: root
     group: root
@@ -104,7 +104,7 @@
 
 - name: Fail if pip failed
   ansible.builtin.fail:
-    msg: "Cannot install the Python packages: {{ __vault_snapshot_packages_installed.msg | default('no message') | custodes.security_dr.hide_secrets }}"
+    msg: "Cannot install the Python packages: {{ __vault_snapshot_packages_installed.msg | default('no message') | custodes.security_dr._call('inputs.secrets.hide_secrets') }}"
   # The pip module returns its requirements option only if it succeeds.
   when:
     - not ansible_check_mode

@@ -18,7 +18,7 @@ __vault_snapshot_has_list: "{{ vault_snapshot_requirements is not string or vaul
 # The default is the role's file, even if the working directory has one of that name.
 __vault_snapshot_lock_file: >-
   {{ 'requirements.lock' if vault_snapshot_requirements == 'requirements.lock'
-  else vault_snapshot_requirements | custodes.security_dr._operator_path('files') }}
+  else vault_snapshot_requirements | custodes.security_dr._call('inputs.paths.operator_path', 'files') }}
 __vault_snapshot_list: "{{ [vault_snapshot_requirements] | flatten | join('\n') | regex_replace(', *(?=[A-Za-z](?![\\w,-]*]))', '\n') }}\n"
 # Ansible's pip module needs the package "packaging" in the system's Python. Debian has venv in a separate package.
 __vault_snapshot_packages:

@@ -10,7 +10,7 @@ watchdog_alertmanager: "{{ __watchdog_derived.settings.watchdog_alertmanager | d
 # Name of the heartbeat alert, which always fires.
 watchdog_alert: Watchdog
 # Seconds for which a server may be unavailable before the watchdog sends a notification.
-watchdog_grace_period: "{{ lookup('custodes.security_dr.renamed', 'watchdog_grace_period', default=45) }}"
+watchdog_grace_period: 45
 # The watchdog sends a notification if Prometheus has not sent the heartbeat alert for this many seconds.
 watchdog_heartbeat_age: 180
 # Request timeout in seconds.

@@ -22,5 +22,5 @@
   register: __watchdog_result
 
 - name: Fail if a point is open
-  custodes.security_dr._report:
-    end: role
+  custodes.security_dr._call:
+    on_controller: terminal.remarks.end_role

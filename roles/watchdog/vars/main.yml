@@ -9,9 +9,9 @@ __watchdog_config: >-
     'prometheus': watchdog_prometheus,
     'alertmanager': watchdog_alertmanager,
     'alert': watchdog_alert,
-    'grace_period': watchdog_grace_period | custodes.security_dr.duration('watchdog_grace_period'),
-    'heartbeat_age': watchdog_heartbeat_age | custodes.security_dr.duration('watchdog_heartbeat_age'),
-    'timeout': watchdog_timeout | custodes.security_dr.duration('watchdog_timeout'),
-    'reminder_hours': watchdog_reminder_hours | custodes.security_dr.duration('watchdog_reminder_hours', 'h'),
+    'grace_period': watchdog_grace_period | custodes.security_dr._call('inputs.texts.duration', 'watchdog_grace_period'),
+    'heartbeat_age': watchdog_heartbeat_age | custodes.security_dr._call('inputs.texts.duration', 'watchdog_heartbeat_age'),
+    'timeout': watchdog_timeout | custodes.security_dr._call('inputs.texts.duration', 'watchdog_timeout'),
+    'reminder_hours': watchdog_reminder_hours | custodes.security_dr._call('inputs.texts.duration', 'watchdog_reminder_hours', 'h'),
     'delivery': watchdog_delivery,
   } }}

@@ -11,7 +11,6 @@ from typing import Any
 
 import pytest
 from ansible.module_utils.testing import patch_module_args
-from ansible_collections.custodes.security_dr.plugins.filter.hide_secrets import hide_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import watchdog
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import rollout
@@ -19,6 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill.report 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix, OpenPoint
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent, Risk, RiskError
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.secrets import hide_secrets
 from lab.drill_records import sample_records
 from markdown_it import MarkdownIt
 from unit.vault.recovery import forms

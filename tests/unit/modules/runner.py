@@ -6,7 +6,9 @@
 from __future__ import annotations
 
 import importlib
+import inspect
 import json
+from functools import partial
 from subprocess import Popen
 from typing import Any
 
@@ -14,6 +16,7 @@ import pytest
 import yaml
 from ansible.module_utils.testing import patch_module_args
 from ansible.plugins.action import ActionBase
+from ansible_collections.custodes.security_dr.plugins.module_utils.door import host
 from tools.checkout import get_import_name
 from unit.vault_api.fake import URL
 
@@ -31,13 +34,18 @@ def _start_without_fork(*arguments: Any, **options: Any) -> Popen[bytes]:
 
 
 class Runner:
-    """Run a module in this process, with options that all of its runs share.
+    """Run a module or a function behind the door in this process, with options that all of its runs share.
 
     Requests are not retried, so the module does not sleep. `output` has the output of all runs.
     """
 
     def __init__(self, capsys: pytest.CaptureFixture[str], name: str, **options: Any) -> None:
-        self.module = importlib.import_module(get_import_name(name))
+        if "." in name:
+            function = host.load(name)
+            self.module, self._main = inspect.getmodule(function), partial(host.run, function)
+        else:
+            self.module = importlib.import_module(get_import_name(name))
+            self._main = self.module.main
         self.options = options
         self.output = ""
         self._capsys = capsys
@@ -49,7 +57,7 @@ class Runner:
         with patch_module_args(module_args), pytest.MonkeyPatch.context() as patch:
             patch.setattr("subprocess.Popen", _start_without_fork)
             with pytest.raises(SystemExit):
-                self.module.main()
+                self._main()
         stdout = self._capsys.readouterr().out
         result: Result = json.loads(stdout)
         # ansible-core 2.22 sends the no_log values to the controller, which masks them and removes this key.

@@ -6,14 +6,14 @@
 from datetime import datetime, timezone
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
-from ansible_collections.custodes.security_dr.plugins.filter.stores import FilterModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import retention
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window import job
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.secrets_compare import Selection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.auth import find_token
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths import controller_connection
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.stores import FilterModule
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.run_reader import _read_admin
 from lab import archives
 from unit.modules.runner import Runner, for_vault

@@ -58,7 +58,7 @@ def test_the_code_reads_no_undeclared_variable():
 @pytest.mark.parametrize("file", sorted(ROOT.glob("playbooks/*_*.yml")), ids=lambda file: file.stem)
 def test_each_playbook_checks_its_own_declared_variables_first(file):
     first_task = yaml.safe_load(file.read_text())[0]["tasks"][0]
-    assert first_task["custodes.security_dr._check_selection"]["playbook"] == file.stem
+    assert first_task["custodes.security_dr._call"]["playbook"] == file.stem
     assert first_task["register"] == "__custodes_start"
     read = {name for names in list_orders(file.stem).values() for name in names}
     read.update(GROUPS[file.stem].list_variables() if file.stem in GROUPS else ())

@@ -18,7 +18,6 @@ from unittest.mock import Mock
 
 import pytest
 import requests
-from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk import files, input_files
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ProtectionError, VaultError
 from ansible_collections.custodes.security_dr.plugins.module_utils.net import proxies, tls, transport
@@ -34,6 +33,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.con
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.fast_reads import FastReader
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import auth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.seal import Seal
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths import controller_connection
 from lab import binaries
 from urllib3.util import ssl_
 

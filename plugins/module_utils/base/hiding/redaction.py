@@ -13,7 +13,7 @@ from __future__ import annotations
 import base64
 import re
 import shlex
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from itertools import takewhile
 from typing import Any, NamedTuple
 from urllib.parse import unquote
@@ -107,16 +107,18 @@ def is_hidden(rule: Mapping[str, Any]) -> bool:
     return bool(rule.get("no_log")) or is_private(rule)
 
 
-def iter_private_values(spec: Mapping[str, Mapping[str, Any]], params: Mapping[str, Any]) -> Iterator[Any]:
-    """Yield the value of each private option and suboption. `params` may be invalid for the argument spec `spec`."""
+def iter_values(
+    spec: Mapping[str, Mapping[str, Any]], params: Mapping[str, Any], has_rule: Callable[[Mapping[str, Any]], bool]
+) -> Iterator[Any]:
+    """Yield the value of each option and suboption with such a rule. `params` may be invalid for `spec`."""
     for name, rule in spec.items():
         value = params.get(name)
-        if is_private(rule):
+        if has_rule(rule):
             yield value
         elif rule.get("options"):
             for item in value if isinstance(value, list) else [value]:
                 if isinstance(item, Mapping):
-                    yield from iter_private_values(rule["options"], item)
+                    yield from iter_values(rule["options"], item, has_rule)
 
 
 def list_named_secrets(options: Any) -> list[str]:

@@ -44,4 +44,4 @@ def test_each_computed_list_of_hosts_passes_the_filter():
     plays = [(path.name, play.get("hosts")) for path in PLAYBOOKS for play in yaml.safe_load(path.read_text())]
     computed = [(name, hosts) for name, hosts in plays if "{{" in json.dumps(hosts)]
     assert computed
-    assert [one for one in computed if not one[1].endswith("| custodes.security_dr._hosts }}")] == []
+    assert [one for one in computed if not one[1].endswith("._call('inputs.hosts.patterns') }}")] == []

@@ -8,10 +8,10 @@ from __future__ import annotations
 from functools import partial
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.filter._operator_path import operator_path
 from ansible_collections.custodes.security_dr.plugins.lookup._log_backends import LookupModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.access import Access
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths import operator_path
 
 LOKI = {"type": "loki", "host": "loki", "port": 3100, "token_env": "TOKEN"}
 SEARCH = {"type": "opensearch", "host": "search", "port": "9200", "user": "shipper", "token_env": "TOKEN"}

@@ -11,7 +11,6 @@ from ansible_collections.custodes.security_dr.plugins.action.internal.vault_reco
     ActionModule,
     read_settings,
 )
-from ansible_collections.custodes.security_dr.plugins.filter.snapshot_source import snapshot_source
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import StoreError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import Kind
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import opening
@@ -20,6 +19,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     find_snapshot,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.filesystem import FilesystemStore
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.stores import snapshot_source
 from lab import archives
 from unit.vault_api.fake import URL
 

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The steps that install and start the servers. plugin_utils/recovery/rebuild_host.py adds the secrets to their operations."""
+"""The steps that install and start the servers. plugin_utils/recovery/rebuild_host.py adds the secrets."""
 
 from __future__ import annotations
 

@@ -1,1 +1,0 @@
-deploy_host_detection.yml

@@ -1,1 +1,0 @@
-deploy_log_pipeline.yml

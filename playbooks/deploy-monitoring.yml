@@ -1,1 +1,0 @@
-deploy_monitoring.yml

@@ -1,1 +1,0 @@
-dr_drill.yml

@@ -1,1 +1,0 @@
-escrow_vault_snapshot.yml

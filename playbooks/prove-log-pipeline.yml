@@ -1,1 +1,0 @@
-prove_log_pipeline.yml

@@ -1,1 +1,0 @@
-recover_ca.yml

@@ -1,1 +1,0 @@
-recover_vault_quorum.yml

@@ -1,1 +1,0 @@
-rotate_root_ca.yml

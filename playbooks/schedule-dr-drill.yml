@@ -1,1 +1,0 @@
-schedule_dr_drill.yml

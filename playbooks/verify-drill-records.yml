@@ -1,1 +1,0 @@
-verify_drill_records.yml

@@ -1,0 +1,155 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Send each file of the collection to a host once in a run. Ansible would pack, send and compile it for each task.
+
+A host keeps the code only in a play that sets ``__custodes_keeps_code``. That play must run
+playbooks/tasks/remove_code.yml, even after a failure. The controller keeps its copy in the directory of the run.
+Each task has its own process, so the tasks share their knowledge in that directory too.
+"""
+
+from __future__ import annotations
+
+import base64
+import fcntl
+import hashlib
+import io
+import json
+import zipfile
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from dataclasses import asdict, dataclass
+from pathlib import Path
+from typing import Any
+
+from ansible import constants
+
+from ...module_utils.agent.sources import collect_files
+from ...module_utils.base.code_bundle import PREFIX, Cache
+from ...module_utils.base.untrusted import load_json
+from .functions import PLUGINS
+
+KEEPS_CODE = "__custodes_keeps_code"
+_RUN = Path(constants.DEFAULT_LOCAL_TMP)
+
+Parts = dict[str, list[str]]
+"""The paths below module_utils that each ZIP file has, by its SHA-256."""
+
+
+@dataclass(frozen=True)
+class Keeper:
+    """An account that keeps the code: root or the connection's user on a host, or the controller's user."""
+
+    host: str
+    become: bool
+
+    @property
+    def directory(self) -> str:
+        """The place of the code. Other users cannot guess its name, and so cannot take it beforehand."""
+        return PREFIX + _digest(f"{_RUN} {self.become}".encode())[:24] if self.host else str(_RUN / "custodes-kept")
+
+
+CONTROLLER = Keeper("", become=False)
+
+
+class Shipment:
+    """The code for one call.
+
+    Args:
+        function: the dotted name below module_utils.
+        keeper: None if the host must keep nothing.
+    """
+
+    def __init__(self, function: str, keeper: Keeper | None) -> None:
+        self._keeper = keeper
+        self._needed = set(_list_files(function.rpartition(".")[0]))
+        self._sent: Parts = {}
+
+    def pack(self) -> dict[str, Any]:
+        """Return the option `code` of the module `_call`."""
+        kept = _read_parts(self._keeper) if self._keeper else {}
+        parts = {sha256: "" for sha256, paths in kept.items() if self._needed.intersection(paths)}
+        if missing := sorted(self._needed.difference(*kept.values())):
+            archive = _remember(" ".join(missing), lambda: pack_files(missing))
+            parts[_digest(archive)] = base64.b64encode(archive).decode()
+            self._sent = {_digest(archive): missing}
+        return {"parts": parts, "directory": self._keeper.directory if self._keeper else ""}
+
+    def confirm(self) -> None:
+        """Record that the host has got the code."""
+        if self._keeper and self._sent:
+            with _locked():
+                record = {"keeper": asdict(self._keeper), "parts": {**_read_parts(self._keeper), **self._sent}}
+                _open_records().write(_name_record(self._keeper), json.dumps(record).encode())
+
+
+def forget(keeper: Keeper | None) -> None:
+    """Send all code again with the next call, and leave the host out of the removal until then."""
+    if keeper:
+        # Not through base/: the directory is private to this run.
+        Path(_RUN, "custodes-keepers", _name_record(keeper)).unlink(missing_ok=True)
+
+
+def list_keepers() -> list[Keeper]:
+    """Return the accounts on hosts that have got code in this run."""
+    records = _open_records()
+    contents = [records.read(path.name) for path in _RUN.glob("custodes-keepers/*.json")]
+    keepers = [Keeper(**load_json(content, surrogates=True)["keeper"]) for content in contents if content]
+    return sorted((keeper for keeper in keepers if keeper != CONTROLLER), key=lambda keeper: keeper.host)
+
+
+def _open_records() -> Cache:
+    return Cache(str(_RUN / "custodes-keepers"))
+
+
+def _name_record(keeper: Keeper) -> str:
+    return f"{_digest(ascii(keeper).encode())}.json"
+
+
+def _read_parts(keeper: Keeper) -> Parts:
+    content = _open_records().read(_name_record(keeper))
+    return dict(load_json(content, surrogates=True)["parts"]) if content else {}
+
+
+def _list_files(module: str) -> list[str]:
+    return _remember(module, lambda: " ".join(find_files(module)).encode()).decode().split()
+
+
+def find_files(module: str) -> list[str]:
+    """Return the paths below module_utils that a host needs to call the functions of a Python module."""
+    roots = {tuple(module.split(".")), ("door", "host")}
+    return sorted(collect_files(lambda path: (PLUGINS / "module_utils" / path).read_bytes(), roots))
+
+
+def pack_files(paths: list[str]) -> bytes:
+    """Return a ZIP file. Most packages have no __init__.py in the repository, and get an empty one."""
+    buffer = io.BytesIO()
+    with zipfile.ZipFile(buffer, "w") as archive:
+        for path in paths:
+            file = PLUGINS / "module_utils" / path
+            code = file.read_bytes() if file.exists() else b""
+            archive.writestr(zipfile.ZipInfo(f"module_utils/{path}"), code, zipfile.ZIP_DEFLATED, compresslevel=1)
+    return buffer.getvalue()
+
+
+def _remember(key: str, build: Callable[[], bytes]) -> bytes:
+    """Return the result of `build`, which the tasks of all hosts share."""
+    cache, name = Cache(str(_RUN / "custodes-packed")), _digest(key.encode())
+    with _locked():
+        content = cache.read(name)
+        if not content:
+            content = build()
+            cache.write(name, content)
+    return content
+
+
+@contextmanager
+def _locked() -> Iterator[None]:
+    # Not through base/: the directory is private to this run.
+    with (_RUN / "custodes-code.lock").open("wb") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
+
+
+def _digest(content: bytes) -> str:
+    return hashlib.sha256(content).hexdigest()

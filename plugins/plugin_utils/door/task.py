@@ -1,0 +1,118 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The parameter `task` of a function on the controller."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from functools import partial
+from typing import Any
+
+from ansible.errors import AnsibleConnectionFailure
+from ansible.template import Templar
+
+from ...module_utils.door.marks import Place
+from ...module_utils.report.commands import COLLECTION
+from ...module_utils.report.risks import Consent
+from ..ansible_core import Result, name_host
+from . import code, functions
+from .pipe import PipingAction
+
+
+class Task(PipingAction):
+    """The calling task. It offers the parts of Ansible's action under public names."""
+
+    variables: dict[str, Any]
+    """The variables of the task, which are not rendered yet."""
+
+    @property
+    def check_mode(self) -> bool:
+        """Whether the task must change nothing."""
+        return bool(self._task.check_mode)
+
+    @property
+    def definition(self) -> Any:
+        """Ansible's own task, with keywords such as ``delegate_to`` and ``diff``."""
+        return self._task
+
+    @property
+    def templar(self) -> Templar:
+        """The templar that has `variables`."""
+        return self._templar
+
+    @property
+    def connection(self) -> Any:
+        """The connection plugin for `host`."""
+        return self._connection
+
+    @property
+    def host(self) -> str:
+        """The name of the host on which the task runs modules and commands."""
+        return str(self._task.delegate_to or self.variables["inventory_hostname"])
+
+    @property
+    def consent(self) -> Consent:
+        """The operator's consent to the risks of the whole job. `open_consent` also takes a host."""
+        return self.open_consent(self.variables)
+
+    def call(self, function: str, arguments: Mapping[str, Any], *, check_mode: bool = False) -> Result:
+        """Return the result of a function on `host`, also if it has failed. Raises AnsibleError.
+
+        Args:
+            function: the dotted name below module_utils.
+            check_mode: change nothing, even if this task may.
+        """
+        functions.locate(function, Place.HOST)
+        of_task = self._task.check_mode
+        self._task.check_mode = of_task or check_mode
+        try:
+            return self.run_with_consent(partial(self._send, function), arguments, self.variables)
+        finally:
+            self._task.check_mode = of_task
+
+    def run_module(self, name: str, options: Mapping[str, Any]) -> Result:
+        """Return the result of a module for users on `host`, by its full name. Raises AnsibleError."""
+        return self._execute_module(name, self.pipe_options(options), task_vars=self.variables)
+
+    def run_command(self, command: str, **options: Any) -> Result:
+        """Return ``rc``, ``stdout`` and ``stderr`` of a shell command on `host`, which needs no Python for it."""
+        return dict(self._low_level_execute_command(command, **options))
+
+    def forget_code(self) -> None:
+        """Leave `host` out of the removal of the code, which must not wait for an unreachable host."""
+        code.forget(self._find_keeper())
+
+    def name_host(self) -> str:
+        """Return the host that a remark of this task is about, or "" for the controller."""
+        return name_host(self.variables, self._task.delegate_to)
+
+    def _find_keeper(self) -> code.Keeper | None:
+        """The removal runs as root or as the connection's user, so no other user keeps code."""
+        becomes = bool(self._connection.become)
+        if self._connection.transport == "local" and not becomes:
+            return code.CONTROLLER
+        if self.variables.get(code.KEEPS_CODE) and not self.becomes_other_user():
+            return code.Keeper(self.host, becomes)
+        return None
+
+    def _send(self, function: str, arguments: Mapping[str, Any]) -> Result:
+        options = {Place.HOST.value: function, "arguments": self.pipe_options(arguments)}
+        shipment = code.Shipment(function, self._find_keeper())
+
+        def attempt() -> Result:
+            return self.execute_plainly(f"{COLLECTION}._call", {**options, "code": shipment.pack()}, self.variables)
+
+        try:
+            result = attempt()
+            if result.get("needs_code"):
+                # The host has rebooted, or another run has removed the code.
+                self.forget_code()
+                result = attempt()
+        except AnsibleConnectionFailure:
+            self.forget_code()
+            raise
+        shipment.confirm()
+        # Ansible may report the options of the outer module, in which no secret is masked.
+        result.pop("invocation", None)
+        return result

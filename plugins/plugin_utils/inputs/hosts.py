@@ -1,0 +1,19 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Name the hosts of a play. Each play uses this file, so it imports little."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from ...module_utils.base.playbooks.patterns import protect_names
+from ...module_utils.door.marks import as_filter
+
+
+@as_filter
+def patterns(terms: object, *, variables: Mapping[str, Any]) -> list[str]:
+    """Return host patterns in which Ansible cannot read the name of a host as a pattern."""
+    listed = terms if isinstance(terms, Iterable) and not isinstance(terms, str) else [terms]
+    return protect_names(map(str, listed), variables["groups"]["all"])

@@ -1,0 +1,38 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Read the stores and the snapshot that a variable names."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from ...filter.controller_path import controller_path
+from ...module_utils.door.marks import as_filter
+from ...module_utils.report.model import Note
+from ...module_utils.vault.catalog.sources import find_source
+from ...module_utils.vault.stores.options import parse_stores
+from ...module_utils.vault.stores.prefixes import describe_stray_character
+from .. import run_state
+
+
+@as_filter
+def stores(value: object, name: str = "stores", controller: bool = False) -> list[dict[str, Any]]:
+    """Return the options of each store. With `controller`, a directory becomes an absolute path there."""
+    found = parse_stores(value, name, (lambda path: controller_path(os.path.expandvars(path))) if controller else None)
+    for store in found:
+        if problem := describe_stray_character(store, name):
+            run_state.report(Note(problem))
+    return found
+
+
+@as_filter
+def snapshot_source(
+    value: object, name: str, stores: Sequence[Mapping[str, Any]], controller: bool = False
+) -> dict[str, Any]:
+    """Return the stores and the name of the snapshot."""
+    resolve = controller_path if controller else None
+    found, snapshot = find_source(str(value or ""), name, stores, resolve, run_state.report)
+    return {"stores": found, "snapshot": snapshot}
