@@ -1,9 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""List the public API, and compare it with every release. See docs/reference/versioning.md.
+"""List the public API, and compare it with the last release. See docs/reference/versioning.md.
 
-python -m tools.public_api     # at a release: add the current API to tests/public_api.json
+python -m tools.public_api     # at a release: write the current API to tests/public_api.json
+
+To break a name on purpose, write its upgrade step into the changelog, and change or delete its line in that file.
 """
 
 from __future__ import annotations
@@ -14,7 +16,7 @@ import json
 import re
 import runpy
 import sys
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from functools import cache
 from pathlib import Path
 from typing import Any
@@ -22,11 +24,10 @@ from typing import Any
 import yaml
 from ansible.utils.vars import merge_hash
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.cli import COMMANDS
-from ansible_collections.custodes.security_dr.plugins.module_utils.base import renamed
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.rules import RULES
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.variables import load_registry
 from lab.situations import read_rules
-from tools.checkout import ROOT, list_private_plugins, read_galaxy, role_defaults
+from tools.checkout import ROOT, read_galaxy, role_defaults
 
 RECORD = ROOT / "tests" / "public_api.json"
 PLUGINS = {"module": "modules", "filter": "filter", "lookup": "lookup"}
@@ -34,16 +35,7 @@ WIDER_TYPES = (("int", "float"), ("str", "path"), ("path", "str"))
 
 Api = dict[str, dict[str, Any]]
 """Properties by path, such as ``module/vault_unseal/option/url``: ``{"type": "str"}``."""
-Released = dict[str, list[dict[str, Any]]]
-"""Each set of properties that a path has had in a release, such as ``[{"type": "int"}, {"type": "raw"}]``."""
 Entries = Iterator[tuple[str, dict[str, Any]]]
-
-NEVER_VARIABLES = (
-    *("age_recipients", "allowed_signers", "look_back_days", "max_requests_per_second", "inventory_hostname"),
-    *("deploy_vault", "recover_vault", "log_marker_info", "vault_server"),
-    *("dr_drill_controller", "vault_canary", "vault_restore_test", "vault_site_b"),
-)
-"""The record has these options, playbooks and groups as variables, because the playbooks' comments named them."""
 
 
 def _describe(item: Mapping[str, Any], *keys: str) -> dict[str, Any]:
@@ -83,7 +75,7 @@ def _list_plugin(path: str, file: Path) -> Entries:
 def list_plugins() -> Entries:
     """Yield the public plugins with their options and results. A name that begins with an underscore is private."""
     for kind, directory in PLUGINS.items():
-        for file in ROOT.glob(f"plugins/{directory}/**/[!_]*.py"):
+        for file in ROOT.glob(f"plugins/{directory}/[!_]*.py"):
             yield from _list_plugin(f"{kind}/{file.stem}", file)
 
 
@@ -152,48 +144,6 @@ def read_api() -> Api:
     return dict(sorted(api.items()))
 
 
-def _list_tree(api: Api, path: str) -> Api:
-    """Return an item and its children, by the rest of their paths."""
-    return {key[len(path) :]: value for key, value in api.items() if key == path or key.startswith(f"{path}/")}
-
-
-def list_earlier_names(api: Api) -> Iterator[tuple[str, str]]:
-    """Yield each earlier path that meta/runtime.yml or renamed.py provides, and today's path."""
-    tables = {
-        "alert": renamed.ALERTS,
-        "metric": renamed.METRICS,
-        "detection-rule": renamed.DETECTION_RULES,
-        "variable": renamed.VARIABLES,
-    }
-    tables |= {f"{path}/variable": renamed.VARIABLES for path in api if re.fullmatch(r"role/\w+", path)}
-    for parent, table in tables.items():
-        yield from ((f"{parent}/{earlier}", f"{parent}/{today}") for earlier, today in table.items())
-    files = [*ROOT.glob("plugins/*/*.py"), *ROOT.glob("plugins/*/internal/*.py")]
-    source = "".join(file.read_text() for file in files)
-    for module, table in renamed.RESULTS.items():
-        if f'RESULTS["{module}"]' in source:
-            for earlier, today in table.items():
-                path = f"module/{module}/return/{earlier.replace('.', '/')}"
-                yield path, f"{path.rpartition('/')[0]}/{today}"
-    # Redirects come last, so that an earlier module has the earlier results of its successor.
-    routing = yaml.safe_load((ROOT / "meta" / "runtime.yml").read_text()).get("plugin_routing", {})
-    for kind, directory in PLUGINS.items():
-        for name, route in routing.get(directory, {}).items():
-            if (today := route.get("redirect", name).rpartition(".")[2]) != name:
-                yield f"{kind}/{name}", f"{kind}/{today}"
-
-
-def add_earlier_names(api: Api, names: Iterable[tuple[str, str]]) -> Api:
-    """Return the API with each item also under its aliases and its earlier paths."""
-    aliases = [path.split("/aliases/") for path in api if "/aliases/" in path]
-    # Children come first, so that the copy of their parent has their aliases too.
-    aliases.sort(key=lambda alias: -alias[0].count("/"))
-    provided = dict(api)
-    for earlier, today in [*((f"{path.rpartition('/')[0]}/{name}", path) for path, name in aliases), *names]:
-        provided = {earlier + rest: value for rest, value in _list_tree(provided, today).items()} | provided
-    return provided
-
-
 def _is_compatible(path: str, key: str, before: Mapping[str, Any], after: Mapping[str, Any]) -> bool:
     old, new = before.get(key), after.get(key)
     if key == "default":
@@ -210,106 +160,60 @@ def _is_compatible(path: str, key: str, before: Mapping[str, Any], after: Mappin
     return old in (None, new) or (new is None and "/return/" in path)
 
 
-def _list_changes(released: Released, provided: Api) -> Iterator[str]:
-    """Yield a message for each incompatible property. If releases differ on a default, each of theirs is compatible."""
-    paths = released.keys() & provided.keys()
-    defaults: dict[int, list[Any]] = {}
-    for path in paths:
-        defaults.setdefault(id(provided[path]), []).extend(old.get("default") for old in released[path])
-    for path in paths:
-        new = provided[path]
-        for old in released[path]:
-            for key in old.keys() | new.keys():
-                before, after = old.get(key), new.get(key)
-                values = defaults[id(new)] if key == "default" else []
-                releases_differ = any(value != before for value in values)
-                if before == after or (releases_differ and after in (*values, None)):
-                    continue
-                if not _is_compatible(path, key, old, new):
-                    yield f"{path}: {key} changed from {before!r} to {after!r}"
-
-
-def list_breaks(released: Released, provided: Api) -> list[str]:
-    """Return a message for each change that breaks a program.
-
-    Args:
-        released: the API of all releases.
-        provided: today's API with its earlier names. All names of an item have the same object as their value.
-    """
-    missing = released.keys() - provided.keys()
+def list_breaks(released: Api, api: Api) -> list[str]:
+    """Return a message for each change that breaks a program."""
+    missing = released.keys() - api.keys()
     breaks = {f"{path} is missing" for path in missing if not any(path.startswith(f"{other}/") for other in missing)}
-    breaks.update(_list_changes(released, provided))
-    known = {id(provided[path]) for path in released.keys() & provided.keys()}
-    for path, item in provided.items():
+    for path, new in api.items():
         owner = re.sub(r"(/option|/variable|/required)?/[^/]+$", "", path)
-        if item.get("required") and id(item) not in known and owner in released:
-            breaks.add(f"{path} is new and required")
+        if path not in released:
+            if new.get("required") and owner in released:
+                breaks.add(f"{path} is new and required")
+            continue
+        old = released[path]
+        for key in old.keys() | new.keys():
+            if old.get(key) != new.get(key) and not _is_compatible(path, key, old, new):
+                breaks.add(f"{path}: {key} changed from {old.get(key)!r} to {new.get(key)!r}")
     return sorted(breaks)
 
 
-def read_record() -> tuple[dict[str, str], Released]:
-    """Return the version of each release by its name, and the API of all releases."""
+def read_record() -> tuple[str, Api]:
+    """Return the version and the API of the last release."""
     record = json.loads(RECORD.read_text())
-    return record["releases"], record["api"]
+    return record["version"], record["api"]
 
 
-def write_record(releases: Mapping[str, str], released: Released) -> None:
+def write_record(version: str, api: Api) -> None:
     """Write the record, with one line for each path."""
-    lines = ",\n".join(f"{json.dumps(path)}: {json.dumps(released[path])}" for path in sorted(released))
-    RECORD.write_text(f'{{"releases": {json.dumps(releases)}, "api": {{\n{lines}\n}}}}\n')
-
-
-def add_release(released: Released, api: Api) -> Released:
-    """Return the API of all releases with that of one more release. Nothing is removed or replaced."""
-    extended = dict(released)
-    for path, properties in api.items():
-        recorded = released.get(path, [])
-        if properties not in recorded:
-            extended[path] = [*recorded, properties]
-    return extended
-
-
-def compare_with_releases(api: Api, released: Released) -> list[str]:
-    """Return the breaking changes of an API, which also provides its earlier names."""
-    kept: Api = {f"module/{module}/return/{key}": {} for module, key in renamed.KEPT_RESULTS}
-    kept |= {f"variable/{name}": {} for name in NEVER_VARIABLES}
-    return list_breaks(released, add_earlier_names(api | kept, list_earlier_names(api)))
+    lines = ",\n".join(f"{json.dumps(path)}: {json.dumps(api[path])}" for path in sorted(api))
+    RECORD.write_text(f'{{"version": "{version}", "api": {{\n{lines}\n}}}}\n')
 
 
 def _parse_version(version: str) -> tuple[int, ...]:
     return tuple(map(int, version.split(".")))
 
 
-def find_lowest_version(versions: Iterable[str], *, has_new_names: bool) -> tuple[int, ...]:
-    """Return the lowest version that semantic versioning allows after the released versions."""
-    major, minor, patch = max(map(_parse_version, versions))
+def find_lowest_version(released: str, *, has_new_names: bool) -> tuple[int, ...]:
+    """Return the lowest version that semantic versioning allows after the released one."""
+    major, minor, patch = _parse_version(released)
     return (major, minor + 1, 0) if has_new_names else (major, minor, patch + 1)
 
 
-def check_private_plugins(version: str) -> None:
-    """Exit if a private plugin has a version, because antsibull-changelog would announce it as new."""
-    for file in list_private_plugins(ROOT):
-        if re.search(r"(?m)^version_added:", file.read_text()):
-            sys.exit(f"Cannot release {version}: the changelog would list {file.name}. Remove its version_added.")
-
-
 def main() -> None:
-    """Add the API to the record, unless it breaks that of a release, or the version in galaxy.yml is too low."""
+    """Record the API, unless it breaks that of the last release, or the version in galaxy.yml is too low."""
     version, api = read_galaxy()["version"], read_api()
-    releases, released = read_record()
+    last, released = read_record()
     if not re.fullmatch(r"\d+\.\d+\.\d+", version):
         sys.exit(f"Cannot release {version}: the version must be MAJOR.MINOR.PATCH.")
-    check_private_plugins(version)
-    if breaks := compare_with_releases(api, released):
+    if breaks := list_breaks(released, api):
         sys.exit("\n".join([f"Cannot release {version}: it breaks programs for an earlier release.", *breaks]))
-    extended = add_release(released, api)
-    if version in releases and extended == released:
+    if (version, api) == (last, released):
         return
     new_names = api.keys() - released.keys()
-    lowest = find_lowest_version(releases.values(), has_new_names=bool(new_names))
+    lowest = find_lowest_version(last, has_new_names=bool(new_names))
     if _parse_version(version) < lowest:
         sys.exit(f"Cannot release {version}: the version must be at least {'.'.join(map(str, lowest))}.")
-    write_record(releases | {version: version}, extended)
+    write_record(version, api)
     print(f"recorded {version} with {len(new_names)} new public names in {RECORD}")
 
 

@@ -24,7 +24,6 @@ from lab.attacks import ATTACKS, Attack
 from lab.situations import SITUATIONS
 from tools import declared_alerts, defaults, field_tables, metric_tables
 from tools.checkout import ROOT, find_plugins
-from tools.earlier_names import earlier_names
 from tools.stored_formats import stored_formats
 from tools.variable_tables import playbook_variables, synonyms
 
@@ -33,22 +32,14 @@ DETECTION = ROOT / "docs" / "reference" / "host-detection-rules.md"
 COVERAGE = ROOT / "docs" / "reference" / "host-detection-coverage.md"
 ALERTS = ROOT / "docs" / "reference" / "alerts.md"
 METRICS = ROOT / "docs" / "reference" / "metrics.md"
-UPGRADING = ROOT / "docs" / "reference" / "upgrading.md"
 VARIABLES = [ROOT / "docs" / "reference" / name for name in ("variables.md", "playbook-variables.md")]
 FORMATS = [
     ROOT / "docs" / "reference" / name
     for name in ("versioning.md", "recovery-record.md", "passed-over.md", "snapshot-manifest.md")
 ]
 RUNBOOKS = ROOT / "docs" / "runbooks" / "README.md"
-BUILDING_BLOCK = "custodes.security_dr.building_block"
 INTERNAL = "(Internal)"
 GENERATED = re.compile(r"(<!-- generated: (\w+) -->\n).*?(<!-- end -->)", re.DOTALL)
-
-
-def list_modules(*, building_blocks: bool) -> list[str]:
-    """Return the names of the building blocks, or of the other public modules."""
-    paths = sorted((ROOT / "plugins" / "modules").rglob("[!_]*.py"), key=lambda path: path.name)
-    return [path.stem for path in paths if (BUILDING_BLOCK in path.read_text()) == building_blocks]
 
 
 def roles() -> str:
@@ -167,7 +158,6 @@ def regenerate(path: Path) -> str:
         alerts,
         runbooks,
         thresholds,
-        earlier_names,
         playbook_variables,
         synonyms,
     ]
@@ -180,7 +170,7 @@ def main(arguments: list[str]) -> int:
     """Write the files, or check them. Returns the exit code."""
     # The tables read some of the copies, so those come first.
     has_outdated_defaults = _update(defaults.generate(), arguments)
-    files = [LIST, DETECTION, COVERAGE, ALERTS, METRICS, UPGRADING, RUNBOOKS, *VARIABLES, *FORMATS]
+    files = [LIST, DETECTION, COVERAGE, ALERTS, METRICS, RUNBOOKS, *VARIABLES, *FORMATS]
     texts = {path: regenerate(path) for path in files} | declared_alerts.generate()
     has_outdated_tables = _update(texts, arguments)
     return int(arguments == ["--check"] and (has_outdated_defaults or has_outdated_tables))
