@@ -9,21 +9,25 @@ The previous release comes from git's history. Vault has a simulated AWS KMS.
 import shutil
 import subprocess
 from functools import partial
+from hashlib import sha256
 
 import pytest
+from lab.playbook import TIMEOUT
+from lab.processes import wait_for
 from lab.sites import check
-from lab.total_loss import RECOVER, start_world
+from lab.total_loss import NEW_HOSTS, RECOVER, start_world
 from rebuild import checks
 from tools import dist
-from tools.checkout import read_galaxy
+from tools.checkout import ROOT
 
-PREVIOUS_COMMIT, PREVIOUS_VERSION = "a6cb43ae", "1.4.0"
-READ_VERSION = """
-import zipfile
+PREVIOUS_COMMIT = "7d3df535"
+"""The release 1.5.0."""
+READ_SOURCES = """
+import hashlib, zipfile
 agent = zipfile.ZipFile("/usr/local/bin/custodes")
-[name] = [name for name in agent.namelist() if name.endswith("agent/version.py")]
-exec(agent.read(name))
-print(VERSION)
+for name in agent.namelist():
+    if name.endswith(".py") and "/" in name and agent.read(name):
+        print(name.partition("/")[2], hashlib.sha256(agent.read(name)).hexdigest())
 """
 
 
@@ -32,8 +36,13 @@ def install(world, artifact):
     subprocess.run(command, cwd=world.home, env=world.environment, stdin=subprocess.DEVNULL, check=True)
 
 
-def read_agent_versions(world):
-    return {world.run(host, 'python3 -c "$1"', READ_VERSION).strip() for host in world.hosts}
+def list_outdated_agents(world):
+    """Return the hosts whose agent has a file that differs from this checkout."""
+    utils = ROOT / "plugins" / "module_utils"
+    ours = {f"{path.relative_to(utils)} {sha256(path.read_bytes()).hexdigest()}" for path in utils.rglob("*.py")}
+    sources = {host: set(world.run(host, 'python3 -c "$1"', READ_SOURCES).splitlines()) for host in world.hosts}
+    assert all(sources.values())
+    return [host for host in world.hosts if sources[host] - ours]
 
 
 def list_escrows(world):
@@ -53,7 +62,7 @@ def previous_kit(world, tmp_path_factory):
     directory = tmp_path_factory.mktemp("previous")
     install(world, dist.build(directory / "dist", partial(dist.export_commit, commit=PREVIOUS_COMMIT)))
     world.protect(vault_rpo=f"{checks.RPO}s")
-    assert read_agent_versions(world) == {PREVIOUS_VERSION}
+    assert list_outdated_agents(world) == list(world.hosts)
     return shutil.copytree(world.kit, directory / "vault-kit")
 
 
@@ -72,7 +81,7 @@ def protected(world, previous_kit, tmp_path_factory):
 
 
 def test_the_agents_are_upgraded(world, protected):
-    assert read_agent_versions(world) == {read_galaxy()["version"]}
+    assert list_outdated_agents(world) == []
 
 
 def test_the_previous_kit_reads_a_store_with_an_archived_log(world, previous_kit, protected):
@@ -98,3 +107,26 @@ def test_the_previous_kit_recovers_onto_blank_hosts(world, previous_kit, lost):
     check(world.start(*RECOVER, vault_recovery_takeover=True, **world.answers).finish())
 
     checks.assert_serves(world, "archived", verify=False)
+
+
+def test_the_updated_kit_resumes_a_recovery_that_the_previous_kit_has_begun(world, previous_kit, lost):
+    world.reset()
+    world.blank(1)
+    begun = shutil.copytree(previous_kit, world.home / "previous-kit")
+    shutil.copy(world.kit / NEW_HOSTS, begun)
+    (host,) = world.hosts
+    answers = {"vault_recovery_takeover": True, "vault_recovery_directory": str(world.kit / "vault-recovery")}
+
+    killed = world.start(*RECOVER, cwd=begun, **answers, **world.answers)
+    wait_for(
+        "the temporary cluster exists",
+        lambda: killed.has_ended or world.ask(host, "sys/seal-status", verify=False).get("initialized"),
+        TIMEOUT,
+    )
+    assert not killed.has_ended, killed.output
+    killed.kill_all()
+    assert world.ask(host, "apps/first", verify=False)["status"] != 200
+    check(world.start(*RECOVER, **answers, **world.answers).finish())
+
+    checks.assert_serves(world, "archived", verify=False)
+    checks.assert_taken_over(world, lost.snapshots)

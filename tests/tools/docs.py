@@ -7,14 +7,12 @@ from __future__ import annotations
 
 import hashlib
 import os
-import re
 import shutil
 import subprocess
 import sys
 import tempfile
 from pathlib import Path
 
-import yaml
 from lab.cache import cache_directory, locked
 from tools.checkout import (
     ROOT,
@@ -26,7 +24,6 @@ from tools.checkout import (
     list_private_plugins,
     read_galaxy,
 )
-from tools.reference import list_modules
 
 COLLECTION = "custodes.security_dr"
 OUTPUT = ROOT / "build" / "docs"
@@ -141,25 +138,12 @@ def copy_public_collection(collections: Path) -> Path:
     return collection
 
 
-def _undo_redirects(collection: Path) -> None:
-    """Move the internal modules to the names that tasks use, because antsibull-docs names a page after its file."""
-    for file in list(collection.glob("plugins/*/internal/*.py")):
-        file.rename(file.parents[1] / file.name)
-    runtime_file = collection / "meta" / "runtime.yml"
-    runtime = yaml.safe_load(runtime_file.read_text())
-    routes = runtime["plugin_routing"]["modules"]
-    kept = {name: route for name, route in routes.items() if route.get("redirect") != f"{COLLECTION}.internal.{name}"}
-    runtime["plugin_routing"] = {"modules": {name.removeprefix("internal."): route for name, route in kept.items()}}
-    runtime_file.write_text(yaml.safe_dump(runtime))
-
-
 def _generate_reference(directory: Path, env: dict[str, str]) -> None:
     """Write the pages of the modules, filters and roles."""
     directory.mkdir(mode=0o755)
     config = f"--config-file={ROOT}/docs/docsite/antsibull-docs.cfg"
     generate = ["antsibull-docs", config, "collection", "--use-current", "--squash-hierarchy", "--fail-on-error"]
     subprocess.run([*generate, "--no-breadcrumbs", "--dest-dir", ".", COLLECTION], cwd=directory, env=env, check=True)
-    _set_building_blocks_apart(directory / "index.rst")
     links = [
         f".. _{label}:\n\n{label.replace('_', ' ').capitalize()}\n{'-' * len(label)}\n\n"
         f"See https://docs.ansible.com/ansible/latest/{page}\n"
@@ -169,23 +153,13 @@ def _generate_reference(directory: Path, env: dict[str, str]) -> None:
     (directory / "ansible.rst").write_text("\n".join([":orphan:", "", title, "=" * len(title), "", *links]))
 
 
-def _set_building_blocks_apart(index: Path) -> None:
-    """Split the generated list of the modules."""
-    text, names = index.read_text(), list_modules(building_blocks=True)
-    items = {match[1]: match[0] for match in re.finditer(r"(?m)^\* :ansplugin:`(\w+) module .*\n", text)}
-    main_items = [item for name, item in items.items() if name not in names]
-    lists = [*main_items, "\nBuilding blocks\n~~~~~~~~~~~~~~~\n\n", *(items[name] for name in names)]
-    before, after = text.split("".join(items.values()))
-    index.write_text("".join([before, *lists, after]))
-
-
 def main() -> None:
     """Build the site. Raises subprocess.CalledProcessError for any warning, such as a broken link."""
     install()
     with tempfile.TemporaryDirectory(prefix="custodes-docs-") as directory:
         pages, collections = Path(directory, "pages"), Path(directory, "collections")
         env = environment(collections)
-        _undo_redirects(copy_public_collection(collections))
+        copy_public_collection(collections)
         _copy_pages(pages)
         _generate_reference(pages / "collection", env)
         # Do not use the conf.py from antsibull-docs, because it downloads link inventories from other sites.

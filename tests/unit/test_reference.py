@@ -10,9 +10,8 @@ from pathlib import Path
 
 import pytest
 from tools import stored_formats
-from tools.checkout import find_plugins
 from tools.metric_tables import TABLES
-from tools.reference import BUILDING_BLOCK, FORMATS, METRICS, regenerate
+from tools.reference import FORMATS, METRICS, regenerate
 
 ROOT = Path(__file__).resolve().parents[2]
 REFERENCE = ROOT / "docs" / "reference"
@@ -53,8 +52,9 @@ def test_documented_playbooks_match_the_playbook_files() -> None:
     )
 
 
-def test_exactly_the_modules_for_the_roles_are_marked_as_internal() -> None:
-    sources = {name: path.read_text() for name, path in find_plugins("modules").items()}
-    internal = {name for name, text in sources.items() if name.startswith("_") or BUILDING_BLOCK in text}
-    marked = {name for name, text in sources.items() if "short_description: (Internal) " in text}
-    assert marked == internal == {path.stem for path in ROOT.glob("plugins/modules/internal/*.py")}
+def test_the_door_is_the_only_private_plugin() -> None:
+    marked = [path for path in ROOT.glob("plugins/*/**/*.py") if "short_description: (Internal) " in path.read_text()]
+    assert sorted(f"{path.parent.name}/{path.stem}" for path in marked) == [
+        "callback/_message_last",
+        *(f"{kind}/_call" for kind in ("filter", "lookup", "modules")),
+    ]
