@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 from tools import stored_formats
+from tools.checkout import find_plugins
 from tools.metric_tables import TABLES
 from tools.reference import FORMATS, METRICS, regenerate
 
@@ -52,9 +53,8 @@ def test_documented_playbooks_match_the_playbook_files() -> None:
     )
 
 
-def test_the_door_is_the_only_private_plugin() -> None:
-    marked = [path for path in ROOT.glob("plugins/*/**/*.py") if "short_description: (Internal) " in path.read_text()]
-    assert sorted(f"{path.parent.name}/{path.stem}" for path in marked) == [
-        "callback/_message_last",
-        *(f"{kind}/_call" for kind in ("filter", "lookup", "modules")),
-    ]
+def test_the_door_is_the_only_private_module_filter_and_lookup() -> None:
+    for kind in ("modules", "filter", "lookup"):
+        private = [name for name, path in find_plugins(kind).items() if "(Internal) " in path.read_text()]
+        assert private == ["_call"]
+    assert set(find_plugins("action")) <= set(find_plugins("modules"))
