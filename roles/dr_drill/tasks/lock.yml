@@ -1,7 +1,8 @@
 ---
 # The drill holds the recovery's lock longer than the recovery: it deletes data before and after it.
 - name: Lock the DR cluster
-  custodes.security_dr.vault_recovery_lock:
+  custodes.security_dr._call:
+    on_host: vault.recovery.node_tasks.lock
     path: "{{ hostvars[item].vault_recovery_lock_path | default(vault_recovery_lock_path) | default(omit) }}"
     holder: "{{ __dr_drill_target.holder }}"
     force_unlock: "{{ vault_recovery_force_unlock | default('') }}"

@@ -25,7 +25,8 @@
       register: __dr_drill_wipe
 
     - name: Check that Vault has its database open in dr_drill_vault_data_path
-      custodes.security_dr.vault_raft_peers_info:
+      custodes.security_dr._call:
+        on_host: vault.recovery.node_tasks.read_peers
         path: "{{ __dr_drill_data_path }}"
       delegate_to: "{{ item }}"
       become: true
@@ -49,7 +50,8 @@
       failed_when: false
 
     - name: Delete the restored data after Vault has closed it
-      custodes.security_dr.vault_raft_data_absent:
+      custodes.security_dr._call:
+        on_host: vault.recovery.node_tasks.remove_data
         path: "{{ __dr_drill_data_path }}"
       delegate_to: "{{ item }}"
       become: true

@@ -62,7 +62,7 @@ def inspect_server(
     writes: bool,
     report: Callable[[Remark], None],
 ) -> dict[str, Any]:
-    """Create the confirmed audit log directories, and return the result of the module vault_recovery_node_check."""
+    """Create the confirmed audit log directories, and return what the server has of the snapshot's needs."""
     dependencies = known_dependencies(snapshot.get("manifest") or Manifest())
     missing = creatable_directories(dependencies["audit_devices"], prefixes)
     confirmed = sorted({directory.rstrip("/") for directory in create_directories} & set(missing))

@@ -6,39 +6,74 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any, cast
 
 from ...base.errors import RecoveryError
+from ...door.marks import FilePath
 from ...report.model import Remark
 from .agent.status import find_agent
 from .checks import inspect_server
-from .lock import lock_node
+from .lock import RECOVERY_LOCK, lock_node
 from .origin_query import query_nodes
 from .server.process import find_data_directory, find_server, read_main_pid
 
+if TYPE_CHECKING:
+    from ..snapshot.chosen import ChosenSnapshot
+
+QUERY_SECONDS = 3.0
+
+
+@dataclass(frozen=True)
+class Inspection:
+    """What a recovery asks of a host.
+
+    Attributes:
+        holder: the recovery that takes the lock, with its ``id``.
+        snapshot: the chosen snapshot, with its ``manifest``.
+        force_unlock: the ID of a recovery whose lock may be removed.
+        data_path: the place to measure the free space, unless the server's configuration names one.
+        service: the server's systemd unit. Without it, `port` identifies the server.
+        create_directories: the missing directories of audit logs that the operator has confirmed.
+        directory_prefixes: the directories in which those may be created.
+        origin_urls: the nodes of the source cluster.
+    """
+
+    holder: dict[str, Any]
+    snapshot: dict[str, Any]
+    lock_path: FilePath = RECOVERY_LOCK
+    force_unlock: str = ""
+    data_path: FilePath = "/opt/vault/data"
+    service: str | None = None
+    port: int = 8200
+    create_directories: Sequence[str] = ()
+    directory_prefixes: Sequence[str] = ("/var/log",)
+    origin_urls: Sequence[str] = ()
+    ca_certificates: str | None = None
+
 
 def inspect_node(
-    options: Mapping[str, Any],
+    options: Inspection,
     run: Callable[[Sequence[str]], tuple[int, str]],
     report: Callable[[Remark], None],
     writes: bool,
 ) -> dict[str, Any]:
-    """Return the result of the module vault_recovery_node_inspect, which documents the options."""
+    """Return the lock, the checks of the server, and the responses of the source cluster."""
     server, directory = None, None
     checks: dict[str, Any] = {}
     try:
-        server = find_server(read_main_pid(run, options["service"]), options["port"])
+        server = find_server(read_main_pid(run, options.service), options.port)
         directory = find_data_directory(server)
     except RecoveryError as error:
         checks = {"msg": str(error)}
-    space = Path(directory or options["data_path"])
-    lock = lock_node(options["lock_path"], options["holder"], options["force_unlock"], space, writes)
+    space = Path(directory or options.data_path)
+    lock = lock_node(options.lock_path, options.holder, options.force_unlock, space, writes)
     try:
         if server and not lock["other_holder"]:
-            directories = options["create_directories"], options["directory_prefixes"]
-            checks = inspect_server(server, options["snapshot"], *directories, writes, report)
+            directories = options.create_directories, options.directory_prefixes
+            checks = inspect_server(server, cast("ChosenSnapshot", options.snapshot), *directories, writes, report)
     except RecoveryError as error:
         checks = {"msg": str(error)}
     return {
@@ -47,5 +82,5 @@ def inspect_node(
         "server": checks,
         "data_directory": directory,
         "has_agent": find_agent() is not None,
-        "origin_responses": query_nodes(options["origin_urls"], options["ca_certificates"], 3.0),
+        "origin_responses": query_nodes(options.origin_urls, options.ca_certificates, QUERY_SECONDS),
     }

@@ -36,7 +36,7 @@ _MAX_LOCK_BYTES = 64 * 1024
 
 
 def lock_node(path: str, holder: Mapping[str, Any], force_unlock: str, data_path: Path, writes: bool) -> dict[str, Any]:
-    """Lock this host and read its free space. Return the result of the module vault_recovery_lock."""
+    """Lock this host and read its free space. A lock that cannot be created is a ``problem`` in the result."""
     other_holder, problem, changed = None, "", False
     try:
         current_holder = find(path)

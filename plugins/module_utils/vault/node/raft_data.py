@@ -172,10 +172,8 @@ def wait_until_closed(
         sleep(0.2)
 
 
-def back_up_data(
-    path: Path, timestamp: str, move: bool, writes: bool = True, prefix: str = BACKUP_PREFIX
-) -> tuple[bool, Path]:
-    """Copy or move Vault's data in `path` to the subdirectory ``<prefix><timestamp>``.
+def back_up_data(path: Path, timestamp: str, move: bool, writes: bool = True) -> tuple[bool, Path]:
+    """Copy or move Vault's data in `path` to the subdirectory ``custodes-backup-TIMESTAMP``.
 
     A move stays on the same file system. If an earlier run was killed, a move continues with the remaining files,
     and a copy starts from the beginning.
@@ -187,7 +185,7 @@ def back_up_data(
         QuorumError: `path` contains files, but no Vault data.
         FileError: The copy or move failed. An incomplete copy was removed.
     """
-    backup_name = f"{prefix}{timestamp}"
+    backup_name = f"{BACKUP_PREFIX}{timestamp}"
     try:
         with open_directory(path) as data_directory:
             existing_names = data_directory.names()

@@ -45,7 +45,7 @@ def lock_cluster(
     Args:
         holder: identity of this recovery.
         nodes: addresses of the nodes to recover.
-        results: results of the vault_recovery_lock module, with the name of the host as ``item``.
+        results: results of `lock_node`, with the name of the host as ``item``.
         store: options of the snapshot store, or empty if there is none.
         force_unlock: ID of another recovery that is no longer running.
         writes: False for check mode, which reads the locks but does not create one.

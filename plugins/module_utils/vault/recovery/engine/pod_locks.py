@@ -40,7 +40,7 @@ def lock_pods(
         writes: False for check mode.
 
     Returns:
-        The result of the module vault_recovery_lock for each pod.
+        For each pod, the fields that `lock_node` returns for a host.
     """
     name = f"{statefulset.name}{_SUFFIX}"
     if writes and force_unlock:

@@ -32,7 +32,7 @@ def explain_failure(
     Args:
         problem: message of the task that failed.
         snapshot: the snapshot that was sent to the cluster, or None.
-        logs: results of vault_server_log_info, each with its host in ``item``. Empty if the cluster serves requests.
+        logs: results of `search_log`, each with its host in ``item``. Empty if the cluster serves requests.
     """
     if snapshot and code is Code.REMOVED:
         return f"{REMOVED_BY_ORIGIN} Symptom: {problem}"

@@ -36,7 +36,7 @@ LEASE_MARGIN = 300
 """A lease that expires within this number of seconds may expire before the recovery ends."""
 
 Hosts = Mapping[str, Mapping[str, Any]]
-"""Result of vault_recovery_node_check by host. For a node that was not checked, ``msg`` has the reason."""
+"""Result of `inspect_server` by host. For a node that was not checked, ``msg`` has the reason."""
 
 
 Finding = Union[Risk, Remark]
