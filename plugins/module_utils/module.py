@@ -387,11 +387,17 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         code, out, err = self.run_command([program, *command[1:]])
         return code, out + err
 
-    def run_with(self, command: Sequence[str], environment: Mapping[str, str]) -> tuple[int, str, str]:
+    def run_with(
+        self, command: Sequence[str], environment: Mapping[str, str], stdin: str | None = None
+    ) -> tuple[int, str, str]:
         """Run a program with further variables. Return its exit code (127 if it cannot start), stdout and stderr."""
         try:
             code, out, err = self.run_command(
-                list(command), environ_update=environment, handle_exceptions=False, expand_user_and_vars=False
+                list(command),
+                data=stdin,
+                environ_update=environment,
+                handle_exceptions=False,
+                expand_user_and_vars=False,
             )
         except OSError as error:
             return 127, "", f"{command[0]}: {error.strerror}"

@@ -26,6 +26,10 @@ class HostTask(Protocol):
         """Whether the result should have a ``diff``."""
 
     @property
+    def hides_output(self) -> bool:
+        """Whether the task has no_log. Only then may the result contain a secret."""
+
+    @property
     def consent(self) -> Consent:
         """The accepted risks. For another risk, the controller asks the operator, and calls the function again."""
 
@@ -44,7 +48,9 @@ class HostTask(Protocol):
     def run_program(self, command: Sequence[str]) -> tuple[int, str]:
         """Run a program. Return its exit code (127 if it does not exist) and its output."""
 
-    def run_with(self, command: Sequence[str], environment: Mapping[str, str]) -> tuple[int, str, str]:
+    def run_with(
+        self, command: Sequence[str], environment: Mapping[str, str], stdin: str | None = None
+    ) -> tuple[int, str, str]:
         """Run a program with further variables. Return its exit code (127 if it cannot start), stdout and stderr."""
 
 

@@ -1,0 +1,100 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The steps that install the snapshot agent and the restore test on a host. node/agent/jobs.py describes `job`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any, cast
+
+from ...agent import zipapp
+from ...base.errors import CustodesError
+from ...door.marks import Private, on_host
+from ...door.tasks import HostTask
+from ...services.desired_state import inline_secrets
+from ...vault_api.sites.record import STAGE_DIRECTORY
+from ..catalog.history import read_history
+from ..node.agent.jobs import FirstRuns, Job
+from ..stores import open_store
+from . import first_runs
+from .job import Deployment
+
+Result = dict[str, Any]
+Work = Private[Mapping[str, Any]]
+
+
+@on_host
+def check(task: HostTask, job: Work) -> Result:
+    """Fail if the host cannot run the snapshot agent."""
+    return _deploy(task, Deployment.check, job)
+
+
+@on_host
+def prepare(task: HostTask, job: Work) -> Result:
+    """Install only the packages, and compile the agent."""
+    return _deploy(task, Deployment.prepare, job)
+
+
+@on_host
+def install(task: HostTask, job: Work) -> Result:
+    """Do the job. Even after a failure, ``is_installed`` says whether the host has the job's secret ID."""
+    return _deploy(task, Deployment.install, job)
+
+
+@on_host
+def roll_back(task: HostTask, job: Work) -> Result:
+    """Put the files of an earlier inspection back, which `job` has by their paths."""
+    return _deploy(task, Deployment.roll_back, job)
+
+
+@on_host
+def remove(task: HostTask, job: Work) -> Result:
+    """Remove the restore test, and the agent with the job's ``name``."""
+    return _deploy(task, Deployment.remove, job)
+
+
+@on_host
+def verify(task: HostTask, job: Mapping[str, Any]) -> Result:
+    """Start the services that need a snapshot."""
+    runs = cast(FirstRuns, job)
+    result: Result = {"changed": bool(runs.get("proves"))}
+    if "standby_service" in runs:
+        first_runs.stage(task.run_with, runs["standby_service"])
+    if runs.get("inspects_standby"):
+        result["host"] = {"directories": {STAGE_DIRECTORY: read_history(open_store(STAGE_DIRECTORY))}}
+    if "log_config" in runs:
+        result["log_proof"] = first_runs.prove_log(task.run_with, runs["host"], runs["log_config"])._asdict()
+    if runs.get("proves"):
+        prove = first_runs.prove_again if runs.get("is_forced") else first_runs.prove
+        result["proof"] = prove(task.run_with, runs["host"])._asdict()
+    return result
+
+
+def _deploy(task: HostTask, step: Callable[[Deployment, Any], None], job: Mapping[str, Any]) -> Result:
+    # Otherwise Ansible would mask every path and name in the messages.
+    task.mask_only(_list_secrets(job))
+    deployment = Deployment(task.run_with, zipapp.build, task.check_mode)
+    try:
+        step(deployment, job)
+    except CustodesError as error:
+        is_installed = deployment.has_secret_id(cast(Job, job))
+        error.fields = {**error.fields, "changed": bool(deployment.changes), "is_installed": is_installed}
+        raise
+    task.report(*deployment.remarks)
+    return {
+        "changed": bool(deployment.changes),
+        "changes": deployment.changes,
+        "diff": deployment.diff,
+        "has_changed_test": deployment.has_changed_test,
+        "sandbox_obstacle": deployment.sandbox_obstacle,
+        "snapshot": deployment.snapshot,
+        "is_installed": True,
+    }
+
+
+def _list_secrets(job: Mapping[str, Any]) -> set[str]:
+    secrets: set[str] = set()
+    for service in (job[name] for name in ("snapshot", "restore_test") if name in job):
+        secrets |= {*service["credentials"].values(), *inline_secrets(service["config"])}
+    return secrets
