@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Build the operations of a failover, and check their answers. Each host gets one, and all work simultaneously.
 
-vault/node/site_actions.py performs the actions of an operation on the host.
+vault/node/site_tasks.py performs the actions of an operation on the host.
 """
 
 from __future__ import annotations

@@ -1,16 +1,17 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The work of a failover on one host. The module vault_site_node documents the actions and the options."""
+"""Stop, start, fence or inspect a node of a cluster with two sites."""
 
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
+from typing import Any, Literal, cast
 from urllib.parse import urlsplit
 
 from ...base.disk import service_paths
@@ -18,6 +19,8 @@ from ...base.disk.files import explain
 from ...base.disk.owned_files import Content
 from ...base.disk.paths import make_directory
 from ...base.errors import FileError, RecoveryError, VaultConfigError
+from ...door.marks import FilePath, Flat, Secret, on_host
+from ...door.tasks import HostTask
 from ...net.addresses import resolve_name
 from ...net.ports import probe_ports
 from ...report.model import Note, Remark
@@ -25,7 +28,7 @@ from ...vault_api.configuration import Configuration
 from ...vault_api.sites.record import SiteRecord, read_site, write_site
 from . import export, firewall
 from .firewall import Run, require
-from .lock import lock_node
+from .lock import RECOVERY_LOCK, lock_node
 from .origin_query import query_nodes
 from .peers_json import write_peers
 from .raft_data import DATABASE, back_up_data, is_in_use, read_peers, wait_until_closed
@@ -34,10 +37,21 @@ from .server.config import read_configuration
 from .server.identity import read_generated_id, read_identity
 from .server.process import ServerProcess, find_data_directory, find_server, find_unit, list_ports, read_main_pid
 
-ACTIONS = (
-    *("inspect", "record", "stop", "start", "set_aside", "promote", "fence"),
-    *("block_clients", "unblock_clients", "export_staged", "export_last", "start_agent"),
-)
+Action = Literal[
+    "inspect",
+    "record",
+    "stop",
+    "start",
+    "set_aside",
+    "promote",
+    "fence",
+    "block_clients",
+    "unblock_clients",
+    "export_staged",
+    "export_last",
+    "start_agent",
+]
+"""The methods of `SiteNode`."""
 _HOLD_TEXT = """\
 # Managed by custodes.security_dr: this site is a standby. A second cluster would revoke the leases of the active one.
 [Unit]
@@ -46,32 +60,78 @@ AssertPathExists=!{path}
 _STOP_SECONDS, _OPEN_SECONDS, _PROBE_SECONDS = 60.0, 10.0, 1.0
 
 
+@dataclass(frozen=True, repr=False)
+class Work:
+    """The actions in their order, and their inputs. One task does several, because a slow connection costs seconds.
+
+    Attributes:
+        record: the fields that ``record`` merges into /etc/custodes/site.json.
+        service: the server's systemd unit, unless the record has it. The same applies to `data_path`.
+        discover: whether to prefer the unit and the data directory of the running server.
+        url: the API address of this node.
+        holder: the identity of the failover, for the lock that ``inspect`` takes.
+        force_unlock: the ID of another recovery whose lock is taken over.
+        old_nodes: the ``host`` and ``url`` of each node that ``inspect`` tries to reach.
+        token: the token for the snapshot of ``export_last``.
+        snapshot: the name of the snapshot that ``export_staged`` copies.
+        uid: the user who gets the exported files.
+        timestamp: the end of the name of the directory that ``set_aside`` creates.
+        peers: the content of peers.json for ``promote``.
+        addresses: the IP addresses that ``fence`` blocks, also after a reboot. Without any, it removes the fence.
+    """
+
+    actions: Sequence[Action] = ()
+    record: dict[str, Any] = field(default_factory=dict)
+    service: str | None = None
+    data_path: FilePath | None = None
+    discover: bool = False
+    url: str = ""
+    holder: dict[str, Any] = field(default_factory=dict)
+    lock_path: FilePath = RECOVERY_LOCK
+    force_unlock: str = ""
+    old_nodes: Sequence[dict[str, Any]] = ()
+    ca_certificates: str | None = None
+    tls_server_name: str | None = None
+    token: Secret[str] = ""
+    snapshot: str = ""
+    uid: int = 0
+    timestamp: str = ""
+    peers: Sequence[dict[str, Any]] = ()
+    addresses: Sequence[str] = ()
+
+
+@on_host
+def manage_site(task: HostTask, work: Flat[Work]) -> dict[str, Any]:
+    """Perform the actions. Return their findings, and the host's ``record``, which is None if it has none."""
+    return SiteNode(work, task.run_program, not task.check_mode, task.report).perform()
+
+
 class SiteNode:
     """A host. Each action is a method, which returns whether it has changed the host, and may add to `result`."""
 
-    def __init__(self, options: Mapping[str, Any], run: Run, writes: bool, report: Callable[[Remark], None]) -> None:
-        self.options, self.run, self.writes, self.report = options, run, writes, report
+    def __init__(self, work: Work, run: Run, writes: bool, report: Callable[[Remark], None]) -> None:
+        self.work, self.run, self.writes, self.report = work, run, writes, report
         self.result: dict[str, Any] = {}
-        known: SiteRecord = {**(read_site() or {}), **options["record"]}
+        known: SiteRecord = {**(read_site() or {}), **cast(SiteRecord, work.record)}
         names = [
             known.get("service"),
-            options["service"],
-            *(("vault", "openbao", "bao") if options["discover"] else ()),
+            work.service,
+            *(("vault", "openbao", "bao") if work.discover else ()),
         ]
         self.units = [name for name in dict.fromkeys(names) if name]
-        server = self._find_server() if options["discover"] else None
+        server = self._find_server() if work.discover else None
         self.service: str = (server and find_unit(server, run)) or self._choose_unit()
-        path = (server and find_data_directory(server)) or known.get("data_path") or options["data_path"]
+        path = (server and find_data_directory(server)) or known.get("data_path") or work.data_path
         self.data_path = Path(path or f"/opt/{self.service}/data")
 
     def _find_server(self) -> ServerProcess | None:
         pid = next(filter(None, (read_main_pid(self.run, unit) for unit in self.units)), 0)
         with suppress(RecoveryError):
-            return find_server(pid, urlsplit(self.options["url"]).port or 8200)
+            return find_server(pid, urlsplit(self.work.url).port or 8200)
         return None
 
     def _choose_unit(self) -> str:
-        if not self.options["discover"]:
+        if not self.work.discover:
             return next(iter(self.units), "")
         return next((unit for unit in self.units if self._show(unit, "LoadState") == "loaded"), "")
 
@@ -83,9 +143,9 @@ class SiteNode:
         return Path(f"/etc/systemd/system/{self.service.removesuffix('.service')}.service.d/custodes-standby.conf")
 
     def perform(self) -> dict[str, Any]:
-        """Perform the actions, and return the result of the module. Raises CustodesError."""
+        """Perform the actions, and return the result of the task. Raises CustodesError."""
         changed = False
-        for action in self.options["actions"]:
+        for action in self.work.actions:
             try:
                 changed |= getattr(self, action)()
             except OSError as error:
@@ -94,8 +154,8 @@ class SiteNode:
 
     def inspect(self) -> bool:
         """Lock the host, and report its server, its data, and what it sees of the old site."""
-        options, server, staged = self.options, self._find_server(), export.find_staged()
-        lock = lock_node(options["lock_path"], options["holder"], options["force_unlock"], self.data_path, self.writes)
+        work, server, staged = self.work, self._find_server(), export.find_staged()
+        lock = lock_node(work.lock_path, work.holder, work.force_unlock, self.data_path, self.writes)
         peers = self._read_peers()
         self.result |= {
             "lock": lock,
@@ -109,12 +169,12 @@ class SiteNode:
             "blocks_clients": firewall.has_table(self.run, firewall.CLIENTS),
             "staged": staged,
         }
-        if old := options["old_nodes"]:
+        if old := work.old_nodes:
             key_ids = [staged["key_id"]] if staged and staged["key_id"] else []
             others = [peer for peer in peers if peer["id"] != self.result["node_id"]]
             with ThreadPoolExecutor() as pool:
                 urls = [node["url"] for node in old]
-                responses = pool.submit(query_nodes, urls, options["ca_certificates"], _PROBE_SECONDS)
+                responses = pool.submit(query_nodes, urls, work.ca_certificates, _PROBE_SECONDS)
                 ports = pool.submit(probe_ports, [_split(peer["address"]) for peer in others], _PROBE_SECONDS)
                 addresses = pool.map(resolve_name, [urlsplit(url).hostname or "" for url in urls])
                 peer_addresses = pool.map(resolve_name, [_split(peer["address"])[0] for peer in others])
@@ -146,7 +206,7 @@ class SiteNode:
     def record(self) -> bool:
         """Update the record of the active site."""
         own: SiteRecord = {"service": self.service, "data_path": str(self.data_path)} if self.service else {}
-        return write_site({**own, **self.options["record"]}, writes=self.writes)
+        return write_site({**own, **cast(SiteRecord, self.work.record)}, writes=self.writes)
 
     def stop(self) -> bool:
         """Stop the server, and keep it from starting, also by a reboot or by configuration management."""
@@ -185,7 +245,7 @@ class SiteNode:
     def set_aside(self) -> bool:
         """Move the data of the stopped server to a subdirectory."""
         wait_until_closed(self.data_path, _STOP_SECONDS)
-        changed, path = back_up_data(self.data_path, self.options["timestamp"], move=True, writes=self.writes)
+        changed, path = back_up_data(self.data_path, self.work.timestamp, move=True, writes=self.writes)
         self.result["backup_path"] = str(path) if path.exists() else None
         return changed
 
@@ -194,7 +254,7 @@ class SiteNode:
         if self.writes:
             require(self.run, "systemctl", "stop", "--", self.service)
             wait_until_closed(self.data_path, _STOP_SECONDS)
-            write_peers(self.data_path, self.options["peers"])
+            write_peers(self.data_path, self.work.peers)
             self._lift_start_limit()
             require(self.run, "systemctl", "start", "--", self.service)
         return True
@@ -202,12 +262,12 @@ class SiteNode:
     def fence(self) -> bool:
         """Block exactly the given addresses."""
         if self.writes:
-            firewall.set_fence(self.run, self.options["addresses"], self.service.removesuffix(".service"))
+            firewall.set_fence(self.run, self.work.addresses, self.service.removesuffix(".service"))
         return True
 
     def block_clients(self) -> bool:
         """Close every port of the server but that of Raft."""
-        server, url = self._find_server(), urlsplit(self.options["url"])
+        server, url = self._find_server(), urlsplit(self.work.url)
         raft = {_split(peer["address"])[1] for peer in self._read_peers()}
         ports = (set(list_ports(server) if server else ()) - raft) | {url.port or (80 if url.scheme == "http" else 443)}
         if self.writes:
@@ -224,13 +284,13 @@ class SiteNode:
     def export_staged(self) -> bool:
         """Copy a staged snapshot for the controller."""
         if self.writes:
-            self.result["files"] = export.export_staged(self.options["snapshot"], self.options["uid"])
+            self.result["files"] = export.export_staged(self.work.snapshot, self.work.uid)
         return True
 
     def export_last(self) -> bool:
         """Take a snapshot for the controller."""
         if self.writes:
-            self.result["files"] = export.export_last(self.options, self.options["uid"])
+            self.result["files"] = export.export_last(vars(self.work), self.work.uid)
         return True
 
     def start_agent(self) -> bool:

@@ -1,33 +1,37 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Read the variables of a recovery kit on the controller."""
+"""Read the files of a recovery kit, and describe a new one. module_utils/vault/kit/ has the decisions."""
 
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
 import yaml
-from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit import VaultCipher
-from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit import secrets as kit_secrets
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import (
+from ansible.errors import AnsibleError
+from ansible.template import Templar
+
+from ...module_utils.base.errors import ConfigError, FileError
+from ...module_utils.vault.kit import secrets as kit_secrets
+from ...module_utils.vault.kit.content import (
+    HOST_VARIABLES,
     INVENTORY,
     PUBLIC_VARIABLES,
     VARIABLES,
+    Request,
+    correct_host,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.directory import open_kit, resolve_files
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
+from ...module_utils.vault.kit.directory import open_kit, resolve_files
+from ...module_utils.vault_api.sites.record import GROUPS
+from ..ansible_core import evaluate
+from ..inputs.ssh_hosts import read_outside_options
 
-SPEC: dict[str, dict[str, Any]] = {
-    "path": {"type": "str", "required": True},
-    "password": {"type": "str", "no_log": True},
-    "cluster_id": {"type": "str"},
-}
+ROOT = Path(__file__).parents[3]
+"""The collection that a kit copies."""
 
 
 class _Loader(yaml.SafeLoader):
@@ -37,23 +41,30 @@ class _Loader(yaml.SafeLoader):
 _Loader.add_constructor("!unsafe", lambda _loader, node: node.value)
 
 
-class ActionModule(Action):
-    """See the module of the same name for documentation."""
+class VaultCipher:
+    """Encrypt and decrypt with Ansible's own filters. Raises ConfigError if the password is empty."""
 
-    TRANSFERS_FILES = False
+    def __init__(self, templar: Templar, password: str) -> None:
+        # Ansible strips a password that it reads from the prompt or from a file.
+        self._templar, self.password = templar, password.encode().strip().decode()
+        if not self.password:
+            raise ConfigError("Cannot use the recovery kit: its password is empty. Nothing was changed.")
 
-    def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
-        """Run the task."""
-        super().run(tmp, task_vars)
-        args = self.validate_argument_spec(argument_spec=SPEC)[1]
+    def encrypt(self, text: str) -> str:
+        """Return the content of an encrypted file."""
+        return self._apply("vault", text)
+
+    def decrypt(self, content: str) -> str | None:
+        """Return the text, or None if the password does not open it."""
         try:
-            cipher = None if args["password"] is None else VaultCipher(self._templar, args["password"])
-            return {
-                "changed": False,
-                **read_kit(Path(controller_path(args["path"] or ".")), cipher, args["cluster_id"]),
-            }
-        except CustodesError as error:
-            return {"failed": True, "msg": str(error), "error_type": type(error).__name__}
+            # The filter returns an unencrypted file as it is, which would accept any password.
+            return self._apply("unvault", content) if content.startswith("$ANSIBLE_VAULT;") else None
+        except AnsibleError:
+            return None
+
+    def _apply(self, name: str, data: str) -> str:
+        expression = f"data | ansible.builtin.{name}(secret, vault_id='default')"
+        return str(evaluate(self._templar, expression, data=data, secret=self.password))
 
 
 def read_kit_hosts(path: Path, only_group: str = "") -> dict[str, dict[str, Any]]:
@@ -105,3 +116,27 @@ def _read_public(file: Path, secrets: Any) -> dict[str, Any]:
             f"Cannot read {file}, or it refers to a secret that {VARIABLES} lacks ({type(error).__name__}). Nothing "
             "was changed. Take both files from a copy of the kit, or choose a new directory for a new kit."
         ) from None
+
+
+def build_request(
+    variables: Mapping[str, Any], options: Mapping[str, Any], *, may_be_outdated: bool = False
+) -> Request:
+    """Add the inventory to the other fields of a `Request`.
+
+    If the inventory `may_be_outdated`, as a kit's own does, the option ``hosts`` corrects it.
+    """
+    hosts = read_hosts(variables, options["hosts"])
+    if may_be_outdated:
+        hosts = {name: correct_host(host, options["hosts"].get(name, {})) for name, host in hosts.items()}
+    site_b = list(variables["groups"].get(GROUPS["b"], ()))
+    return Request(**{**options, "hosts": hosts, "site_b": site_b})
+
+
+def read_hosts(variables: Mapping[str, Any], found: Mapping[str, Any]) -> dict[str, dict[str, Any]]:
+    """Return the variables of each host of both sites. The inventory overrides those in `found`."""
+    hosts = {}
+    for name in (name for group in GROUPS.values() for name in variables["groups"].get(group, ())):
+        host = variables["hostvars"][name]
+        outside = read_outside_options(host)
+        hosts[name] = {**outside, **found.get(name, {}), **{key: host[key] for key in HOST_VARIABLES if key in host}}
+    return hosts

@@ -1,0 +1,132 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Save the server of a host, or build a saved server on a blank host.
+
+A recovery must not wait for the code that it does not need before Vault serves, so two functions import theirs late.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Any, cast
+
+from ...base.errors import CustodesError
+from ...door.marks import EMPTY, Private, on_host
+from ...door.tasks import HostTask
+from .agent.environment import SYSTEM_PYTHON, describe_python
+from .lock import lock_node
+from .new_host import blank_host
+from .origin_query import query_nodes
+from .server.install import Installer
+from .server.saved import Account, Entry
+from .tls import files as tls_files
+
+Result = dict[str, Any]
+Job = Private[dict[str, Any]]
+"""An operation of the rebuild with the plan of its host. ``secrets`` lists the values to mask."""
+
+_ORIGIN_SECONDS = 2.0
+_MIN_SECRET_LENGTH = 4
+
+
+@on_host
+def capture(task: HostTask, job: dict[str, Any]) -> Result:
+    """Describe the running server. `job` has ``service``, ``port``, ``audit_logs`` and ``agent_name``."""
+    from .server.capture import capture as capture_server  # noqa: PLC0415
+    from .server.upload import identify_buckets  # noqa: PLC0415
+
+    port = int(job["port"])
+    server = capture_server(task.run_program, job["service"], port, job["audit_logs"], check_mode=task.check_mode)
+    return {"server": server, "buckets": identify_buckets(job["agent_name"])}
+
+
+@on_host
+def upload(task: HostTask, files: dict[str, str], reads_back: bool, agent_name: str = "") -> Result:
+    """Let the snapshot agent store the server's large files. `files` has their paths by checksum."""
+    from .server.upload import upload as upload_files  # noqa: PLC0415
+
+    result = upload_files(task.run_program, agent_name, files, reads_back=reads_back, check_mode=task.check_mode)
+    task.report(*result.pop("remarks"))
+    return result
+
+
+@on_host
+def survey(task: HostTask, job: Job) -> Result:
+    """Report whether the host is blank, and which of the original nodes answer it."""
+    _mask_secrets(task, job)
+    found = blank_host.survey(job["footprint"], job["recovery_id"], job["address"], job["names"])
+    return {"survey": found, "origin_responses": query_nodes(job["origin_urls"], None, _ORIGIN_SECONDS)}
+
+
+@on_host
+def install(task: HostTask, job: Job) -> Result:
+    """Lock a blank host, and install the server. Check mode only reports a change, because `survey` is the check."""
+    _mask_secrets(task, job)
+    if task.check_mode:
+        return {"changed": True}
+    data_path = Path(job["server"]["data_path"])
+    lock = lock_node(job["lock_path"], job["holder"], job["force_unlock"], data_path, writes=True)
+    if lock["other_holder"]:
+        return {"lock": lock}
+    try:
+        return {"lock": lock, **_build(task, job)}
+    except CustodesError as error:
+        # The playbook must know the lock to release it.
+        error.fields = {"lock": lock}
+        raise
+
+
+def _build(task: HostTask, job: Any) -> Result:
+    installer = Installer(task.run_program, check_mode=False)
+    blank_host.claim(task.run_program, job, job["server"], job["holder"]["id"])
+    blank_host.install(installer, job, job["uploads"])
+    blank_host.keep_checksums(job)
+    requests = []
+    if key := job["key"]:
+        files = blank_host.locate_tls(job["server"], job["join_ca_file"])
+        tls_files.ensure_key(files, key["type"])
+        requests = tls_files.create_requests(files, key["names"], key["optional_names"])
+    return {"changed": bool(installer.changes), "changes": installer.changes, "requests": requests}
+
+
+@on_host
+def start(task: HostTask, job: Job) -> Result:
+    """Give the installed server its certificate, and start it. Check mode only reports a change."""
+    _mask_secrets(task, job)
+    if task.check_mode:
+        return {"changed": True}
+    server = job["server"]
+    if server["tls"]:
+        files = blank_host.locate_tls(server, job["join_ca_file"])
+        tls_files.write_certificate(files, job["chain"], job["ca"], job["private_key"])
+    blank_host.start(task.run_program, server["service"], server["port"])
+    return {"changed": True, "python": describe_python(SYSTEM_PYTHON, task.run_program)}
+
+
+@on_host
+def apply(
+    task: HostTask,
+    account: dict[str, Any] | None = None,
+    entries: Private[Sequence[dict[str, Any]]] = (),
+    uploads: Mapping[str, str] = EMPTY,
+) -> Result:
+    """Create an account, directories and files on any host. server/saved.py has their formats.
+
+    Args:
+        uploads: the path of a copy of each large file, by checksum.
+    """
+    # Masking each path would garble the result.
+    task.mask_only(())
+    installer = Installer(task.run_program, check_mode=task.check_mode)
+    if account:
+        installer.add_account(cast(Account, account), corrects=True)
+    installer.add_entries(cast(Sequence[Entry], entries), uploads)
+    return {"changed": bool(installer.changes), "changes": installer.changes}
+
+
+def _mask_secrets(task: HostTask, job: Mapping[str, Any]) -> None:
+    """Masking each path, or a very short value, would garble the result."""
+    secrets = [secret.strip() for secret in job.get("secrets", ())]
+    task.mask_only(secret for secret in secrets if len(secret) >= _MIN_SECRET_LENGTH)
