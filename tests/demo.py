@@ -22,10 +22,10 @@ from types import SimpleNamespace
 from typing import Any
 
 from ansible.parsing.vault import VaultLib, VaultSecret
-from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit_info import read_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.options import parse_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api import own_objects
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.files import read_kit
 from lab import Lab, LabError
 from lab.binaries import OPENBAO_2_7, binary, server
 from lab.cache import cache_directory

@@ -39,9 +39,6 @@ from pathlib import Path
 from typing import Any
 
 from ansible.plugins.lookup import LookupBase
-from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit_info import (
-    read_public_variables,
-)
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import audit_sources
@@ -50,6 +47,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.report.comman
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix, Note
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import evaluate
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.files import (
+    read_public_variables,
+)
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.locked_kit import choose_directory
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.logs.audit_shipping import read_shipping
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.reports import list_inventories

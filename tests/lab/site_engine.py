@@ -23,13 +23,13 @@ from unittest import mock
 import yaml
 from ansible.parsing.vault import VaultLib, VaultSecret
 from ansible_collections.custodes.security_dr.plugins.action.internal import vault_recovery_step
-from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit_info import read_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks import playbook_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery import procedures
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import opening
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.step import BaseStep
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.failover.steps import Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.options import parse_stores
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.files import read_kit
 
 from .estate import SECRET
 from .playbook import Finished

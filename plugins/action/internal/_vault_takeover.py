@@ -12,7 +12,6 @@ from typing import Any
 
 from ansible.errors import AnsibleError
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit_info import read_kit_hosts
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     CustodesError,
     ProtectionError,
@@ -40,6 +39,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core 
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths import controller_connection
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.ssh_hosts import allow_ssh
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.current_kit import CurrentKit
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.files import read_kit_hosts
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.locked_kit import (
     read_edition,
     read_former_records,

@@ -17,7 +17,6 @@ from typing import TYPE_CHECKING, Any
 from ansible.errors import AnsibleError
 from ansible.module_utils.basic import missing_required_lib
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
-from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit_info import read_kit_hosts
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, RecoveryError
@@ -73,6 +72,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths 
     controller_kubeconfig,
 )
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.ssh_hosts import allow_ssh
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.files import read_kit_hosts
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.locked_kit import (
     find_edition,
     read_former_records,

@@ -14,15 +14,6 @@ from typing import Any
 
 from ansible.errors import AnsibleError
 from ansible.template import Templar
-from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit import (
-    ROOT,
-    VaultCipher,
-    build_request,
-)
-from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit_info import (
-    read_kit,
-    read_public_variables,
-)
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks import runner
@@ -38,6 +29,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
     Gap,
     choose_keys,
     list_gaps,
+)
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.files import (
+    ROOT,
+    VaultCipher,
+    build_request,
+    read_kit,
+    read_public_variables,
 )
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.locked_kit import choose_directory, read_edition
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.logs.audit_shipping import read_shipping

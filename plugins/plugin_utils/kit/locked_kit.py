@@ -11,11 +11,6 @@ from pathlib import Path
 from typing import Any
 
 from ansible.errors import AnsibleError
-from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit_info import (
-    read_kit_hosts,
-    read_kit_without_secrets,
-    read_public_variables,
-)
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.kit_record import KitRecord
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.copies import Edition, describe_edition
@@ -24,6 +19,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.loc
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.staleness import Staleness, check_staleness
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.for_kit.saved_agent import AGENT
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import read_stores
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.files import (
+    read_kit_hosts,
+    read_kit_without_secrets,
+    read_public_variables,
+)
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, read_set
 
 

@@ -12,11 +12,6 @@ from pathlib import Path
 from typing import Any
 
 from ansible.template import Templar
-from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit import VaultCipher
-from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit_info import (
-    read_kit,
-    read_kit_without_secrets,
-)
 from ansible_collections.custodes.security_dr.plugins.filter._pod_route import pod_route
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
@@ -39,6 +34,11 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.confli
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths import controller_connection
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.stores import stores
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.variables import Reader
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.files import (
+    VaultCipher,
+    read_kit,
+    read_kit_without_secrets,
+)
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.prompts import ask
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set, to_plain
 

@@ -14,7 +14,6 @@ from typing import Any
 from ansible.errors import AnsibleError
 from ansible.template import Templar
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit_info import read_kit_hosts
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ProtectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import AUTH_SPEC, CONNECTION_SPEC
@@ -47,6 +46,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_st
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import as_template
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths import controller_connection
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.current_kit import CurrentKit
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.files import read_kit_hosts
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.locked_kit import read_agent_settings
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection import wheels
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.agent_results import Registered

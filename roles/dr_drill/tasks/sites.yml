@@ -1,6 +1,7 @@
 ---
 - name: Read the site record of every host
-  custodes.security_dr.vault_site_node:
+  custodes.security_dr._call:
+    on_host: vault.node.site_tasks.manage_site
   delegate_to: "{{ item }}"
   become: true
   loop: "{{ __dr_drill_settings.production_hosts }}"

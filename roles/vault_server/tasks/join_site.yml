@@ -16,7 +16,8 @@
 
 # A package may have enabled the service, so it is stopped again.
 - name: Record the site, and keep a standby stopped
-  custodes.security_dr.vault_site_node:
+  custodes.security_dr._call:
+    on_host: vault.node.site_tasks.manage_site
     actions: "{{ ['record', 'stop'] if __vault_server_stays_stopped else ['record'] }}"
     record: "{{ __vault_server_site.record | combine({'service': vault_server_service, 'data_path': vault_server_data_path}) }}"
     service: "{{ vault_server_service }}"

@@ -5,7 +5,8 @@
 # Otherwise a package could start it. On a bare host, the module writes its drop-in and then fails to disable the missing unit.
 # join_site.yml repeats this step, and reports a failure.
 - name: Prevent every start of a server that must stay stopped
-  custodes.security_dr.vault_site_node:
+  custodes.security_dr._call:
+    on_host: vault.node.site_tasks.manage_site
     actions: [stop]
     service: "{{ vault_server_service }}"
   failed_when: false

@@ -7,7 +7,6 @@ from dataclasses import asdict
 
 import pytest
 import yaml
-from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit_info import read_kit_hosts
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import VARIABLES
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.servers import SavedServers
@@ -16,6 +15,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.second_site import describe_server
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.takeover import Gap
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit import current_kit
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.files import read_kit_hosts
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.run_reader import RunReader
 from unit.vault.kit.test_kit import CERTIFICATE, HOSTS, REQUEST, STORE, Cipher, path, plant, source, write  # noqa: F401
 

@@ -21,11 +21,6 @@ from ansible.parsing.vault import VaultSecret
 from ansible.plugins.filter import encryption
 from ansible.plugins.loader import connection_loader
 from ansible.template import Templar
-from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit import ROOT, read_hosts
-from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit_info import (
-    read_kit,
-    read_kit_hosts,
-)
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit import directory as kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import (
@@ -42,6 +37,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.loc
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.secrets import SECRETS
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.servers import SavedServers, read_servers
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.auth import with_token
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.files import (
+    ROOT,
+    read_hosts,
+    read_kit,
+    read_kit_hosts,
+)
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import to_plain
 
 CERTIFICATE = "-----BEGIN CERTIFICATE-----\nQUJD\n-----END CERTIFICATE-----\n"

@@ -9,7 +9,6 @@ import sys
 import time
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit import ROOT
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.kit_record import (
     describe_kit,
     write_kit_record,
@@ -17,6 +16,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.directory import write_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.files import ROOT
 from unit.closed_port import CLOSED
 from unit.vault.kit.test_kit import Cipher
 

@@ -16,10 +16,6 @@ import json
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit_info import (
-    read_kit,
-    read_kit_hosts,
-)
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import NewerFormatError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import parse_datetime
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import restore_note
@@ -39,6 +35,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     plan_hosts,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.files import (
+    read_kit,
+    read_kit_hosts,
+)
 from unit.vault.backup.test_released import copy, options
 from unit.vault.kit.test_kit import Cipher, path, source  # noqa: F401
 from unit.vault.kit.test_released_kit import REAL_PASSWORD, RELEASED, plant_sample

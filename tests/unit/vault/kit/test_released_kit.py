@@ -11,12 +11,12 @@ is from protect_vault on a cluster of the lab. A sample lacks the copy of the co
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit_info import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit import directory as kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import COLLECTION, Request
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.files import (
     read_kit,
     read_kit_hosts,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit import directory as kit
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import COLLECTION, Request
 from unit.vault.kit.test_kit import CERTIFICATE, Cipher, path, plant, read_all, source  # noqa: F401
 
 RELEASED = Path(__file__).parents[3] / "released"

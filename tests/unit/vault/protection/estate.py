@@ -14,7 +14,6 @@ from datetime import UTC, datetime
 from pathlib import Path
 from types import SimpleNamespace
 
-from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit_info import read_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl import Kubectl
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import heartbeat
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
@@ -46,6 +45,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.work import HostPlan
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.health import NodeHealth
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.files import read_kit
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.manifest_file import (
     format_manifest,
     parse_manifest,
