@@ -76,7 +76,7 @@ def test_webhook_does_not_get_netrc_credentials(
     putheader = create_autospec(HTTPConnection.putheader, side_effect=HTTPConnection.putheader)
     monkeypatch.setattr(HTTPConnection, "putheader", putheader)
     with answer(200, b"") as url:
-        Runner(capsys, "http_request", url=url, use_proxy=False, headers={"Authorization": "Bearer hook"})()
+        Runner(capsys, "services.requests.send", url=url, use_proxy=False, headers={"Authorization": "Bearer hook"})()
     assert ("Authorization", "Bearer hook") in [call.args[1:] for call in putheader.call_args_list]
 
 

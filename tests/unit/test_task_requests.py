@@ -62,6 +62,6 @@ def test_only_tasks_that_need_a_login_can_send_an_ambient_token() -> None:
 
 
 def test_only_the_archive_download_uses_the_uri_module() -> None:
-    """The uri module copies response headers into its result, where they can stop Ansible. Use http_request."""
+    """The uri module copies response headers into its result, where they can stop Ansible. Use requests.send."""
     files = [file for file, task in list_tasks() if "ansible.builtin.uri" in task]
     assert files == ["roles/vault_server/tasks/unpack.yml"]

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import socket
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -12,7 +13,6 @@ from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Any, TypeVar
 
 if TYPE_CHECKING:
-    import socket
     from concurrent.futures import Future
 
 TIMEOUTS_PER_REQUEST = 5
@@ -51,8 +51,6 @@ def disconnect_after(sock: socket.socket, deadline: float) -> Iterator[None]:
     Raises:
         SlowResponseError: the connection was shut down. This error replaces the result of the block.
     """
-    import socket  # noqa: PLC0415 - the caller has already imported it
-
     expired = threading.Event()
 
     def disconnect() -> None:

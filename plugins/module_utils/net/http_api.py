@@ -15,9 +15,9 @@ from typing import Any, Optional
 from urllib.parse import unquote, urlsplit
 
 from . import deadline
-from .proxies import find_https_proxy
+from .proxies import find_variable, is_direct
 from .tls import create_tls_context
-from .transport import Deadline, HttpError, Response, Url, exchange, prepare
+from .transport import Deadline, HttpError, Proxy, Response, Url, exchange, prepare
 
 Connect = Callable[[tuple[str, int], float], Any]
 
@@ -32,6 +32,7 @@ def request(
     *,
     context: Optional[ssl.SSLContext] = None,
     use_proxy: bool = False,
+    use_plain_proxy: bool = False,
     connect: Optional[Connect] = None,
 ) -> Response:
     """Send a request to an API. Raises HttpError, also if the body of a successful response is incomplete.
@@ -40,7 +41,8 @@ def request(
         timeout: timeout of each step in seconds. The whole exchange may take TIMEOUTS_PER_REQUEST times as long.
         max_bytes: the size at which the body of the response is truncated.
         context: TLS settings for an https URL. None trusts the system's CA certificates.
-        use_proxy: whether https_proxy and no_proxy apply. http_proxy never does: that proxy would see the credentials.
+        use_proxy: whether https_proxy and no_proxy apply.
+        use_plain_proxy: whether http_proxy applies. That proxy sees the whole request, with its credentials.
         connect: replaces socket.create_connection.
     """
     peer, headers = _split_url(url, "The address"), headers or {}
@@ -48,7 +50,11 @@ def request(
         raise HttpError("request", f"A header for {peer.address}, such as the token, contains an invalid character.")
     is_tls = peer.scheme == "https"
     context = (context or create_tls_context(None)) if is_tls else None
-    proxy = _find_proxy(peer) if use_proxy and is_tls else None
+    proxy = _find_proxy(peer) if (use_proxy if is_tls else use_plain_proxy) else None
+    if proxy and not is_tls:
+        headers = {"Host": peer.address, **proxy.headers, **headers}
+        peer = proxy.url._replace(scheme="http", target=f"http://{peer.address}{peer.target}")
+        proxy = None
     send = prepare(method, body, headers, max_bytes, needs_body=True)
     try:
         sock = connect((peer.host, peer.port), timeout) if connect else None
@@ -60,6 +66,12 @@ def request(
 def basic_login(user: str, password: Optional[str]) -> dict[str, str]:
     """Return the header of HTTP basic authentication."""
     return {"Authorization": "Basic " + b64encode(f"{user}:{password or ''}".encode()).decode()}
+
+
+def read_login(url: str) -> dict[str, str]:
+    """Return the header for the user name and the password in a URL, if it has them."""
+    match = re.match(r"\s*\w+://([^/?#:]+)(?::([^/?#]*))?@", url)
+    return basic_login(unquote(match[1]), unquote(match[2] or "")) if match else {}
 
 
 def _split_url(url: str, name: str) -> Url:
@@ -74,11 +86,12 @@ def _split_url(url: str, name: str) -> Url:
     raise HttpError("request", f"{name} is not a valid URL.")
 
 
-def _find_proxy(peer: Url) -> Optional[tuple[Url, str]]:
-    """Return the proxy that the environment specifies for an https URL, and its header line with credentials."""
-    proxy = find_https_proxy(os.environ, peer.host, peer.port)
-    if not proxy:
+def _find_proxy(peer: Url) -> Optional[Proxy]:
+    """Return the proxy that the environment specifies for a URL."""
+    variable = find_variable(os.environ, f"{peer.scheme}_proxy")
+    if not variable or is_direct(os.environ, peer.host, peer.port):
         return None
+    proxy = os.environ[variable]
     login, _separator, address = proxy.split("://", 1)[-1].rpartition("@")
-    header = f"Proxy-Authorization: Basic {b64encode(unquote(login).encode()).decode()}\r\n" if ":" in login else ""
-    return _split_url(f"https://{address}", "The proxy in https_proxy"), header
+    headers = {"Proxy-Authorization": f"Basic {b64encode(unquote(login).encode()).decode()}"} if ":" in login else {}
+    return Proxy(_split_url(f"{peer.scheme}://{address}", f"The proxy in {variable}"), headers)

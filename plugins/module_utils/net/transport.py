@@ -12,6 +12,7 @@ from __future__ import annotations
 import errno
 import io
 import re
+import socket
 import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import closing, contextmanager, nullcontext, suppress
@@ -19,12 +20,13 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Optional
 
 from ..base.errors import ConfigError, CustodesError
 from ..base.hiding.secret_values import clean_secret
+from ..base.times import parse_retry_after
 from ..base.untrusted import read_response
-from .addresses import normalize_server_name
+from .addresses import format_host_port, normalize_server_name
 from .peer_chain import ChainReader, PeerChain
 
 if TYPE_CHECKING:
-    import socket
+    import http.client
     import ssl
 
 MAX_HEADER_BYTES = 32 * 1024
@@ -37,7 +39,6 @@ MAX_PEM = 4 * 1024 * 1024
 """Maximum PEM file size in bytes. A system CA bundle is about a tenth of this size."""
 
 _URL = re.compile(r"(https?)://(\[[0-9A-Fa-f:.]{2,45}\]|[A-Za-z0-9._-]{1,253})(?::([0-9]{1,5}))?((?:[/?][!\"$-~]*)?)")
-_STATUS = re.compile(rb"HTTP/1\.[01] ([2-5][0-9]{2})[ \r\n]")
 _EXPIRED = 10
 """OpenSSL's X509_V_ERR_CERT_HAS_EXPIRED."""
 
@@ -50,8 +51,6 @@ class Deadline:
 
     def get_timeout(self, attempts: int = 1) -> float:
         """Return the timeout of the next step, which may need several attempts. Raises socket.timeout."""
-        import socket  # noqa: PLC0415
-
         remaining = self.end - time.monotonic()
         if remaining <= 0:
             raise socket.timeout("timed out")
@@ -143,10 +142,17 @@ class Url(NamedTuple):
     @property
     def address(self) -> str:
         """Host and port, for messages."""
-        return f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
+        return format_host_port(self.host, self.port)
 
     def __repr__(self) -> str:
         return f"<Url {self.scheme}://{self.address}>"
+
+
+class Proxy(NamedTuple):
+    """An HTTP proxy. `headers` has its credentials, if any."""
+
+    url: Url
+    headers: Mapping[str, str]
 
 
 class Response(NamedTuple):
@@ -188,14 +194,15 @@ def get(url: str, ca_cert: Optional[str], timeout: float) -> Response:
         timeout: time limit for the whole exchange in seconds.
     """
     deadline, peer = Deadline(timeout, timeout), parse_url(url, "url")
+    get_status = prepare("GET", None, {}, 0)
     if peer.scheme != "https":
-        return exchange(peer, _get_status, None, deadline, None)
+        return exchange(peer, get_status, None, deadline, None)
     context = _create_tls_context(ca_cert)
     reader = ChainReader(context)
 
     def send(sock: TimedSocket, _peer: Url) -> Response:
         chain = sock.read_chain(reader)
-        return _get_status(sock, peer)._replace(chain=chain)
+        return get_status(sock, peer)._replace(chain=chain)
 
     return exchange(peer, send, context, deadline, None)
 
@@ -234,7 +241,7 @@ def peer_certificate(
 def _send(url: str, send_request: _Sender, ca_cert: Optional[str], timeout: float, proxy: Optional[str]) -> Response:
     deadline, peer = Deadline(timeout, timeout), parse_url(url, "url")
     context = _create_tls_context(ca_cert) if peer.scheme == "https" else None
-    return exchange(peer, send_request, context, deadline, (parse_url(proxy, "proxy"), "") if proxy else None)
+    return exchange(peer, send_request, context, deadline, Proxy(parse_url(proxy, "proxy"), {}) if proxy else None)
 
 
 def exchange(
@@ -242,13 +249,13 @@ def exchange(
     send_request: _Sender,
     context: Optional[ssl.SSLContext],
     deadline: Deadline,
-    proxy: Optional[tuple[Url, str]],
+    proxy: Optional[Proxy],
     server_name: Optional[str] = None,
     sock: Optional[socket.socket] = None,
 ) -> Response:
-    """Connect and send one request. `proxy` is an address and its header line with credentials, if any."""
+    """Connect and send one request. `sock` is a connection that the caller has opened."""
     if sock is None:
-        sock = _connect_via_proxy(*proxy, peer, deadline) if proxy else _connect(peer, deadline)
+        sock = _connect_via_proxy(proxy, peer, deadline) if proxy else _connect(peer, deadline)
     with _guard(sock, peer, deadline):
         stream = _start_tls(sock, context, peer, server_name or peer.host, deadline) if context else sock
         with closing(stream):
@@ -258,8 +265,6 @@ def exchange(
 @contextmanager
 def _guard(sock: socket.socket, peer: Url, deadline: Deadline) -> Iterator[None]:
     """Enforce the deadline of a TLS connection, convert every error to HttpError, and close the socket."""
-    import socket  # noqa: PLC0415
-
     from .deadline import SlowResponseError, disconnect_after  # noqa: PLC0415 - it imports threading
 
     try:
@@ -279,24 +284,21 @@ def _guard(sock: socket.socket, peer: Url, deadline: Deadline) -> Iterator[None]
         sock.close()
 
 
-def _build_headers(peer: Url) -> dict[str, str]:
-    default = 443 if peer.scheme == "https" else 80
-    host = peer.address if peer.port != default else peer.address.rpartition(":")[0]
-    return {"Host": host, "User-Agent": "custodes", "Connection": "close"}
+def start_request(
+    sock: TimedSocket, peer: Url, method: str, headers: Mapping[str, str], body: Optional[bytes] = None
+) -> http.client.HTTPResponse:
+    """Send a request on an open connection, and return the response with its body unread."""
+    import http.client  # noqa: PLC0415 - a scan without a request does not need it
 
-
-def _get_status(sock: TimedSocket, peer: Url) -> Response:
-    """Return the status of a GET. Avoid http.client: its import takes longer than the request."""
-    lines = [f"GET {peer.target} HTTP/1.1", *(f"{name}: {value}" for name, value in _build_headers(peer).items())]
+    connection = http.client.HTTPConnection(peer.host, peer.port)
+    connection.default_port = 443 if peer.scheme == "https" else 80
+    connection.sock = sock
+    # A server that refuses a request early may close the connection mid-request, but still send a response.
     with suppress(BrokenPipeError, ConnectionResetError):
-        sock.sendall("\r\n".join([*lines, "", ""]).encode("ascii"))
-    head, buffer = b"", bytearray(4096)
-    while b"\n" not in head and (size := sock.receive(buffer)):
-        head += buffer[:size]
-    status = _STATUS.match(head)
-    if status is None:
-        raise OSError(errno.EPROTO, "BadStatusLine")
-    return Response(int(status[1]))
+        connection.request(method, peer.target, body, {"User-Agent": "custodes", **headers})
+    response = connection.getresponse()
+    sock.in_body = True
+    return response
 
 
 def prepare(
@@ -306,13 +308,7 @@ def prepare(
     import http.client  # noqa: PLC0415
 
     def send(sock: TimedSocket, peer: Url) -> Response:
-        connection = http.client.HTTPConnection(peer.host, peer.port)
-        connection.sock = sock
-        # A server that refuses a request early may close the connection mid-request, but still send a response.
-        with suppress(BrokenPipeError, ConnectionResetError):
-            connection.request(method, peer.target, body, {**_build_headers(peer), **headers})
-        response = connection.getresponse()
-        sock.in_body = True
+        response = start_request(sock, peer, method, {"Connection": "close", **headers}, body)
         try:
             content = read_response(response, max_bytes)
         except (OSError, http.client.HTTPException, ValueError):
@@ -327,8 +323,6 @@ def prepare(
 
 
 def _parse_retry_after(value: Optional[str]) -> Optional[float]:
-    from ..base.times import parse_retry_after  # noqa: PLC0415 - it imports email, as http.client does
-
     seconds = parse_retry_after((value or "").strip())
     return max(0.0, seconds) if seconds is not None and seconds < 1e9 else None
 
@@ -339,8 +333,6 @@ def _to_ascii(name: str) -> bytes:
 
 
 def _connect(peer: Url, deadline: Deadline) -> socket.socket:
-    import socket  # noqa: PLC0415
-
     addresses = _resolve(peer, deadline)
     problem: Optional[OSError] = None
     for number, address in enumerate(addresses):
@@ -363,7 +355,6 @@ def _connect(peer: Url, deadline: Deadline) -> socket.socket:
 
 def _resolve(peer: Url, deadline: Deadline) -> list[Any]:
     """Return the addresses of a host. A lookup cannot be interrupted, so it runs in a separate thread."""
-    import socket  # noqa: PLC0415
     import threading  # noqa: PLC0415
 
     try:
@@ -395,25 +386,20 @@ def _resolve(peer: Url, deadline: Deadline) -> list[Any]:
     return addresses
 
 
-def _connect_via_proxy(proxy_url: Url, header: str, peer: Url, deadline: Deadline) -> socket.socket:
+def _connect_via_proxy(proxy: Proxy, peer: Url, deadline: Deadline) -> socket.socket:
     """Connect to a host through a proxy (CONNECT, RFC 9110, 9.3.6)."""
-    import http.client  # noqa: PLC0415
-    import socket  # noqa: PLC0415
-
-    sock = _connect(proxy_url, deadline)
+    sock = _connect(proxy.url, deadline)
     try:
-        timed_sock = TimedSocket(sock, deadline)
-        timed_sock.sendall(f"CONNECT {peer.address} HTTP/1.1\r\nHost: {peer.address}\r\n{header}\r\n".encode())
-        response = http.client.HTTPResponse(timed_sock, method="CONNECT")  # type: ignore[arg-type]
-        response.begin()
+        headers = {"Host": peer.address, **proxy.headers}
+        response = start_request(TimedSocket(sock, deadline), peer._replace(target=peer.address), "CONNECT", headers)
     except Exception as error:  # noqa: BLE001 - a crafted header makes http.client raise unrelated types
         sock.close()
         kind = "timeout" if isinstance(error, socket.timeout) else "protocol"
-        raise HttpError(kind, f"The proxy {proxy_url.address} did not answer CONNECT {peer.address}.") from None
+        raise HttpError(kind, f"The proxy {proxy.url.address} did not answer CONNECT {peer.address}.") from None
     if response.status != 200:
         sock.close()
         raise HttpError(
-            "refused", f"The proxy {proxy_url.address} returned HTTP {response.status} for CONNECT {peer.address}."
+            "refused", f"The proxy {proxy.url.address} returned HTTP {response.status} for CONNECT {peer.address}."
         )
     return sock
 
@@ -431,7 +417,6 @@ def _create_tls_context(ca_cert: Optional[str]) -> ssl.SSLContext:
 def _start_tls(
     sock: socket.socket, context: ssl.SSLContext, peer: Url, server_name: str, deadline: Deadline
 ) -> ssl.SSLSocket:
-    import socket  # noqa: PLC0415
     import ssl  # noqa: PLC0415
 
     tls_sock: Optional[ssl.SSLSocket] = None

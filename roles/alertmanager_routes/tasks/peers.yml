@@ -68,7 +68,8 @@
 
     # systemd reports a successful start even if the process exits a moment later, so the role checks Alertmanager itself.
     - name: Wait until Alertmanager responds
-      custodes.security_dr.http_request:
+      custodes.security_dr._call:
+        on_host: services.requests.send
         # Remove any credentials from the URL, because -vvv shows the URL. This check works without them.
         url: "{{ alertmanager_routes_url | regex_replace('://.*@', '://') | custodes.security_dr._call('inputs.texts.server_address', 'alertmanager') }}/-/ready"
         ca_cert: "{{ alertmanager_routes_ca_cert | default(omit, true) }}"

@@ -1,7 +1,8 @@
 ---
 # Input: __dr_drill_hook (an entry of dr_drill_hooks) and __dr_drill_text (the message to send).
 - name: Send the request to the webhook
-  custodes.security_dr.http_request:
+  custodes.security_dr._call:
+    on_host: services.requests.send
     url: "{{ __dr_drill_hook.url }}"
     method: "{{ __dr_drill_hook.method | default('POST') }}"
     headers: "{{ __dr_drill_hook.headers | default({}) }}"

@@ -52,7 +52,8 @@
 
 # A killed run may have written the file without a reload.
 - name: Let blackbox_exporter read its configuration
-  custodes.security_dr.http_request:
+  custodes.security_dr._call:
+    on_host: services.requests.send
     url: http://{{ monitoring_rules_blackbox }}/-/reload
     method: POST
     use_proxy: false

@@ -11,7 +11,8 @@
     - not (ansible_check_mode and __monitoring_rules_configured is changed)
 
 - name: Wait until the new Prometheus is ready
-  custodes.security_dr.http_request:
+  custodes.security_dr._call:
+    on_host: services.requests.send
     url: "{{ monitoring_rules_url | regex_replace('://.*@', '://') | custodes.security_dr._call('inputs.texts.server_address', 'prometheus') }}/-/ready"
     ca_cert: "{{ monitoring_rules_ca_cert | default(omit, true) }}"
     use_proxy: false

@@ -201,15 +201,14 @@ def test_unresponsive_server_does_not_block_beyond_the_deadline(treatment: Any, 
 
 
 @pytest.mark.slow
-def test_endless_headers_fail_a_post_but_not_a_probe() -> None:
+@GET_AND_POST
+def test_endless_headers_fail_a_request(send_request: Any) -> None:
     handler: Any = make_trickle_handler(b"X-Header: 1\r\n", b"HTTP/1.1 200 OK\r\n")
     with serving(handler) as server:
-        assert expect_http_error(make_url(server), timeout=SHORT_TIMEOUT, send_request=post).kind in (
+        assert expect_http_error(make_url(server), timeout=SHORT_TIMEOUT, send_request=send_request).kind in (
             "timeout",
             "protocol",
         )
-    with serving(handler) as server, assert_ends_in_time():
-        assert transport.get(make_url(server), None, 4 * SHORT_TIMEOUT).status == 200
 
 
 @pytest.mark.slow
@@ -384,7 +383,7 @@ def test_api_request_chooses_its_proxy_as_the_vault_client_does(host, use_proxy,
     monkeypatch.setattr(os, "environ", {"HTTPS_PROXY": "upper", "https_proxy": "lower", "no_proxy": "10.0.0.0/8"})
     monkeypatch.setattr(http_api, "exchange", lambda _peer, _send, _context, _deadline, proxy, **_options: proxy)
     proxy = http_api.request("GET", f"https://{host}:9200", 5, 9, use_proxy=use_proxy)
-    assert (proxy and proxy[0].host) == expected
+    assert (proxy and proxy.url.host) == expected
 
 
 @pytest.mark.parametrize(("path", "token"), [("/secret x", "a"), ("/", "secret\n")])

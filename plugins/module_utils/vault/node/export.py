@@ -8,7 +8,6 @@ The file belongs to the user of the connection, because Ansible copies root's fi
 
 from __future__ import annotations
 
-import http.client
 import shutil
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
@@ -78,11 +77,7 @@ def export_last(options: Mapping[str, Any], uid: int) -> list[str]:
     peer = transport.parse_url(f"{options['url']}/v1/sys/storage/raft/snapshot", "url")
 
     def download(sock: transport.TimedSocket, _peer: transport.Url) -> transport.Response:
-        connection = http.client.HTTPConnection(peer.host, peer.port)
-        connection.sock = sock
-        connection.request("GET", peer.target, headers={"X-Vault-Token": options["token"]})
-        response = connection.getresponse()
-        sock.in_body = True
+        response = transport.start_request(sock, peer, "GET", {"X-Vault-Token": options["token"]})
         if response.status == 200:
             with _export(uid, files) as add:
                 add(LAST_SNAPSHOT, response)
