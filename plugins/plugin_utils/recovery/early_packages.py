@@ -8,30 +8,29 @@ from __future__ import annotations
 import fcntl
 from contextlib import suppress
 from pathlib import Path
-from typing import Any
 
 from ansible import constants
 from ansible.errors import AnsibleError
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent.environment import Python
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.bundle import BundleAction, list_permits
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.hosts import background
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.hosts.uploads import uploaded
+
+from ...module_utils.vault.node.agent.environment import Python
+from ..door.code import KEEPS_CODE
+from ..door.task import Task
+from ..hosts import background
+from ..hosts.uploads import uploaded
 
 _OWN_CHOICES = ("vault_snapshot_python", "vault_snapshot_requirements", "vault_snapshot_wheels")
 
 
-def send(
-    action: BundleAction, connection: Any, variables: dict[str, Any], python: Python, *, needs_optional: bool
-) -> None:
+def send(task: Task, python: Python, *, needs_optional: bool) -> None:
     """Schedule the download, the upload and the installation, and return immediately."""
-    host = action.get_host(variables)
+    host, variables = task.host, task.variables
     has_own_choice = any(name in variables or name in variables["hostvars"][host] for name in _OWN_CHOICES)
     # Other connection plugins keep a session, which two processes cannot share.
-    if has_own_choice or connection.transport != "ssh" or not variables.get("__custodes_keeps_code"):
+    if has_own_choice or task.connection.transport != "ssh" or not variables.get(KEEPS_CODE):
         return
 
     def download() -> str:
-        from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection import wheels  # noqa: PLC0415 - the task must not wait for this import
+        from ..protection import wheels  # noqa: PLC0415 - the task must not wait for this import
 
         missing = wheels.list_missing(python, needs_optional=needs_optional)
         # Not through base/: the directory is private to this run.
@@ -42,20 +41,20 @@ def send(
 
     def install(path: str) -> None:
         try:
-            with uploaded(connection, host, {"wheels": path}) as job:
-                action.call_module("_vault_agent_host", {"step": "prepare", "job": job}, variables)
+            with uploaded(task.connection, host, {"wheels": path}) as job:
+                task.call("vault.deployment.tasks.prepare", {"job": job})
         finally:
-            action.cleanup(force=True)
+            task.cleanup(force=True)
 
     with suppress(OSError, AnsibleError):
         # Each process needs its own temporary directory on the host.
-        action.cleanup(force=True)
-        background.start(action.locate_permit(variables), download, install)
+        task.cleanup(force=True)
+        background.start(background.locate_permit(host), download, install)
 
 
 def note_operation(name: str) -> None:
     """Begin the scheduled work after the last operation before the first election. Earlier, it would delay Vault."""
-    permits = list_permits()
+    permits = background.list_permits()
     # A single node has no other nodes to stop.
     last_operation = "inspect" if len(permits) == 1 else "stop"
     if name == last_operation:

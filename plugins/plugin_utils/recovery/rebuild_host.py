@@ -11,38 +11,34 @@ from functools import partial
 from typing import Any
 
 from ansible.errors import AnsibleError
-from ansible.parsing.dataloader import DataLoader
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, RecoveryError
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.chain import get_alt_names
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.node_certificates import read_leaf
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild.questions import (
+
+from ...module_utils.base.errors import CustodesError, RecoveryError
+from ...module_utils.pki.chain import get_alt_names
+from ...module_utils.pki.node_certificates import read_leaf
+from ...module_utils.vault.recovery.rebuild.questions import (
     SECRETS,
     read_typed_secrets,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild.rewrite import HostPlan
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild.rewrite_secrets import (
+from ...module_utils.vault.recovery.rebuild.rewrite import HostPlan
+from ...module_utils.vault.recovery.rebuild.rewrite_secrets import (
     fill_secrets,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.hosts.uploads import uploaded
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery.typed_answers import read_answers
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.server.node_certificates import (
+from ..ansible_core import Result
+from ..door.task import Task
+from ..hosts.uploads import uploaded
+from ..server.node_certificates import (
     read_ca_files,
     read_operator_certificate,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set, to_plain
-
-Result = dict[str, Any]
+from ..values import read_set
+from .typed_answers import read_answers
 
 
 @dataclass(frozen=True, repr=False)
 class RebuildHost:
-    """One host. `call` runs a step of the module _vault_server_host."""
+    """The host of a task."""
 
-    name: str
-    task_vars: Mapping[str, Any]
-    connection: Any
-    loader: DataLoader
-    call: Callable[[str, Mapping[str, Any]], Result]
+    task: Task
     lock_path: str
 
     def perform(self, options: Mapping[str, Any]) -> Result:
@@ -51,27 +47,30 @@ class RebuildHost:
             "survey": self._survey,
             "install": self._install,
             "start": self._start,
-            "capture": partial(self.call, "capture"),
+            "capture": partial(self._call, "capture"),
         }
         try:
-            return steps[options["step"]](to_plain(options))
+            return steps[options["step"]](dict(options))
         except CustodesError as error:
             return {"failed": True, "msg": str(error)}
 
+    def _call(self, function: str, job: Mapping[str, Any]) -> Result:
+        return self.task.call(f"vault.node.server_tasks.{function}", {"job": job})
+
     @property
     def _variables(self) -> Mapping[str, Any]:
-        variables: Mapping[str, Any] = self.task_vars["hostvars"][self.name]
+        variables: Mapping[str, Any] = self.task.variables["hostvars"][self.task.host]
         return variables
 
     def _survey(self, options: Result) -> Result:
-        result = self.call("survey", {**options, "address": self._read_ssh_address() or self.name})
+        result = self._call("survey", {**options, "address": self._read_ssh_address() or self.task.host})
         if result.get("failed"):
             return result
         survey = result["survey"]
         report = {"survey": survey, "origin_responses": result["origin_responses"]}
         try:
             names = [*options["certificate_names"], *survey["addresses"]]
-            given = read_operator_certificate(self.loader, self._variables, names)
+            given = read_operator_certificate(self.task.definition.get_loader(), self._variables, names)
             report.update(chain=given.chain if given else "", root=given.ca if given else "")
             report.update(given_secrets=list(self._read_given_secrets()), ca=read_ca_files(self._variables))
         except (CustodesError, AnsibleError) as error:
@@ -81,7 +80,7 @@ class RebuildHost:
 
     def _read_ssh_address(self) -> str:
         """Return the host's address at which SSH arrives, or "". sudo would drop the variable."""
-        words = self.connection.exec_command('echo "$SSH_CONNECTION"', sudoable=False)[1].split()
+        words = self.task.connection.exec_command('echo "$SSH_CONNECTION"', sudoable=False)[1].split()
         return str(words[-2].decode(errors="replace")) if len(words) >= 4 else ""
 
     def _read_given_secrets(self) -> dict[str, str]:
@@ -91,20 +90,22 @@ class RebuildHost:
         return {name: value or "" for name, value in given.items()}
 
     def _read_secrets(self, plan: HostPlan) -> dict[str, str]:
-        typed = read_answers(self.task_vars.get("vault_recovery_result"))
+        typed = read_answers(self.task.variables.get("vault_recovery_result"))
         return {**read_typed_secrets(plan["server"]["needs"], typed), **self._read_given_secrets()}
 
     def _install(self, options: Result) -> Result:
         plan = options["plan"]
         job = {**plan, **fill_secrets(plan, self._read_secrets(plan), options["secret_files"]), "key": options["key"]}
-        with uploaded(self.connection, self.name, options["files"]) as uploads:
-            return self.call("install", {**job, **options["lock"], "lock_path": self.lock_path, "uploads": uploads})
+        with uploaded(self.task.connection, self.task.host, options["files"]) as uploads:
+            return self._call("install", {**job, **options["lock"], "lock_path": self.lock_path, "uploads": uploads})
 
     def _start(self, options: Result) -> Result:
         plan, chain = options["plan"], options["chain"]
         names = [name.replace("*", "any") for name in get_alt_names(read_leaf(chain))] if chain else []
-        given = read_operator_certificate(self.loader, self._variables, names) if names else None
+        given = read_operator_certificate(self.task.definition.get_loader(), self._variables, names) if names else None
         key = given.key if given else ""
         # The journal of a server that does not start can quote a secret.
         secrets = [key, *self._read_secrets(plan).values()]
-        return self.call("start", {**plan, "chain": chain, "ca": options["ca"], "private_key": key, "secrets": secrets})
+        return self._call(
+            "start", {**plan, "chain": chain, "ca": options["ca"], "private_key": key, "secrets": secrets}
+        )

@@ -3,7 +3,8 @@
   ansible.builtin.import_tasks: on_hosts.yml
 
 - name: Continue with the results of the hosts
-  custodes.security_dr.vault_recovery_step:
+  custodes.security_dr._call:
+    on_controller: recovery.step.advance
     options: "{{ __vault_quorum_options }}"
     previous: "{{ vault_quorum_result | default({}) }}"
     answers: "{{ __vault_quorum_answers.results | default([]) }}"

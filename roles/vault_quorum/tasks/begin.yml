@@ -1,6 +1,7 @@
 ---
 - name: Step 1 - Read the Raft data of every node
-  custodes.security_dr.vault_recovery_step:
+  custodes.security_dr._call:
+    on_controller: recovery.step.advance
     through: 1
     options: "{{ __vault_quorum_options }}"
   register: vault_quorum_result

@@ -4,7 +4,8 @@
   ansible.builtin.import_tasks: on_hosts.yml
 
 - name: Step 4 - Create a cluster of the survivors
-  custodes.security_dr.vault_recovery_step:
+  custodes.security_dr._call:
+    on_controller: recovery.step.advance
     through: 4
     options: "{{ __vault_quorum_options }}"
     previous: "{{ vault_quorum_result | default({}) }}"
@@ -15,7 +16,8 @@
   ansible.builtin.import_tasks: on_hosts.yml
 
 - name: Check that every survivor has its copy
-  custodes.security_dr.vault_recovery_step:
+  custodes.security_dr._call:
+    on_controller: recovery.step.advance
     through: 4
     options: "{{ __vault_quorum_options }}"
     previous: "{{ vault_quorum_result | default({}) }}"
@@ -26,7 +28,8 @@
   ansible.builtin.import_tasks: on_hosts.yml
 
 - name: Check that every survivor has peers.json
-  custodes.security_dr.vault_recovery_step:
+  custodes.security_dr._call:
+    on_controller: recovery.step.advance
     through: 4
     options: "{{ __vault_quorum_options }}"
     previous: "{{ vault_quorum_result | default({}) }}"

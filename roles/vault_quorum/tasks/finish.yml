@@ -1,6 +1,7 @@
 ---
 - name: Step 7 - Write the recovery record
-  custodes.security_dr.vault_recovery_step:
+  custodes.security_dr._call:
+    on_controller: recovery.step.advance
     through: 7
     options: "{{ __vault_quorum_options }}"
     previous: "{{ vault_quorum_result | default({}) }}"

@@ -1,6 +1,7 @@
 ---
 - name: "On the hosts: {{ vault_quorum_result.request.title | default('skipped') }}"
-  custodes.security_dr.vault_recovery_request:
+  custodes.security_dr._call:
+    on_controller: recovery.requests.perform
     name: "{{ item.name }}"
     options: "{{ item.options }}"
     host: "{{ __vault_quorum_host }}"

@@ -1,6 +1,7 @@
 ---
 - name: Step 2 - Check that the quorum is lost and plan the recovery
-  custodes.security_dr.vault_recovery_step:
+  custodes.security_dr._call:
+    on_controller: recovery.step.advance
     through: 2
     options: "{{ __vault_quorum_options }}"
     previous: "{{ vault_quorum_result | default({}) }}"

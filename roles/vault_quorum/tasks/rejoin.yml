@@ -1,6 +1,7 @@
 ---
 - name: Step 5 - Wait for the survivors, and rejoin the lost nodes
-  custodes.security_dr.vault_recovery_step:
+  custodes.security_dr._call:
+    on_controller: recovery.step.advance
     through: 5
     options: "{{ __vault_quorum_options }}"
     previous: "{{ vault_quorum_result | default({}) }}"

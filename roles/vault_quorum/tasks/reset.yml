@@ -1,6 +1,7 @@
 ---
 - name: Step 3 - Move the data of the lost nodes aside
-  custodes.security_dr.vault_recovery_step:
+  custodes.security_dr._call:
+    on_controller: recovery.step.advance
     through: 3
     options: "{{ __vault_quorum_options }}"
     previous: "{{ vault_quorum_result | default({}) }}"

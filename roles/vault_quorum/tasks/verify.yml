@@ -1,6 +1,7 @@
 ---
 - name: Step 6 - Read the canaries and wait until the cluster is fault-tolerant
-  custodes.security_dr.vault_recovery_step:
+  custodes.security_dr._call:
+    on_controller: recovery.step.advance
     through: 6
     options: "{{ __vault_quorum_options }}"
     previous: "{{ vault_quorum_result | default({}) }}"

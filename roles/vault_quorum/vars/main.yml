@@ -1,7 +1,7 @@
 ---
 # The options of the procedure. plugins/module_utils/vault/recovery/engine/settings.py has their types, and the default for `none`.
 __vault_quorum_options: >-
-  {{ lookup('custodes.security_dr._recovery_options', *__vault_quorum_shared) | combine({
+  {{ lookup('custodes.security_dr._call', 'recovery.options.read_options', __vault_quorum_shared) | combine({
     'quorum': true,
     'quorum_lost': vault_quorum_lost,
     'quorum_data_path': vault_quorum_data_path,

@@ -3,7 +3,8 @@
 - name: Run a procedure to its end
   block:
     - name: Check the settings
-      custodes.security_dr.vault_recovery_step:
+      custodes.security_dr._call:
+        on_controller: recovery.step.advance
         through: 7
         options: "{{ __vault_recovery_options }}"
       run_once: true # noqa: run-once[task]

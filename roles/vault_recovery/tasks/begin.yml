@@ -1,7 +1,8 @@
 ---
 # If the step must look at the hosts first, plan.yml does that and finishes the step.
 - name: Step 1 - Choose the snapshot
-  custodes.security_dr.vault_recovery_step:
+  custodes.security_dr._call:
+    on_controller: recovery.step.advance
     through: 1
     options: "{{ __vault_recovery_options }}"
   run_once: true # noqa: run-once[task]

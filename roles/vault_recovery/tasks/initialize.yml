@@ -3,7 +3,8 @@
   ansible.builtin.import_tasks: operations.yml
 
 - name: Step 3 - Initialize a temporary cluster, or take a safety snapshot
-  custodes.security_dr.vault_recovery_step:
+  custodes.security_dr._call:
+    on_controller: recovery.step.advance
     through: 3
     options: "{{ __vault_recovery_options }}"
     previous: "{{ vault_recovery_result | default({}) }}"

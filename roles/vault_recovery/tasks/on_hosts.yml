@@ -3,7 +3,8 @@
   ansible.builtin.import_tasks: operations.yml
 
 - name: Continue with the results of the hosts
-  custodes.security_dr.vault_recovery_step:
+  custodes.security_dr._call:
+    on_controller: recovery.step.advance
     options: "{{ __vault_recovery_options }}"
     previous: "{{ vault_recovery_result | default({}) }}"
     answers: "{{ __vault_recovery_answers }}"

@@ -1,6 +1,7 @@
 ---
 - name: "On the sites: {{ vault_recovery_result.request.title }}"
-  custodes.security_dr.vault_site_request:
+  custodes.security_dr._call:
+    on_controller: recovery.site_requests.perform
     operations: "{{ vault_recovery_result.request.operations }}"
     host:
       service: "{{ vault_recovery_service }}"
@@ -12,7 +13,8 @@
   when: inventory_hostname in vault_recovery_result.request.operations | selectattr('name', 'eq', 'site') | map(attribute='host')
 
 - name: Continue with the results of the sites
-  custodes.security_dr.vault_recovery_step:
+  custodes.security_dr._call:
+    on_controller: recovery.step.advance
     options: "{{ __vault_recovery_options }}"
     previous: "{{ vault_recovery_result | default({}) }}"
     answers: "{{ __vault_recovery_site_answers }}"

@@ -1,7 +1,8 @@
 ---
 # The hosts work simultaneously, and each performs its own operations in their order.
 - name: "On the hosts: {{ vault_recovery_result.request.title | default('skipped', true) }}"
-  custodes.security_dr.vault_recovery_request:
+  custodes.security_dr._call:
+    on_controller: recovery.requests.perform
     name: "{{ item.name }}"
     options: "{{ item.options }}"
     host: "{{ __vault_recovery_host | combine(item.settings) }}"

@@ -3,7 +3,8 @@
   ansible.builtin.import_tasks: operations.yml
 
 - name: Step 2 - Check the cluster and plan the recovery
-  custodes.security_dr.vault_recovery_step:
+  custodes.security_dr._call:
+    on_controller: recovery.step.advance
     through: 2
     options: "{{ __vault_recovery_options }}"
     previous: "{{ vault_recovery_result | default({}) }}"

@@ -1,6 +1,7 @@
 ---
 - name: Step 4 - Restore the snapshot
-  custodes.security_dr.vault_recovery_step:
+  custodes.security_dr._call:
+    on_controller: recovery.step.advance
     through: 4
     options: "{{ __vault_recovery_options }}"
     previous: "{{ vault_recovery_result | default({}) }}"

@@ -3,7 +3,8 @@
   ansible.builtin.import_tasks: operations.yml
 
 - name: Check that the nodes can start
-  custodes.security_dr.vault_recovery_step:
+  custodes.security_dr._call:
+    on_controller: recovery.step.advance
     options: "{{ __vault_recovery_options }}"
     previous: "{{ vault_recovery_result | default({}) }}"
     answers: "{{ __vault_recovery_answers }}"
@@ -14,7 +15,8 @@
   ansible.builtin.import_tasks: operations.yml
 
 - name: Step 5 - Unseal every node and wait until it serves requests
-  custodes.security_dr.vault_recovery_step:
+  custodes.security_dr._call:
+    on_controller: recovery.step.advance
     through: 5
     options: "{{ __vault_recovery_options }}"
     previous: "{{ vault_recovery_result | default({}) }}"

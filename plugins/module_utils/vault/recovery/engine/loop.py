@@ -34,7 +34,7 @@ def advance(procedure: Procedure, context: Context, through: int, answers: Answe
         answers: results of the operations of the last request, each with its operation in ``item``.
 
     Returns:
-        The result of the action vault_recovery_step. A failed step is a result, too.
+        The result of the playbook's task. A failed step is a result, too.
 
     Raises:
         CustodesError: the run cannot open or write its journal, or ansible-playbook has ended.
