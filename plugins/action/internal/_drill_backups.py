@@ -10,7 +10,6 @@ from pathlib import Path
 from typing import Any
 
 from ansible.errors import AnsibleError
-from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_step import read_settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import parse_duration
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.backups import observe_backups
@@ -21,6 +20,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_st
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.drill.settings import read_drill_settings
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.stores import stores as read_stores
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery.options import read_settings
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, to_plain
 
 SPEC: dict[str, dict[str, Any]] = {

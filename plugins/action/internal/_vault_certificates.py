@@ -15,7 +15,6 @@ from uuid import uuid4
 from ansible import constants
 from ansible.errors import AnsibleError
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_request import explain
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import new_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, TlsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import normalize_address
@@ -33,6 +32,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.log
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.route import Route
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.ssh_hosts import allow_ssh
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery.requests import explain
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.server.node_certificates import (
     read_ca_files,
     read_operator_certificate,
@@ -155,7 +155,7 @@ class ActionModule(Action):
         arguments = {name: value for name, value in options.items() if value}
         result = self._execute_module("custodes.security_dr._vault_tls", arguments, task_vars=self._variables)
         if result.get("failed"):
-            raise TlsError(explain(result, {}))
+            raise TlsError(explain(result))
         return dict(result)
 
     def _read_checked(self) -> dict[str, Result]:

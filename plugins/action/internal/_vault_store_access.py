@@ -12,7 +12,6 @@ from functools import partial
 from typing import Any
 
 from ansible.errors import AnsibleError
-from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_step import is_outside_store
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, StoreError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.store_access import VARIABLE, StoreAccess
@@ -20,6 +19,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.locked_kit import check_kit
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery.options import is_outside_store
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.prompts import ask
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set
 

@@ -9,11 +9,11 @@ import re
 import pytest
 import yaml
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
-from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_step import read_settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import durations, settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, RecoveryError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.texts import duration
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery.options import read_settings
 from tools.checkout import ROOT
 from tools.public_api import read_api
 from unit.modules.test_empty_options import get_argument_spec

@@ -16,7 +16,6 @@ from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_step import read_settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import snapshot_tools
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     SnapshotCorruptError,
@@ -37,6 +36,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapsho
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.compression import unwrap
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.filesystem import FilesystemStore
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.s3 import S3Store
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery.options import read_settings
 from botocore.exceptions import ClientError
 from botocore.response import StreamingBody
 from lab import archives

@@ -7,10 +7,6 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.action.internal._vault_sandboxed import settle_diff
-from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_step import (
-    ActionModule,
-    read_settings,
-)
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import StoreError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import Kind
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import opening
@@ -20,6 +16,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.filesystem import FilesystemStore
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.stores import snapshot_source
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery.options import (
+    ActionModule,
+    read_settings,
+)
 from lab import archives
 from unit.vault_api.fake import URL
 

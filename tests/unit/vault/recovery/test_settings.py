@@ -4,7 +4,6 @@
 """Test how a recovery reads and checks its variables."""
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_step import read_settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.procedure_options import (
     QuorumOptions,
@@ -12,6 +11,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     RestoreOptions,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Host
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery.options import read_settings
 from unit.planted_secrets import SECRET
 from unit.vault_api.fake import OTHER, URL
 

@@ -9,7 +9,6 @@ import json
 
 import pytest
 from ansible.module_utils.testing import patch_module_args
-from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_step import read_settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import snapshot_tools
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.cli import COMMANDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import StoreError
@@ -21,6 +20,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.
     parse_stores,
 )
 from ansible_collections.custodes.security_dr.plugins.modules.internal import vault_snapshot_diff_info
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery.options import read_settings
 from lab import archives
 
 S3 = {"type": "s3", "bucket": "b-1", "prefix": "prod/eu"}
