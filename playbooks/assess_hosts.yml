@@ -29,8 +29,8 @@
   gather_facts: false
   tasks:
     - name: Read the state of the scanner and its findings
-      custodes.security_dr._host_detection:
-        step: describe
+      custodes.security_dr._call:
+        on_controller: detection.hosts.describe
       become: true
       register: __host_detection_reply
       # A host that fails or hangs is blind, and must not hold up the others.
@@ -39,7 +39,7 @@
       ignore_unreachable: true
 
     - name: Show the assessment
-      custodes.security_dr._fleet:
-        step: show_assessment
+      custodes.security_dr._call:
+        on_controller: detection.fleet.show_assessment
       delegate_to: localhost
       run_once: true # noqa: run-once[task]

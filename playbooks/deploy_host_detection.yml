@@ -40,18 +40,17 @@
     __host_detection_pattern: "{{ host_detection_hosts | default(hostvars['localhost'].host_detection_hosts) | default('all') }}"
   tasks:
     - name: Check the IDs
-      custodes.security_dr._fleet:
-        step: plan_acceptance
-        settings:
-          ids: "{{ host_detection_accept }}"
+      custodes.security_dr._call:
+        on_controller: detection.fleet.plan_acceptance
+        ids: "{{ host_detection_accept }}"
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
       register: __host_detection_acceptance
 
     - name: Accept the findings on the hosts that have them
-      custodes.security_dr._host_detection:
-        step: accept
-        request: "{{ __host_detection_acceptance.settings }}"
+      custodes.security_dr._call:
+        on_controller: detection.hosts.accept
+        arguments: "{{ __host_detection_acceptance.settings }}"
       become: true
       register: __host_detection_reply
       timeout: 400
@@ -59,9 +58,9 @@
       ignore_unreachable: true
 
     - name: Show the hosts that have accepted the findings
-      custodes.security_dr._fleet:
-        step: show_acceptance
-        settings: "{{ __host_detection_acceptance.settings }}"
+      custodes.security_dr._call:
+        on_controller: detection.fleet.show_acceptance
+        ids: "{{ __host_detection_acceptance.settings.ids }}"
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
 
@@ -82,10 +81,9 @@
       ignore_unreachable: true
 
     - name: Leave the finished and the broken hosts out of the batches
-      custodes.security_dr._fleet:
-        step: plan_rollout
-        settings:
-          directory: "{{ __host_detection_directory }}"
+      custodes.security_dr._call:
+        on_controller: detection.rollouts.plan
+        directory: "{{ __host_detection_directory }}"
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
       register: __host_detection_plan
@@ -122,7 +120,8 @@
             __host_detection_result: "{{ {'failed': true, 'msg': ansible_failed_result.msg | default('')} }}"
 
     - name: Add the batch to the summary, and show the progress
-      custodes.security_dr.host_detection_summary:
+      custodes.security_dr._call:
+        on_controller: detection.rollouts.add_batch
         directory: "{{ __host_detection_directory }}"
       run_once: true
       register: __host_detection_summary

@@ -59,8 +59,8 @@
       tags: always
 
     - name: Find the hosts that need node_exporter
-      custodes.security_dr._derive:
-        step: exporter_hosts
+      custodes.security_dr._call:
+        on_controller: inputs.derivation.list_exporter_hosts
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
       register: __monitoring_exporters

@@ -1,11 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Derive the variables that an operator has not set from the groups of the inventory.
-
-An inventory of an earlier release must keep its behavior. So a value is derived only if the role has refused to run
-without it, or on a host that the role has not set up before.
-"""
+"""Derive the variables that an operator has not set from the groups of the inventory."""
 
 from __future__ import annotations
 
@@ -34,12 +30,16 @@ class Derived:
         private: what only the role's own tasks read.
         certificates: the CA files that the values name, by their paths on the host.
         notes: what was not derived, and what the operator can do about it.
+        has_written: whether a CA file on the host has changed.
+        missing_files: the new CA files that check mode has not written.
     """
 
     settings: dict[str, Any] = field(default_factory=dict)
     private: dict[str, Any] = field(default_factory=dict)
     certificates: dict[str, str] = field(default_factory=dict)
     notes: list[str] = field(default_factory=list)
+    has_written: bool = False
+    missing_files: list[str] = field(default_factory=list)
 
     def place(self, name: str, trust: Trust, present: Collection[str] = ()) -> str:
         """Return the path of a CA on the host, or "". The host has the files in `present` from an earlier run."""
@@ -50,14 +50,11 @@ class Derived:
         return path if trust.pem or path in present else trust.path
 
 
-def derive_peers(inventory: Inventory, unset: Unset, *, keeps_no_peers: bool) -> Derived:
+def derive_peers(inventory: Inventory, unset: Unset) -> Derived:
     """Return the values of the role alertmanager_routes."""
     if "alertmanager_routes_peers" not in unset or len(inventory.alertmanagers) < 2:
         return Derived()
     peers = [format_host_port(inventory.get_address(one.name), _PEER_PORT) for one in inventory.alertmanagers]
-    if keeps_no_peers:
-        advice = f"To connect the Alertmanagers, set alertmanager_routes_peers: [{', '.join(peers)}]"
-        return Derived(notes=[f"This Alertmanager was set up without peers, and stays so. {advice}"])
     return Derived({"alertmanager_routes_peers": peers})
 
 

@@ -20,6 +20,8 @@ from ..base.errors import FileError
 from ..base.host.receipts import DETECTION_CONFIG
 from ..base.untrusted import MAX_BYTES
 from ..detection.scanners import infrastructure
+from ..door.marks import on_host
+from ..door.tasks import HostTask
 from ..logs.host.defaults import read_installed
 
 CA_DIRECTORY = "/etc/custodes/ca"
@@ -35,20 +37,11 @@ def get_ca_path(name: str) -> str:
     return f"{CA_DIRECTORY}/{name}.pem"
 
 
-def inspect(texts: Mapping[str, str], signature: Mapping[str, str], paths: Mapping[str, str]) -> Json:
-    """Return the CA files, and by name the answer for each path. Raises FileError.
-
-    Args:
-        texts: files without secrets, whose content is returned.
-        signature: ``path`` and ``text``. The answer ``is_signed`` says whether that file begins with that text.
-        paths: files whose existence is returned.
-    """
-    return {
-        "ca_files": sorted(map(str, Path(CA_DIRECTORY).glob("*.pem"))),
-        "is_signed": bool(signature) and _read_text(signature["path"]).startswith(signature["text"]),
-        **{name: _read_text(path) for name, path in texts.items()},
-        **{name: os.path.lexists(path) for name, path in paths.items()},
-    }
+@on_host
+def inspect(rule_file: str = "") -> Json:
+    """Return the paths of the CA files, and the text of a file without secrets. Raises FileError."""
+    ca_files = sorted(map(str, Path(CA_DIRECTORY).glob("*.pem")))
+    return {"ca_files": ca_files, "rules": _read_text(rule_file) if rule_file else ""}
 
 
 def _read_text(path: str) -> str:
@@ -56,46 +49,52 @@ def _read_text(path: str) -> str:
     return content.data.decode(errors="replace") if content else ""
 
 
-def write_certificates(certificates: Mapping[str, str], *, check_mode: bool) -> Json:
+@on_host
+def write_certificates(task: HostTask, certificates: Mapping[str, str]) -> Json:
     """Write the CA files by path. Return whether one differs, and those that check mode lacks. Raises FileError."""
     changed = {path: pem for path, pem in certificates.items() if _read_text(path) != pem}
-    if changed and not check_mode:
+    if changed and not task.check_mode:
         set_up_directory(CA_DIRECTORY, 0o755)
         for path, pem in changed.items():
             owned_files.put(path, owned_files.Content(pem.encode(), 0o644))
     return {"changed": bool(changed), "missing": [path for path in changed if not os.path.lexists(path)]}
 
 
-def set_up_checks(request: Mapping[str, Any], *, check_mode: bool) -> Json:
+@on_host
+def set_up_checks(
+    task: HostTask,
+    checks: Json,
+    certificates: Mapping[str, str],
+    pipeline_directory: str,
+    log_directory: str,
+    will_ship_findings: bool,
+) -> Json:
     """Choose the checks of host detection, and write their CA files. Raises CustodesError."""
-    certificates = request["certificates"]
-    proposed = dict(request["checks"])
+    proposed = dict(checks)
     notes = []
-    pipeline = read_installed({"config_directory": request["pipeline_directory"], "manifest": ""}, "/")
-    ships_findings = request["log_directory"] in pipeline if pipeline else request["will_ship_findings"]
+    pipeline = read_installed({"config_directory": pipeline_directory, "manifest": ""}, "/")
+    ships_findings = log_directory in pipeline if pipeline else will_ship_findings
     if "log_store" in proposed and not ships_findings:
         del proposed["log_store"]
         notes.append("Host detection does not rely on the log backend, because the pipeline lacks its alerts.log.")
-    checks, left_out = choose_checks(proposed, _read_checks(), lambda section: _find_problem(section, certificates))
-    used = {path: pem for path, pem in certificates.items() if path in str(checks)}
-    return {**write_certificates(used, check_mode=check_mode), "checks": checks, "notes": notes + left_out}
+    chosen, left_out = choose_checks(proposed, _read_checks(), lambda section: _find_problem(section, certificates))
+    used = {path: pem for path, pem in certificates.items() if path in str(chosen)}
+    return {**write_certificates(task, used), "checks": chosen, "notes": notes + left_out}
 
 
-def _read_checks() -> Optional[Json]:
+def _read_checks() -> Json:
     with suppress(FileNotFoundError):
         return dict(read_own_json(DETECTION_CONFIG).get("infrastructure") or {})
-    return None
+    return {}
 
 
-def choose_checks(proposed: Json, installed: Optional[Json], find_problem: FindProblem) -> tuple[Json, list[str]]:
+def choose_checks(proposed: Json, installed: Json, find_problem: FindProblem) -> tuple[Json, list[str]]:
     """Return the checks, and a sentence for each one that is left out.
 
     A firewall may keep a host from a server on purpose, so a new check must pass once. An installed one stays during
-    an outage. The result always has the key ``vault``, which tells it from the empty default of earlier releases.
+    an outage.
     """
-    if installed is not None and "vault" not in installed:
-        return {}, ["Host detection was set up without checks, and stays so. Set host_detection_infrastructure."]
-    present = {check["url"]: check for check in _list_checks(installed or {})}
+    present = {check["url"]: check for check in _list_checks(installed)}
     notes = []
 
     def choose(check: Check, section: Json) -> Optional[Check]:

@@ -1,34 +1,60 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Collect the hosts' results in a rollout of host detection, and show its progress."""
+"""Plan a rollout of host detection from the hosts' results, and show its progress."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any
 
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet.rollout import Batch, add_batch
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 
-RESULT = "__host_detection_result"
+from ...module_utils.detection.fleet import rollout
+from ...module_utils.detection.fleet.rollout import Batch
+from ...module_utils.door.marks import FilePath, on_controller
+from .. import run_state
+from ..ansible_core import Result, to_plain
+from ..door.task import Task
+
+_NO_HOSTS = "!all"
 
 
-def read_results(variables: Mapping[str, Any], hosts: Iterable[str], name: str = RESULT) -> dict[str, Any]:
+@on_controller
+def plan(task: Task, directory: FilePath) -> Result:
+    """Return the hosts of the next plays. If no host needs a change, also save the summary in `directory`."""
+    results = _read_results(task, task.variables["ansible_play_hosts_all"])
+    hosts = rollout.plan(results)
+    if not hosts.batched:
+        _summarize(task, directory, Batch([], [], results, hosts.broken))
+    plays = {"deploy": hosts.batched or _NO_HOSTS, "report": list(hosts.broken) or _NO_HOSTS}
+    return {"plays": plays, "settled": hosts.settled, "broken": hosts.broken}
+
+
+@on_controller
+def add_batch(task: Task, directory: FilePath) -> Result:
+    """Add the current batch to the summary, and return the ``reasons`` of its failures by host."""
+    hosts = [str(host) for host in task.variables["ansible_play_batch"]]
+    all_hosts = [str(host) for host in task.variables["ansible_play_hosts_all"]]
+    planned = to_plain(task.variables.get("__host_detection_plan", {}))
+    tried = [*all_hosts[: all_hosts.index(hosts[-1]) + 1], *planned.get("settled", ())]
+    batch = Batch(hosts, all_hosts, _read_results(task, tried), planned.get("broken", ()))
+    result = _summarize(task, directory, batch)
+    return {"table": result["table"], "reasons": result["reasons"]}
+
+
+def _read_results(task: Task, hosts: Iterable[str]) -> dict[str, Any]:
     """Return the registered result of each host, or None."""
-    return {str(host): variables["hostvars"][host].get(name) for host in hosts}
+    return {str(host): task.variables["hostvars"][host].get("__host_detection_result") for host in hosts}
 
 
-def summarize(variables: Mapping[str, Any], directory: str, batch: Batch, *, check_mode: bool) -> dict[str, Any]:
-    """Save the summary, and print the totals or the table. Return the result of add_batch."""
-    batch = batch._replace(inventory=[str(host) for host in variables["groups"]["all"]])
-    result = add_batch(Path(directory).absolute(), batch, datetime.now(timezone.utc), write=not check_mode)
-    if result["progress"]:
-        Display().display(result["progress"])
-    else:
-        Display().display("\n".join(result["table"]))
+def _summarize(task: Task, directory: str, batch: Batch) -> dict[str, Any]:
+    """Save the summary, and print the totals or the table."""
+    batch = batch._replace(inventory=[str(host) for host in task.variables["groups"]["all"]])
+    now = datetime.now(timezone.utc)
+    result = rollout.add_batch(Path(directory).absolute(), batch, now, write=not task.check_mode)
+    Display().display(result["progress"] or "\n".join(result["table"]))
     run_state.report(*result["remarks"])
     return result

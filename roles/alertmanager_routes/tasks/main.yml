@@ -1,7 +1,7 @@
 ---
 - name: Derive the peers from the inventory
-  custodes.security_dr._derive:
-    step: alertmanager_routes
+  custodes.security_dr._call:
+    on_controller: inputs.derivation.derive_peers
   register: __alertmanager_routes_derived
   when: alertmanager_routes_install | bool and alertmanager_routes_state == 'present'
 

@@ -5,8 +5,8 @@
   register: __fluent_bit_defaults
 
 - name: Derive the address of the metrics
-  custodes.security_dr._derive:
-    step: fluent_bit
+  custodes.security_dr._call:
+    on_controller: inputs.derivation.derive_metrics_address
   register: __fluent_bit_derived
 
 - name: Find the log sources
@@ -51,7 +51,8 @@
   register: __fluent_bit_configured
 
 - name: Install or remove the timer that limits the dead-letter queue
-  custodes.security_dr.agent_service:
+  custodes.security_dr._call:
+    on_host: agent.tasks.ensure_service
     command: dead-letters
     config: >-
       {{ {

@@ -2,8 +2,8 @@
 # deploy_monitoring runs these tasks on each host that becomes a target.
 # The derivation of the targets reads this result too, because it names the servers that the host has.
 - name: Check whether node_exporter runs, or can be installed
-  custodes.security_dr._derive:
-    step: node_exporter
+  custodes.security_dr._call:
+    on_controller: inputs.derivation.find_exporter
   register: __monitoring_rules_exporter
 
 - name: Provide node_exporter

@@ -1,7 +1,7 @@
 ---
 - name: Derive the targets and the Alertmanagers from the inventory
-  custodes.security_dr._derive:
-    step: monitoring_rules
+  custodes.security_dr._call:
+    on_controller: inputs.derivation.derive_scraping
   register: __monitoring_rules_derived
   when: monitoring_rules_install | bool
 

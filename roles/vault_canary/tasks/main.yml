@@ -7,8 +7,8 @@
   when: vault_canary_credentials.keys() | reject('match', 'canary-') | list | length > 0
 
 - name: Derive Vault's address from the inventory
-  custodes.security_dr._derive:
-    step: vault_canary
+  custodes.security_dr._call:
+    on_controller: inputs.derivation.derive_canary
   register: __vault_canary_derived
   when: vault_canary_state == 'present'
 
@@ -39,7 +39,8 @@
   register: __vault_canary_environment
 
 - name: Install or remove the canary
-  custodes.security_dr.agent_service:
+  custodes.security_dr._call:
+    on_host: agent.tasks.ensure_service
     command: canary
     path: "{{ __vault_canary_agent }}"
     # In check mode, the virtual environment may not exist yet.

@@ -1,13 +1,18 @@
 ---
+- name: Check for removed variables
+  custodes.security_dr._call:
+    on_controller: inputs.selection.check_role
+
 - name: Derive the servers from the inventory
-  custodes.security_dr._derive:
-    step: watchdog
+  custodes.security_dr._call:
+    on_controller: inputs.derivation.derive_watchdog
   register: __watchdog_derived
   when: watchdog_state == 'present'
 
-# A single module call checks the host, installs and configures the agent, and verifies the service with a test run.
+# A single call checks the host, installs and configures the agent, and verifies the service with a test run.
 - name: Install or remove the watchdog
-  custodes.security_dr.agent_service:
+  custodes.security_dr._call:
+    on_host: agent.tasks.ensure_service
     command: watchdog
     path: "{{ __watchdog_agent }}"
     interpreter: "{{ watchdog_python | default(omit, true) }}"

@@ -30,7 +30,7 @@ _CREDENTIALS = "/etc/custodes/credentials"
 
 
 def inspect(scanner: Scanner, request: str, directory: str, *, record: bool) -> dict[str, Any]:
-    """Return the result of the module _host_detection. Raises DetectionError and FileError.
+    """Return whether the host has this installation, and the scanner's problems. Raises DetectionError and FileError.
 
     Args:
         request: the result of `digest_request`.
@@ -91,7 +91,7 @@ def _digest_host(scanner: Scanner, request: str) -> str:
 
 
 def digest_request(options: Mapping[str, Any]) -> str:
-    """On the controller, return a digest of the options of agent_service, and of the code that installs and scans."""
+    """On the controller, return a digest of the request, and of the code that installs and scans."""
     digest = hashlib.sha256(json.dumps(options, sort_keys=True).encode())
     for directory, _directories, names in sorted(os.walk(Path(__file__).parents[2])):
         for name in sorted(name for name in names if name.endswith(".py")):

@@ -1,0 +1,18 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Look at a host that becomes a target of Prometheus."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from ..door.marks import on_host
+from ..door.tasks import HostTask
+from . import node_exporter, servers
+
+
+@on_host
+def observe(task: HostTask) -> dict[str, Any]:
+    """Return the state of node_exporter, and the servers that the host has already."""
+    return {"observation": node_exporter.observe()._asdict(), "servers": servers.observe(task.run_program)}

@@ -1,0 +1,158 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Work on one host of a fleet. The host may be compromised, so only the expected part of its result is kept."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict, dataclass
+from pathlib import Path
+from typing import Any, Literal
+
+from ansible.errors import AnsibleConnectionFailure
+
+from ...module_utils.base.errors import ConfigError, DetectionError
+from ...module_utils.base.hiding.redaction import list_values, mask_values
+from ...module_utils.base.text import escape_result
+from ...module_utils.base.untrusted import load_json
+from ...module_utils.detection.findings import one_line
+from ...module_utils.detection.fleet import answers, installation
+from ...module_utils.detection.fleet.rollout import CANNOT_NOTIFY
+from ...module_utils.door.marks import Flat, Private, Secret, on_controller
+from ...module_utils.notify.receivers import list_notes
+from ...module_utils.report.model import Note
+from .. import run_state
+from ..ansible_core import Result, name_host
+from ..door.task import Task
+from ..terminal.remarks import end_role
+from .period import read_start
+
+
+@dataclass(frozen=True)
+class Request:
+    """The arguments of `ensure_service` in agent/tasks.py."""
+
+    command: str
+    path: str
+    config: Private[dict[str, Any]]
+    credentials: Secret[dict[str, str]]
+    units: dict[str, str]
+    verify: bool
+    state: Literal["present", "absent"]
+    purge: bool
+    interpreter: str | None = None
+
+    def to_arguments(self) -> dict[str, Any]:
+        """Return the fields that are set."""
+        return {name: value for name, value in asdict(self).items() if value is not None}
+
+    def identify(self) -> dict[str, str]:
+        """Return the arguments with which a host compares itself to this request."""
+        metrics_file = self.config["metrics_file"]
+        directory = str(Path(metrics_file).parent) if metrics_file else ""
+        return {"digest": installation.digest_request(self.to_arguments()), "directory": directory}
+
+
+@on_controller
+def describe(task: Task) -> Result:
+    """Return the host's reply for the assessment."""
+    try:
+        start = read_start(task.templar, task.variables)
+    except ConfigError as error:
+        # The report's task fails once for all hosts.
+        return {"skipped": True, "msg": str(error)}
+    # The host's clock may be wrong, so it gets the length of the period.
+    period = {"seconds": time.time() - start} if start else {}
+    try:
+        result = task.call("detection.fleet.finding_tasks.describe", period)
+    except AnsibleConnectionFailure as error:
+        return _describe_unreachable(error)
+    return answers.keep_reply(result, time.time())
+
+
+@on_controller
+def accept(task: Task, ids: Sequence[str], operator: str) -> Result:
+    """Accept the findings that the host has, and return its reply."""
+    try:
+        result = task.call("detection.fleet.finding_tasks.accept", {"ids": ids, "operator": operator})
+    except AnsibleConnectionFailure as error:
+        return _describe_unreachable(error)
+    return {"changed": bool(result.get("changed")), **answers.keep_reply(result, time.time())}
+
+
+def _describe_unreachable(error: AnsibleConnectionFailure) -> Result:
+    """The message includes the host's output, of any length."""
+    return {"unreachable": True, "msg": one_line(str(error).strip())}
+
+
+@on_controller
+def check(task: Task, request: Flat[Request]) -> Result:
+    """Return the result of `install` if the host is up to date, or else ``needs_change``."""
+    needs = {
+        "installs": request.state == "present",
+        "private_directories": [request.config["state_directory"], request.config["log_directory"]],
+        "interpreter": request.interpreter or "",
+    }
+    host = _read_answer(task.call("detection.fleet.rollout_tasks.check", {**request.identify(), **needs}))
+    if _is_done(task, host):
+        return _keep(task, request, host)
+    return {"needs_change": True, "was_failing": host["was_failing"]}
+
+
+@on_controller
+def install(task: Task, request: Flat[Request]) -> Result:
+    """Install or remove the scanner, and end the role. A task of its own for that would cost time on every host."""
+    if request.state == "absent":
+        result = task.call("agent.tasks.ensure_service", request.to_arguments())
+    else:
+        result = _install(task, request)
+    return result if result.get("failed") else {**result, **end_role(task)}
+
+
+def _install(task: Task, request: Request) -> Result:
+    identity = request.identify()
+    host = _read_answer(task.call("detection.fleet.rollout_tasks.inspect", identity))
+    if _is_done(task, host):
+        return _keep(task, request, host)
+    result = task.call("agent.tasks.ensure_service", request.to_arguments())
+    if result.get("failed"):
+        return result
+    if not task.check_mode:
+        host = _read_answer(task.call("detection.fleet.rollout_tasks.confirm", {**identity, "verify": request.verify}))
+        result.update(host["report"])
+    return _conclude(task, request, host, result)
+
+
+def _read_answer(result: Result) -> dict[str, Any]:
+    reply = answers.keep_reply(result, time.time())
+    if "answer" not in reply:
+        raise DetectionError(reply["msg"])
+    return dict(escape_result(load_json(str(reply["answer"]), dict, surrogates=True)))
+
+
+def _is_done(task: Task, host: Mapping[str, Any]) -> bool:
+    """Check mode compares the host with the controller's files, and not with the host's own record."""
+    return bool(host["is_current"]) and not task.check_mode
+
+
+def _keep(task: Task, request: Request, host: Mapping[str, Any]) -> Result:
+    run_state.report(*list_notes(request.config), host=name_host(task.variables))
+    return _conclude(task, request, host, {"changed": False, "changes": [], **host["report"]})
+
+
+def _conclude(task: Task, request: Request, host: Mapping[str, Any], result: Result) -> Result:
+    has_webhook = bool((request.config["delivery"] or {}).get("destinations"))
+    if not has_webhook and not host["has_exporter"]:
+        result["cannot_notify"] = True
+        # The README installs the scanner without a receiver, and assess_hosts collects its findings.
+        run_state.report(Note(CANNOT_NOTIFY), host=name_host(task.variables))
+    # A finding must not show a credential.
+    result["findings"] = mask_values(result["findings"], list_values([request.credentials]))
+    if host["problems"]:
+        result["reason"] = f"The scanner is blind. {' '.join(host['problems'])}"
+        may_be_repaired = task.check_mode and result["changed"]
+        if request.verify and not may_be_repaired:
+            result.update(failed=True, msg=f"{result['reason']} For the next step, run assess_hosts.")
+    return result
