@@ -29,7 +29,8 @@
         {{ q('ansible.builtin.inventory_hostnames', hostvars['localhost'].vault_snapshot_hosts | default(__vault_protect_groups)
         | custodes.security_dr._call('inputs.hosts.patterns') | join(',') or '!all') if __vault_protect_groups else [] }}
       testers: "{{ groups['vault_restore_test'] | default([]) }}"
-    __vault_protect_options: "{{ __vault_protect_hosts | combine(dict(facts='__vault_snapshot_inspection', sites=__vault_protect_sites)) }}"
+      sites: "{{ __vault_protect_sites }}"
+    __vault_protect_inspected: "{{ __vault_protect_hosts.nodes + __vault_protect_hosts.agents + __vault_protect_hosts.testers }}"
     __vault_protect_first: "{{ __vault_protect_hosts.nodes | first | default('localhost') }}"
     __vault_protect_wanted: "{{ hostvars[__vault_protect_first].vault_protect_state | default(vault_protect_state) | default('present', true) }}"
   tasks:
@@ -51,23 +52,21 @@
         __active_site_strict: true
 
     - name: Read the settings of the server and of an installed agent
-      custodes.security_dr._bundled:
-        module_name: vault_protection_host_info
-        module_options:
-          name: "{{ lookup('custodes.security_dr._agent_name') }}"
-          python: "{{ vault_snapshot_python | default(omit) }}"
-          service: "{{ vault_recovery_service | default(omit, true) }}"
-          port: "{{ vault_api_addr | default('') | custodes.security_dr._call('inputs.texts.server_address') | urlsplit('port') | default(omit, true) }}"
-          directories: >-
-            {{ vault_store | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_store') | selectattr('type', 'eq', 'filesystem')
-            | map(attribute='path') }}
+      custodes.security_dr._call:
+        on_controller: protection.inspection.inspect_host
+        python: "{{ vault_snapshot_python | default(omit) }}"
+        service: "{{ vault_recovery_service | default(omit, true) }}"
+        port: "{{ vault_api_addr | default('') | custodes.security_dr._call('inputs.texts.server_address') | urlsplit('port') | default(omit, true) }}"
+        directories: >-
+          {{ vault_store | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_store') | selectattr('type', 'eq', 'filesystem')
+          | map(attribute='path') }}
       become: true
       register: __vault_snapshot_inspection
       # The result has secrets. The next tasks report a failure.
       no_log: true
       ignore_errors: true
       ignore_unreachable: true
-      when: inventory_hostname in __vault_protect_hosts.values() | flatten | difference(__vault_protect_sites.record.outdated | default([]))
+      when: inventory_hostname in __vault_protect_inspected | difference(__vault_protect_sites.record.outdated | default([]))
 
     # An include that no host needs runs once, so that Ansible prints one skipped line.
     - name: Repeat a failed login to show its error
@@ -76,9 +75,9 @@
       run_once: "{{ ansible_play_hosts | map('extract', hostvars, '__vault_snapshot_inspection') | select('unreachable') | list == [] }}" # noqa: run-once[task]
 
     - name: Check everything, ask the questions, and create the canary and the logins
-      custodes.security_dr.vault_protection:
-        step: prepare
-        options: "{{ __vault_protect_options }}"
+      custodes.security_dr._call:
+        on_controller: protection.preparation.prepare
+        arguments: "{{ __vault_protect_hosts }}"
       run_once: true # noqa: run-once[task]
       register: __vault_protect_prepared
       no_log: true
@@ -116,8 +115,8 @@
           run_once: "{{ __vault_protect_plan.hosts.values() | selectattr('packages.uses_pip') | list == [] }}" # noqa: run-once[task]
 
         - name: Create the login of each agent
-          custodes.security_dr._vault_agent_step:
-            step: grant
+          custodes.security_dr._call:
+            on_controller: protection.agent_steps.grant
           register: __vault_snapshot_grant
           no_log: true
           # OpenBao rejects concurrent transactions on the same AppRole.
@@ -125,13 +124,13 @@
 
         # This also writes the site record of a host that deploy_vault has not deployed.
         - name: Install the agent, and take a snapshot that contains the logins
-          custodes.security_dr._vault_agent_step:
-            step: install
+          custodes.security_dr._call:
+            on_controller: protection.agent_steps.install
           register: __vault_snapshot_install
 
         - name: Restore the snapshot on a host, and make the escrow snapshot
-          custodes.security_dr._vault_agent_step:
-            step: verify
+          custodes.security_dr._call:
+            on_controller: protection.agent_steps.verify
           register: __vault_snapshot_verify
       rescue:
         # This comes first, because a failed rollback ends the run.
@@ -139,8 +138,8 @@
           ansible.builtin.import_tasks: tasks/remove_code.yml
 
         - name: Restore the previous configuration of the agent
-          custodes.security_dr._vault_agent_step:
-            step: roll_back
+          custodes.security_dr._call:
+            on_controller: protection.agent_steps.roll_back
           vars:
             __custodes_keeps_code: false
 
@@ -192,20 +191,21 @@
           when: __vault_protect_prepared.cronjob is not none
 
         - name: Restore the snapshot in a sandbox, if it needs key shares
-          custodes.security_dr.vault_protection:
-            step: prove
-            options: "{{ __vault_protect_prepared.proof }}"
+          custodes.security_dr._call:
+            on_controller: protection.proof.prove
+            request: "{{ __vault_protect_prepared.proof }}"
+          vars:
+            __custodes_keeps_code: false
           delegate_to: "{{ __vault_protect_prepared.proof.host | default('localhost') }}"
           become: "{{ __vault_protect_prepared.proof.host | default('localhost') != 'localhost' }}"
           register: __vault_protect_proof
           no_log: true
 
     - name: Write the recovery kit, and show the result
-      custodes.security_dr._vault_protection_summary:
+      custodes.security_dr._call:
+        on_controller: protection.summary.finish
         hosts: "{{ __vault_protect_prepared.hosts | default({}) | list }}"
         proof: "{{ __vault_protect_proof }}"
-      vars:
-        __vault_protect_controller_plan: "{{ __vault_protect_prepared.controller | default({}) }}"
 
 - name: Report the open points and the notes
   ansible.builtin.import_playbook: plays/_end_job.yml

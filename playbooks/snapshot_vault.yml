@@ -32,7 +32,7 @@
   vars:
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
     __vault_snapshot_hosts: "{{ groups[hostvars['localhost'].__vault_sites.group | default('vault')] | default([]) }}"
-    __vault_snapshot_pod_urls: "{{ __vault_snapshot_pods.pods | default([]) | map(attribute='url') | list }}"
+    __vault_snapshot_pod_urls: "{{ __vault_snapshot_pods.urls | default([]) }}"
     __vault_snapshot_addr: "{{ lookup('custodes.security_dr._call', 'inputs.logins.vault_default', 'url') }}"
     __vault_snapshot_nodes: >-
       {{ vault_snapshot_nodes | default(__vault_snapshot_pod_urls or __vault_snapshot_hosts | map('extract', hostvars, 'vault_api_addr') | list
@@ -47,20 +47,18 @@
         {{ lookup('custodes.security_dr._call', 'inputs.logins.vault_default', 'cert_auth_private_key') | custodes.security_dr.controller_path | default(omit, true) }}
       tls_server_name: "{{ vault_recovery_tls_server_name | default(omit, true) }}"
       resolve: "{{ vault_recovery_resolve | default(omit, true) }}"
-      kubernetes: "{{ vault_recovery_kubernetes | default({}) | custodes.security_dr._pods(vault_kubernetes | default('')) | default(omit, true) }}"
+      kubernetes: "{{ vault_recovery_kubernetes | default({}) | custodes.security_dr._call('inputs.pods.pods', vault_kubernetes | default('')) | default(omit, true) }}"
     __vault_snapshot_options: >-
       {{ __vault_snapshot_connection | combine(vault_snapshot_auth | default({}) | custodes.security_dr._call('inputs.paths.controller_connection', environment=false)) }}
   module_defaults:
     group/custodes.security_dr.vault: "{{ __vault_snapshot_options }}"
   tasks:
     - name: Find the pods if Vault runs in Kubernetes
-      custodes.security_dr.vault_pods_info:
+      custodes.security_dr._call:
+        on_controller: inputs.pods.list_urls
         kubernetes: "{{ __vault_snapshot_connection.kubernetes }}"
-      # This task needs neither the other connection options nor the login.
-      module_defaults:
-        group/custodes.security_dr.vault: {}
       register: __vault_snapshot_pods
-      when: vault_recovery_kubernetes | default({}) | custodes.security_dr._pods(vault_kubernetes | default('')) | length > 0
+      when: vault_recovery_kubernetes | default({}) | custodes.security_dr._call('inputs.pods.pods', vault_kubernetes | default('')) | length > 0
 
     - name: Read the state of every node
       custodes.security_dr.vault_cluster_info:

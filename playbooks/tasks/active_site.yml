@@ -1,7 +1,7 @@
 ---
-# With a second site, sets hostvars['localhost'].__vault_sites to the result of the module vault_active_site.
+# With a second site, sets hostvars['localhost'].__vault_sites to the result of protection.active_site.find.
 # Import this file in a play on all:localhost, so that the hosts answer in parallel. __active_site_strict and __active_site_alone
-# set the module's options.
+# set its arguments.
 - name: Find the active site if there are two sites
   ansible.builtin.include_tasks: read_sites.yml
   when: groups['vault_site_b'] | default([]) | length > 0

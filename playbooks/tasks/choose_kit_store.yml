@@ -1,6 +1,7 @@
 ---
 - name: Test the key of the store, and ask for another one if it is refused
-  custodes.security_dr._vault_store_access:
+  custodes.security_dr._call:
+    on_controller: protection.store_access.choose
     required: "{{ __kit_store_required | default(true) }}"
     old_kit: "{{ __kit_store_old_kit | default('risk') }}"
     snapshot: "{{ __kit_store_snapshot | default(hostvars['localhost'].vault_recovery_snapshot) | default('', true) }}"

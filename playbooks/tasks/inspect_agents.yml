@@ -1,6 +1,7 @@
 ---
 - name: Read the stores and the timer of the installed agent
-  custodes.security_dr.vault_protection_host_info:
+  custodes.security_dr._call:
+    on_host: vault.protection.tasks.inspect_host
     name: "{{ vault_snapshot_name | default(vault_protect_agent.variables.vault_snapshot_name) | default('') }}"
     service: "{{ vault_recovery_service | default(omit, true) }}"
     port: "{{ vault_api_addr | default('') | custodes.security_dr._call('inputs.texts.server_address') | urlsplit('port') | default(omit, true) }}"

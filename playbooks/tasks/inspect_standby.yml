@@ -1,7 +1,8 @@
 ---
 # Read the staged snapshots of a stopped standby site, for assess_vault. Run it on all hosts, after active_site.yml.
 - name: Read the staged snapshots
-  custodes.security_dr.vault_protection_host_info:
+  custodes.security_dr._call:
+    on_host: vault.protection.tasks.inspect_host
   become: true
   register: __assess_inspection
   ignore_unreachable: true

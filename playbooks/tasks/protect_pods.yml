@@ -1,8 +1,8 @@
 ---
 # The part of protect_vault for a cluster in Kubernetes. These tasks run on the controller.
 - name: Write the CronJob, and apply and test it if that is confirmed
-  custodes.security_dr._vault_cronjob:
-    step: protect
+  custodes.security_dr._call:
+    on_controller: protection.cronjob.deploy
 
 # The CronJob runs only after you apply it, but the proof and the kit need a snapshot now.
 - name: Take the first snapshot from the controller

@@ -31,7 +31,8 @@
       ignore_errors: true
 
     - name: Choose the newest site record
-      custodes.security_dr.vault_active_site:
+      custodes.security_dr._call:
+        on_controller: protection.active_site.find
         answers: "{{ ansible_play_batch | map('extract', hostvars, '__active_site_answers') | map(attribute='results', default=[]) | flatten }}"
         site: "{{ vault_active_site | default(omit, true) }}"
         strict: "{{ __active_site_strict | default(false) }}"

@@ -7,21 +7,27 @@
   when: __vault_protect_wanted != 'absent'
 
 - name: Show the plan of the removal, and ask for the confirmation
-  custodes.security_dr._vault_protection_removal:
-    options: "{{ __vault_protect_options }}"
+  custodes.security_dr._call:
+    on_controller: protection.removal.plan
+    arguments: "{{ __vault_protect_hosts }}"
   run_once: true # noqa: run-once[task]
   register: __vault_protect_removal
 
 - name: Remove the agent and the restore test
-  custodes.security_dr._vault_agent_host:
-    step: remove
+  custodes.security_dr._call:
+    on_host: vault.deployment.tasks.remove
     job:
       name: "{{ __vault_protect_removal.plan.hosts[inventory_hostname] }}"
   become: true
+  vars:
+    __custodes_keeps_code: false
   when: inventory_hostname in __vault_protect_removal.plan.hosts
 
 - name: Delete the logins, the policies and the canary
-  custodes.security_dr._vault_protection_removal:
-    options: "{{ __vault_protect_options }}"
-    plan: "{{ __vault_protect_removal.plan }}"
+  custodes.security_dr._call:
+    on_controller: protection.removal.delete
+    arguments: "{{ __vault_protect_hosts }}"
+    objects: "{{ __vault_protect_removal.plan.objects | list }}"
+    resources: "{{ __vault_protect_removal.plan.resources }}"
+    remarks: "{{ __vault_protect_removal.plan.remarks }}"
   run_once: true # noqa: run-once[task]

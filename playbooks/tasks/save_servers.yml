@@ -42,10 +42,9 @@
       when: lookup('custodes.security_dr._call', 'hosts.play.is_controller')
 
     - name: Record in the store which cluster the kit describes
-      custodes.security_dr._bundled:
-        module_name: _vault_kit_record
-        module_options:
-          name: "{{ __save_servers_agent }}"
-          record: "{{ hostvars['localhost'].__save_servers_written.record }}"
+      custodes.security_dr._call:
+        on_host: vault.protection.tasks.write_kit_record
+        name: "{{ __save_servers_agent }}"
+        record: "{{ hostvars['localhost'].__save_servers_written.record }}"
       become: true
       when: inventory_hostname in __save_servers_agents and hostvars['localhost'].__save_servers_written.record is defined

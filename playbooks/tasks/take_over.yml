@@ -20,21 +20,19 @@
     __vault_protect_host_plan: "{{ __vault_takeover_plans[inventory_hostname] }}"
   block:
     - name: Read the settings of the server and of an installed agent
-      custodes.security_dr._bundled:
-        module_name: vault_protection_host_info
-        module_options:
-          name: "{{ lookup('custodes.security_dr._agent_name') }}"
-          python: "{{ vault_snapshot_python | default(omit) }}"
-          service: "{{ __vault_takeover.nodes[inventory_hostname].service | default(omit, true) }}"
-          port: "{{ __vault_takeover.nodes[inventory_hostname].url | urlsplit('port') | default(omit, true) }}"
+      custodes.security_dr._call:
+        on_controller: protection.inspection.inspect_host
+        python: "{{ vault_snapshot_python | default(omit) }}"
+        service: "{{ __vault_takeover.nodes[inventory_hostname].service | default(omit, true) }}"
+        port: "{{ __vault_takeover.nodes[inventory_hostname].url | urlsplit('port') | default(omit, true) }}"
       become: true
       register: __vault_snapshot_inspection
       no_log: true
       when: inventory_hostname in __vault_takeover.nodes and not ansible_check_mode
 
     - name: Update the recovery kit, and plan the agents or run the CronJob
-      custodes.security_dr._vault_takeover:
-        step: prepare
+      custodes.security_dr._call:
+        on_controller: protection.takeover.prepare
       register: __vault_takeover_prepared
       no_log: true
       when: lookup('custodes.security_dr._call', 'hosts.play.is_controller')
@@ -49,8 +47,8 @@
       when: inventory_hostname in __vault_takeover_plans and __vault_protect_host_plan.packages.uses_pip
 
     - name: Install the agent, and take a snapshot
-      custodes.security_dr._vault_agent_step:
-        step: install
+      custodes.security_dr._call:
+        on_controller: protection.agent_steps.install
       become: true
       register: __vault_snapshot_install
       when: inventory_hostname in __vault_takeover_plans
@@ -64,7 +62,7 @@
       when: hostvars['localhost'].__vault_takeover_prepared.kit is defined
 
 - name: Find out whether the backups run
-  custodes.security_dr._vault_takeover:
-    step: report
+  custodes.security_dr._call:
+    on_controller: protection.takeover.report
   register: __vault_takeover_result
   when: lookup('custodes.security_dr._call', 'hosts.play.is_controller')

@@ -8,51 +8,53 @@ from __future__ import annotations
 import os
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
 from ansible.errors import AnsibleError
 from ansible.template import Templar
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ProtectionError
-from ansible_collections.custodes.security_dr.plugins.module_utils.module import AUTH_SPEC, CONNECTION_SPEC
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
-from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.recovery_kit import VAULT_CA
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.nodes import Host
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.run import Run
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.second_site import SecondSite
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.settings import (
+
+from ...filter.controller_path import controller_path
+from ...module_utils.base.errors import ProtectionError
+from ...module_utils.module import AUTH_SPEC, CONNECTION_SPEC
+from ...module_utils.report.risks import Consent
+from ...module_utils.settings.declaration import Basis
+from ...module_utils.vault.backup.recovery_kit import VAULT_CA
+from ...module_utils.vault.protection.nodes import Host
+from ...module_utils.vault.protection.run import Run
+from ...module_utils.vault.protection.second_site import SecondSite
+from ...module_utils.vault.protection.settings import (
     HostSettings,
     PackageSettings,
     PodSettings,
     RestoreTestSettings,
     RunSettings,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.work import HostPlan
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.options import parse_stores
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.environment import (
+from ...module_utils.vault.protection.work import HostPlan
+from ...module_utils.vault.stores.options import parse_stores
+from ...module_utils.vault_api.environment import (
     read_option,
     read_options,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.route import find_route
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.selection import (
+from ...module_utils.vault_api.pods.route import find_route
+from ...module_utils.vault_api.pods.selection import (
     LONG,
     SHORT,
     select_pods,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import as_template
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths import controller_connection
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.current_kit import CurrentKit
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.files import read_kit_hosts
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.locked_kit import read_agent_settings
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection import wheels
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.agent_results import Registered
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.manifest_file import read_manifest
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.prompts import ask
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set, to_plain
+from .. import run_state
+from ..ansible_core import as_template
+from ..inputs.paths import controller_connection
+from ..kit.current_kit import CurrentKit
+from ..kit.files import read_kit_hosts
+from ..kit.locked_kit import read_agent_settings
+from ..terminal.prompts import ask
+from ..values import read_set, to_plain
+from . import wheels
+from .agent_results import Registered
+from .manifest_file import read_manifest
 
 _ESCROW_STORES = "vault_escrow_stores"
 _OF_CLUSTER = [
@@ -62,6 +64,20 @@ _OF_CLUSTER = [
     *("vault_key_shares", "vault_protect_vault", LONG, SHORT),
 ]
 _OF_HOST = [*HostSettings.list_variables(), *RestoreTestSettings.list_variables(), "vault_api_addr", "ansible_host"]
+
+
+@dataclass(frozen=True)
+class Hosts:
+    """The hosts of protect_vault, by their names in the inventory.
+
+    Attributes:
+        sites: the result of `active_site.find`, if there are two sites.
+    """
+
+    nodes: Sequence[str]
+    agents: Sequence[str]
+    testers: Sequence[str]
+    sites: Mapping[str, Any] | None = None
 
 
 class RunReader:
@@ -76,7 +92,7 @@ class RunReader:
     def __init__(self, templar: Templar, task_vars: Mapping[str, Any]) -> None:
         self._templar, self._variables = templar, task_vars
 
-    def read_variables(self, nodes: list[str]) -> dict[str, Any]:
+    def read_variables(self, nodes: Sequence[str]) -> dict[str, Any]:
         """Return the variables of the cluster. They may belong to the group all, or only to the group vault."""
         variables = self._read("localhost", _OF_CLUSTER)
         if nodes:
@@ -121,36 +137,36 @@ class RunReader:
             return bool(to_plain(self._templar.template(self._variables[name])) != to_plain(inventory[name]))
         return False
 
-    def read_host(self, name: str, inspection: str) -> Host:
-        """Return a host. `inspection` is the variable with the result of vault_protection_host_info."""
-        result = to_plain(self._variables["hostvars"][name].get(inspection, {"msg": "it is not in the play."}))
+    def read_host(self, name: str) -> Host:
+        """Return a host with the result of its inspection."""
+        result = to_plain(Registered.INSPECTION.read(self._variables, name)) or ({"msg": "it is not in the play."})
         if "host" not in result:
             login = Registered.LOGIN.read(self._variables, name)
             failure = login if login.get("unreachable") else result
             raise ProtectionError(f"Cannot inspect {name}: {failure.get('msg')}")
         return Host(name, self._read_role_variables(name, _OF_HOST), result["host"])
 
-    def read_run(self, options: Mapping[str, Any], variables: Mapping[str, Any], consent: Consent) -> Run:
-        """Return the input for the options of the step prepare, and the result of `read_variables`."""
-        hosts, sites = {}, options.get("sites")
+    def read_run(self, names: Hosts, variables: Mapping[str, Any], consent: Consent) -> Run:
+        """Return the input for these hosts, and for the result of `read_variables`."""
+        hosts, sites = {}, names.sites
         outdated = sites["record"]["outdated"] if sites else ()
-        for name in {name for group in ("nodes", "agents", "testers") for name in options[group]}:
+        for name in {*names.nodes, *names.agents, *names.testers}:
             if name in outdated:
                 hosts[name] = Host(name, self._read(name, ["vault_api_addr"]), {"server": {}})
             else:
-                hosts[name] = self.read_host(name, options["facts"])
+                hosts[name] = self.read_host(name)
 
-        def list_inspected(group: str) -> list[Host]:
-            return [hosts[name] for name in options[group] if name not in outdated]
+        def list_inspected(group: Sequence[str]) -> list[Host]:
+            return [hosts[name] for name in group if name not in outdated]
 
         kit = self.kit = CurrentKit(self._templar, self._variables, variables.get("vault_kit_directory", ""))
         variables = dict(variables, vault_kit_directory=str(kit.path))
         if kit.is_inside:
             variables = _prefer_environment(variables, kit.path)
             variables["vault_kit_password"] = kit.find_password() or variables.get("vault_kit_password")
-        nodes, second, kit_hosts = list_inspected("nodes"), None, read_kit_hosts(kit.path)
-        if sites and options["nodes"]:
-            second = SecondSite(sites, {name: hosts[name] for name in options["nodes"]}, kit_hosts)
+        nodes, second, kit_hosts = list_inspected(names.nodes), None, read_kit_hosts(kit.path)
+        if sites and names.nodes:
+            second = SecondSite(sites, {name: hosts[name] for name in names.nodes}, kit_hosts)
             second.check()
             nodes = second.running
         admin = _read_admin(variables, nodes)
@@ -166,8 +182,8 @@ class RunReader:
             kit.read,
             kit.write,
             nodes=nodes,
-            agents=list_inspected("agents"),
-            testers=list_inspected("testers"),
+            agents=list_inspected(names.agents),
+            testers=list_inspected(names.testers),
             check_mode=consent.is_plan,
             second=second,
             kit=read_agent_settings(kit.path),

@@ -1,7 +1,7 @@
 ---
 - name: Check the variables
-  custodes.security_dr._vault_agent_step:
-    step: check
+  custodes.security_dr._call:
+    on_controller: protection.agent_steps.check
     role: vault_restore_test
   register: __vault_restore_test_check
 
@@ -15,8 +15,8 @@
   when: __vault_restore_test_check.packages.uses_pip
 
 - name: Install or remove the restore test
-  custodes.security_dr._vault_agent_step:
-    step: install
+  custodes.security_dr._call:
+    on_controller: protection.agent_steps.install
     role: vault_restore_test
 
 - name: Fail if a point is open

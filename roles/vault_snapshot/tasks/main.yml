@@ -1,6 +1,7 @@
 ---
 - name: Read the settings of an installed agent
-  custodes.security_dr.vault_protection_host_info:
+  custodes.security_dr._call:
+    on_host: vault.protection.tasks.inspect_host
     name: "{{ vault_snapshot_name }}"
     python: "{{ vault_snapshot_python }}"
   register: __vault_snapshot_inspection
@@ -14,8 +15,8 @@
     __vault_snapshot_default_destinations: null
   block:
     - name: Check the variables and the host
-      custodes.security_dr._vault_agent_step:
-        step: check
+      custodes.security_dr._call:
+        on_controller: protection.agent_steps.check
         role: vault_snapshot
       register: __vault_snapshot_check
 
@@ -26,8 +27,8 @@
       when: __vault_snapshot_check.packages.uses_pip
 
     - name: Create the agent's login
-      custodes.security_dr._vault_agent_step:
-        step: grant
+      custodes.security_dr._call:
+        on_controller: protection.agent_steps.grant
         role: vault_snapshot
       register: __vault_snapshot_grant
       no_log: true
@@ -35,14 +36,14 @@
       throttle: 1
 
     - name: Install the agent, and verify a change with a snapshot
-      custodes.security_dr._vault_agent_step:
-        step: install
+      custodes.security_dr._call:
+        on_controller: protection.agent_steps.install
         role: vault_snapshot
       register: __vault_snapshot_install
 
     - name: Verify that a standby site has the data
-      custodes.security_dr._vault_agent_step:
-        step: verify
+      custodes.security_dr._call:
+        on_controller: protection.agent_steps.verify
         role: vault_snapshot
       when: groups['vault_site_b'] | default([]) | length > 0
 

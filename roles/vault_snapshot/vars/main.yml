@@ -1,7 +1,7 @@
 ---
 __vault_snapshot_home: /opt/custodes
 __vault_snapshot_suffix: "{{ '-' ~ vault_snapshot_name if vault_snapshot_name else '' }}"
-__vault_snapshot_plan: "{{ vault_rpo | default(none) | custodes.security_dr.snapshot_plan }}"
+__vault_snapshot_plan: "{{ vault_rpo | default(none) | custodes.security_dr._call('protection.role_defaults.derive') }}"
 __vault_snapshot_nightly_retention: "{{ {} if __vault_snapshot_plan.config else {'retention': {'max_age_days': 30, 'min_count': 7}} }}"
 __vault_snapshot_local_store: >-
   {{ {'type': 'filesystem', 'path': '/var/backups/vault' ~ __vault_snapshot_suffix} | combine(__vault_snapshot_nightly_retention) }}

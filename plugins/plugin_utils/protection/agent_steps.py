@@ -1,115 +1,139 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Run a step of the agent's installation. The decisions are in module_utils/vault/protection/hosts/."""
+"""Run the steps of the agent's installation. The decisions are in module_utils/vault/protection/hosts/.
+
+All hosts finish a step before the next begins. The first snapshot then has every host's login, and a standby site
+finds that snapshot. The plan of a host has secrets, so it is no argument: protect_vault and the takeover set
+``__vault_protect_host_plan``. With the argument `role`, the variables of that role replace the plan.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import asdict
 from datetime import datetime, timezone
 from functools import cached_property, partial
-from typing import Any, cast
+from typing import Any, Literal, cast
 
 from ansible.errors import AnsibleError, AnsibleFilterError
 from ansible.module_utils.basic import missing_required_lib
-from ansible_collections.custodes.security_dr.plugins.filter.site_state import site_state
-from ansible_collections.custodes.security_dr.plugins.filter.unit_documentation import unit_documentation
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, ProtectionError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
-from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.deployment.first_runs import make_escrow
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent.jobs import (
+
+from ...filter.site_state import site_state
+from ...filter.unit_documentation import unit_documentation
+from ...module_utils.base.errors import CustodesError, ProtectionError
+from ...module_utils.base.text import escape_line
+from ...module_utils.door.marks import on_controller
+from ...module_utils.report.model import Note
+from ...module_utils.settings.declaration import Basis
+from ...module_utils.vault.deployment.first_runs import make_escrow
+from ...module_utils.vault.node.agent.jobs import (
     SECRET_ID,
     FirstRuns,
     Job,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.host import Facts
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.hosts import agent, restore_test
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.hosts.installed import (
+from ...module_utils.vault.protection.host import Facts
+from ...module_utils.vault.protection.hosts import agent, restore_test
+from ...module_utils.vault.protection.hosts.installed import (
     InstalledAgent,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.hosts.jobs import (
+from ...module_utils.vault.protection.hosts.jobs import (
     AgentRenderer,
     build_test_job,
     describe_test_units,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.hosts.login import AgentLogin
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.merge import drop_role_defaults
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.nodes import Host
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.proving.key_shares import (
+from ...module_utils.vault.protection.hosts.login import AgentLogin
+from ...module_utils.vault.protection.merge import drop_role_defaults
+from ...module_utils.vault.protection.nodes import Host
+from ...module_utils.vault.protection.proving.key_shares import (
     make_with_right_shares,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.settings import (
+from ...module_utils.vault.protection.settings import (
     HostSettings,
     PackageSettings,
     RestoreTestSettings,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.work import HostPlan, Packages
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import HVAC_IMPORT_ERROR
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.server import read_pod_server
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.statefulset import open_statefulset
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import GROUPS
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.bundle import BundleAction
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.hosts.uploads import uploaded
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs import admin_login
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.ssh_hosts import allow_ssh
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection import wheels
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.agent_results import Registered
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.pod_program import install_program
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox.channel import feed
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.prompts import ask
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import (
+from ...module_utils.vault.protection.work import HostPlan, Packages
+from ...module_utils.vault_api.client import HVAC_IMPORT_ERROR
+from ...module_utils.vault_api.pods.server import read_pod_server
+from ...module_utils.vault_api.pods.statefulset import open_statefulset
+from ...module_utils.vault_api.sites.record import GROUPS
+from .. import run_state
+from ..ansible_core import Result
+from ..door.task import Task
+from ..hosts.uploads import uploaded
+from ..inputs import admin_login
+from ..inputs.ssh_hosts import allow_ssh
+from ..sandbox.channel import feed
+from ..terminal.progress import showing_progress
+from ..terminal.prompts import ask
+from ..values import (
     hide,
     list_login_secrets,
     read_set,
     read_task_variables,
     to_plain,
 )
+from . import wheels
+from .agent_results import Registered
+from .pod_program import install_program
 
-Result = dict[str, Any]
+Role = Literal["vault_snapshot", "vault_restore_test"]
 
-SPEC: dict[str, dict[str, Any]] = {
-    "step": {"type": "str", "required": True, "choices": ["check", "grant", "install", "verify", "roll_back"]},
-    "role": {"type": "str", "choices": ["vault_snapshot", "vault_restore_test"]},
-}
 _PLACEHOLDER = "new"
 """Stands for the parts of a login that does not exist yet."""
 
 
-class ActionModule(BundleAction):
-    """See the module of the same name for documentation."""
+@on_controller
+def check(task: Task, role: Role) -> Result:
+    """Validate the variables and the host, and choose how the Python packages are installed."""
+    return _Installation(task, role).run(_Installation.check)
 
-    _variables: dict[str, Any]
-    _role: str | None
-    _seen: dict[str, Any]
-    """The variables that were read. No message may show their secrets."""
 
-    def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> Result:
-        """Run the task."""
-        super().run(tmp, task_vars)
-        args = self.validate_argument_spec(argument_spec=SPEC)[1]
-        self._variables, self._role, self._seen = task_vars or {}, args["role"], {}
-        steps = {
-            "check": self._check,
-            "grant": self._grant,
-            "install": self._install,
-            "verify": self._verify,
-            "roll_back": self._roll_back,
-        }
+@on_controller
+def grant(task: Task, role: Role | None = None) -> Result:
+    """Create the agent's login. The task needs no_log, so `install` reports an error."""
+    result = _Installation(task, role).run(_Installation.grant)
+    return {"problem": result["msg"]} if result.get("failed") else result
+
+
+@on_controller
+def install(task: Task, role: Role | None = None) -> Result:
+    """Change the host, and take a snapshot."""
+    return _Installation(task, role).run(_Installation.install)
+
+
+@on_controller
+def verify(task: Task, role: Role | None = None) -> Result:
+    """Start the services that need a snapshot."""
+    return _Installation(task, role).run(_Installation.verify)
+
+
+@on_controller
+def roll_back(task: Task) -> Result:
+    """Put the previous configuration back."""
+    return _Installation(task, None).run(_Installation.roll_back)
+
+
+class _Installation:
+    """The work for the host of a task."""
+
+    def __init__(self, task: Task, role: Role | None) -> None:
+        self._task = task
+        self._role = role
+        # No message may show the secrets of the variables that were read.
+        self._seen: dict[str, Any] = {}
+
+    def run(self, step: Callable[[_Installation], Result]) -> Result:
+        """Return the result of a step, or its error without secrets."""
         try:
-            with self.showing_progress(self._variables):
-                return steps[args["step"]]()
+            with showing_progress(f"Work on {self._task.host}"):
+                return step(self)
         except (CustodesError, AnsibleFilterError, ValueError) as error:
-            message = self._hide(str(error))
-            return {"problem": message} if self._task.no_log else {"failed": True, "msg": message}
-        finally:
-            self.cleanup(force=True)
+            return {"failed": True, "msg": self._hide(str(error))}
 
-    def _check(self) -> Result:
+    def check(self) -> Result:
         plan, python = self._plan, None
         if plan.agent:
             if problems := self._facts["problems"]:
@@ -123,29 +147,27 @@ class ActionModule(BundleAction):
         packages = python["packages"] if python else {}
         prefers_controller = bool(packages) and "pip" not in packages
         source = wheels.Source(prefers_controller, self._task.check_mode, run_state.report)
-        return {"changed": False, "packages": asdict(source.plan(plan, python, self._package_settings))}
+        return {"packages": asdict(source.plan(plan, python, self._package_settings))}
 
-    def _grant(self) -> Result:
+    def grant(self) -> Result:
         if not (self._plan.agent and self._plan.agent.settings.admin):
-            return {"changed": False}
-        if not self._task.no_log:
-            raise ProtectionError("Cannot run this step: its result has secrets. Set no_log: true.")
+            return {}
         with self._log_in() as login:
             granted = login.grant(write=not self._task.check_mode)
         run_state.report(*login.iter_notes(granted))
         return dict(granted._asdict())
 
-    def _install(self) -> Result:
+    def install(self) -> Result:
         granted = to_plain(self._get_result(Registered.GRANT)) if self._plan.agent else {}
         if "problem" in granted:
             return {"failed": True, "msg": granted["problem"]}
         plan, secret_id = self._plan, granted.get("secret_id")
         sources = {"wheels": plan.packages.wheels} if plan.packages.wheels else {}
-        with uploaded(self._connection, self._host, sources) as uploads:
+        with uploaded(self._task.connection, self._host, sources) as uploads:
             result = self._call("install", {**self._build_job(granted), **uploads})
         if plan.program_from and not (result.get("failed") or self._task.check_mode):
             server, path = read_pod_server(open_statefulset(plan.program_from)), restore_test.POD_PROGRAM
-            if install_program(server, self._low_level_execute_command, self._connection, self._host, path):
+            if install_program(server, self._task.run_command, self._task.connection, self._host, path):
                 result.update(changed=True, has_changed_test=True)
         # Without an answer, the host may have the secret ID. The next run then destroys the unused one.
         if secret_id and "is_installed" in result:
@@ -178,7 +200,9 @@ class ActionModule(BundleAction):
         if plan.agent:
             job["updates_kit"] = not self._role
             # All hosts share the AppRole, but only the first one reports a change to it.
-            grants = (self._get_result(Registered.GRANT, host) for host in self._variables["ansible_play_hosts_all"])
+            grants = (
+                self._get_result(Registered.GRANT, host) for host in self._task.variables["ansible_play_hosts_all"]
+            )
             job["snapshot"] = self._renderer.build_job(
                 granted.get("role_id") or _PLACEHOLDER,
                 granted.get("secret_id") or self._facts["credentials"].get(SECRET_ID) or _PLACEHOLDER,
@@ -187,7 +211,7 @@ class ActionModule(BundleAction):
             )
         return job
 
-    def _verify(self) -> Result:
+    def verify(self) -> Result:
         plan, runs = self._plan, FirstRuns()
         if plan.inspects_standby:
             runs["inspects_standby"] = True
@@ -197,7 +221,7 @@ class ActionModule(BundleAction):
             if plan.proves_log:
                 runs["log_config"] = f"{self._renderer.directory}/snapshot.json"
             runs.update(self._plan_proof() if plan.restore_test else {})
-        result: Result = self._call("verify", {**runs, "host": self._host}) if runs else {"changed": False}
+        result: Result = self._call("verify", {**runs, "host": self._host}) if runs else {}
         if self._task.check_mode or result.get("failed") or not plan.restore_test:
             return result
         if plan.proof.escrow and self._host in self._list_provers()[:1]:
@@ -207,7 +231,7 @@ class ActionModule(BundleAction):
     def _make_escrow(self, request: Mapping[str, Any], test: restore_test.RestoreTest) -> Result:
         """The key shares must not be options of a module, which can reach the host's disk."""
         limits = describe_test_units(test.settings, is_on_node=bool(test.server)).limits
-        run = partial(feed, self._low_level_execute_command)
+        run = partial(feed, self._task.run_command)
         verdict = make_with_right_shares(partial(make_escrow, run, limits=limits), request, ask)
         return {**verdict._asdict(), "text": escape_line(verdict.text)}
 
@@ -223,33 +247,33 @@ class ActionModule(BundleAction):
             runs["is_forced"] = proof.is_forced
         return runs
 
-    def _roll_back(self) -> Result:
-        return {"changed": False} if self._task.check_mode else self._call("roll_back", self._facts["files"])
+    def roll_back(self) -> Result:
+        return {} if self._task.check_mode else self._call("roll_back", self._facts["files"])
 
     def _call(self, step: str, job: Mapping[str, Any]) -> Result:
-        return self.call_module("_vault_agent_host", {"step": step, "job": job}, self._variables)
+        return self._task.call(f"vault.deployment.tasks.{step}", {"job": job})
 
     @contextmanager
     def _log_in(self) -> Iterator[AgentLogin]:
         if HVAC_IMPORT_ERROR is not None:
             raise ProtectionError(missing_required_lib("hvac"))
-        renderer, hostvars = self._renderer, self._variables["hostvars"]
+        renderer, hostvars = self._renderer, self._task.variables["hostvars"]
         active = self._site_state["active_hosts"] if self._site_state["stopped"] else ()
         urls = [url for host in active for url in read_set(hostvars[host], ("vault_api_addr",)).values()]
-        environments = to_plain(self._templar.template(self._task.environment or []))
-        allow_ssh(self._variables)
+        environments = to_plain(self._task.templar.template(self._task.definition.environment or []))
+        allow_ssh(self._task.variables)
         with admin_login.using_environment({name: value for one in environments for name, value in one.items()}):
             yield AgentLogin(renderer.access, admin_login.complete(renderer.get_admin(urls), "vault_snapshot_admin"))
 
     @property
     def _host(self) -> str:
-        return str(self._variables["inventory_hostname"])
+        return str(self._task.variables["inventory_hostname"])
 
     def _get_result(self, step: Registered, host: str = "") -> Mapping[str, Any]:
-        return step.read(self._variables, host or self._host)
+        return step.read(self._task.variables, host or self._host)
 
     def _read_own(self, names: Sequence[str]) -> dict[str, Any]:
-        variables = read_task_variables(self._templar, self._variables, names)
+        variables = read_task_variables(self._task.templar, self._task.variables, names)
         self._seen.update(variables)
         return variables
 
@@ -269,7 +293,7 @@ class ActionModule(BundleAction):
     def _plan(self) -> HostPlan:
         """The plan of protect_vault, or else that of a role's variables."""
         if not self._role:
-            planned = to_plain(self._templar.template(self._variables["__vault_protect_host_plan"]))
+            planned = to_plain(self._task.templar.template(self._task.variables["__vault_protect_host_plan"]))
             self._seen.update(planned)
             return HostPlan.from_dict(planned)
         # If the role has other stores, this value may refer to secrets that only other playbooks get.
@@ -279,7 +303,7 @@ class ActionModule(BundleAction):
             self._read_own(RestoreTestSettings.list_variables())
             return HostPlan(restore_test=restore_test.specify_for_role(self._seen))
         self._read_own([*HostSettings.list_variables(), "vault_api_addr", "vault_product"])
-        given = drop_role_defaults(HostSettings, self._seen, list(self._variables["hostvars"][self._host]))
+        given = drop_role_defaults(HostSettings, self._seen, list(self._task.variables["hostvars"][self._host]))
         specified = agent.specify_for_role(
             Host(self._host, given, self._facts), self._list_peers(), datetime.now(timezone.utc)
         )
@@ -287,20 +311,22 @@ class ActionModule(BundleAction):
         return HostPlan(specified, packages=Packages(**packages))
 
     def _list_peers(self) -> list[InstalledAgent]:
-        inspections = [self._get_result(Registered.INSPECTION, host) for host in self._variables["ansible_play_hosts"]]
+        inspections = [
+            self._get_result(Registered.INSPECTION, host) for host in self._task.variables["ansible_play_hosts"]
+        ]
         facts: list[Any] = [read_set(one["host"], ("configs", "units")) for one in inspections if "host" in one]
         return list(map(InstalledAgent.from_facts, facts))
 
     @cached_property
     def _renderer(self) -> AgentRenderer:
-        groups = self._variables["groups"]
+        groups = self._task.variables["groups"]
         is_in_site = bool(groups.get(GROUPS["b"])) and any(self._host in groups.get(one, ()) for one in GROUPS.values())
         return AgentRenderer(cast(agent.HostAgent, self._plan.agent), self._host, self._facts, is_in_site)
 
     @cached_property
     def _site_state(self) -> Mapping[str, Any]:
         record = self._facts["site_record"] if self._renderer.has_sites else ""
-        return site_state(record, self._host, self._variables["groups"])
+        return site_state(record, self._host, self._task.variables["groups"])
 
     def _hide(self, message: str) -> str:
         secrets: list[Any] = [value for name, value in self._seen.items() if name.endswith("_credentials")]

@@ -6,107 +6,109 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import (
+from ...filter.controller_path import controller_path
+from ...module_utils.base.errors import CustodesError, FileError
+from ...module_utils.door.marks import on_controller
+from ...module_utils.report.model import (
     Fix,
     Note,
     OpenPoint,
     Remark,
     Report,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.terminal import Line, render_lines
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment import report
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.facts import Regions
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.job import assess
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.settings import ReportSettings
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.kit_record import explain_missing_note
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.namespace import recall_namespace
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.access import (
+from ...module_utils.report.terminal import Line, render_lines
+from ...module_utils.vault.assessment import report
+from ...module_utils.vault.assessment.facts import Regions
+from ...module_utils.vault.assessment.job import assess
+from ...module_utils.vault.assessment.settings import ReportSettings
+from ...module_utils.vault.catalog.kit_record import explain_missing_note
+from ...module_utils.vault.kit.namespace import recall_namespace
+from ...module_utils.vault.protection.access import (
     choose_assessment_login,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import moves
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.for_kit import saved_namespace
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.pods import record as pod_record
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.pods.plan import CronJob
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.pods.target import open_kubectl
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.summary import (
+from ...module_utils.vault.protection.destinations import moves
+from ...module_utils.vault.protection.for_kit import saved_namespace
+from ...module_utils.vault.protection.pods import record as pod_record
+from ...module_utils.vault.protection.pods.plan import CronJob
+from ...module_utils.vault.protection.pods.target import open_kubectl
+from ...module_utils.vault.protection.summary import (
     Backups,
     Results,
     Summary,
     report_run,
     summarize,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.work import ControllerPlan
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.identity import identify
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import auth
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.ssh_hosts import allow_ssh
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.variables import Reader
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.current_kit import CurrentKit
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.locked_kit import read_edition
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.agent_results import (
-    Registered,
-    collect_free_bytes,
-    collect_protected_hosts,
-)
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.assessment_input import (
-    describe_sites,
-    list_unread,
-)
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.manifest_file import parse_manifest
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.reports import (
+from ...module_utils.vault.protection.work import ControllerPlan
+from ...module_utils.vault.stores.identity import identify
+from ...module_utils.vault_api.connection import Connection
+from ...module_utils.vault_api.login import auth
+from ..door.task import Task
+from ..inputs.ssh_hosts import allow_ssh
+from ..inputs.variables import Reader
+from ..kit.current_kit import CurrentKit
+from ..kit.locked_kit import read_edition
+from ..terminal.reports import (
     conclude,
     conclude_without_report,
     list_inventories,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import (
+from ..values import (
     hide,
     list_login_secrets,
     to_plain,
 )
+from .agent_results import (
+    Registered,
+    collect_free_bytes,
+    collect_protected_hosts,
+)
+from .assessment_input import (
+    describe_sites,
+    list_unread,
+)
+from .manifest_file import parse_manifest
 
-SPEC: dict[str, dict[str, Any]] = {
-    "hosts": {"type": "list", "elements": "str", "required": True},
-    "proof": {"type": "dict", "required": True},
-}
+
+@on_controller
+def finish(task: Task, hosts: Sequence[str], proof: Mapping[str, Any]) -> dict[str, Any]:
+    """Write the kit, assess the cluster, and end the job. After a plan or a removal, only show the remarks.
+
+    The plan has secrets, so it is no argument, but the variable ``__vault_protect_prepared``.
+
+    Args:
+        hosts: those that have run the steps of the agent's installation.
+        proof: the result of `proof.prove`.
+    """
+    if not task.variables["__vault_protect_prepared"].get("continues"):
+        return conclude_without_report()
+    allow_ssh(task.variables)
+    return _Ending(task, hosts, proof).run()
 
 
-class ActionModule(Action):
-    """See the module of the same name for documentation."""
+class _Ending:
+    def __init__(self, task: Task, hosts: Sequence[str], proof: Mapping[str, Any]) -> None:
+        self._task = task
+        self._hosts = hosts
+        self._proof = proof
+        prepared = task.variables["__vault_protect_prepared"]
+        self._plan = ControllerPlan(**to_plain(prepared["controller"]))
+        self._cronjob: dict[str, Any] | None = to_plain(prepared["cronjob"])
 
-    TRANSFERS_FILES = False
-
-    _args: dict[str, Any]
-    _variables: dict[str, Any]
-    _plan: ControllerPlan
-    _cronjob: dict[str, Any] | None
-
-    def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
-        """Run the task."""
-        super().run(tmp, task_vars)
-        allow_ssh(task_vars)
-        self._args, self._variables = to_plain(self.validate_argument_spec(argument_spec=SPEC)[1]), task_vars or {}
-        if not self._variables["__vault_protect_prepared"].get("continues"):
-            # The run has ended with a plan or with a removal.
-            return conclude_without_report()
-        planned = to_plain(self._templar.template(self._variables["__vault_protect_controller_plan"]))
-        plan = self._plan = ControllerPlan(**planned)
-        self._cronjob = to_plain(self._variables["__vault_protect_prepared"]["cronjob"])
+    def run(self) -> dict[str, Any]:
+        plan = self._plan
         summary, assessment, stem, has_changed = self._summarize(), None, None, False
         try:
             has_changed = self._write_kit(summary)
-            settings = Reader("protect_vault", self._templar, self._variables).read(ReportSettings)
+            settings = Reader("protect_vault", self._task.templar, self._task.variables).read(ReportSettings)
             assessment, stem = self._assess(settings), Path(settings.directory, report.NAME)
         except CustodesError as error:
-            problem = hide(str(error), planned, [plan.kit_password, list_login_secrets(plan.connection)])
+            problem = hide(str(error), vars(plan), [plan.kit_password, list_login_secrets(plan.connection)])
             summary.remarks.append(OpenPoint(problem, Fix("Fix the cause, and run the playbook again.")))
         try:
             return {**self._conclude(summary, assessment, stem), "changed": has_changed}
@@ -122,8 +124,8 @@ class ActionModule(Action):
 
     def _summarize(self) -> Summary:
         installed, verified = self._collect(Registered.INSTALL), self._collect(Registered.VERIFY)
-        summary = summarize(self._args["proof"], installed, verified, expects_proof=self._plan.expects_proof)
-        servers = to_plain(self._variables.get(Registered.SERVERS.value, {}))
+        summary = summarize(self._proof, installed, verified, expects_proof=self._plan.expects_proof)
+        servers = to_plain(self._task.variables.get(Registered.SERVERS.value, {}))
         if "problem" in servers:
             summary.remarks.append(OpenPoint(servers["problem"]))
         summary.remarks += map(Note, servers.get("notes", ()))
@@ -143,12 +145,12 @@ class ActionModule(Action):
         return conclude(page, assessment, stem, check_mode=self._task.check_mode, render=render)
 
     def _collect(self, step: Registered) -> Results:
-        return {host: to_plain(step.read(self._variables, host)) for host in self._args["hosts"]}
+        return {host: to_plain(step.read(self._task.variables, host)) for host in self._hosts}
 
     def _write_kit(self, summary: Summary) -> bool:
         """Return whether the kit has changed, and add its remarks to the summary."""
         plan = self._plan
-        kit = CurrentKit(self._templar, self._variables, plan.kit_directory)
+        kit = CurrentKit(self._task.templar, self._task.variables, plan.kit_directory)
         if self._cronjob:
             result = self._write_with_namespace(kit, self._cronjob, summary.remarks)
         else:
@@ -193,7 +195,7 @@ class ActionModule(Action):
         return has_changed, problems + of_job
 
     def _assess(self, settings: ReportSettings) -> dict[str, Any]:
-        plan, variables = self._plan, self._variables
+        plan, variables = self._plan, self._task.variables
         login, connection = plan.connection, Connection.from_options(plan.connection)
         # If this fails, the assessment says why.
         with suppress(CustodesError), auth.session(connection, login) as client:

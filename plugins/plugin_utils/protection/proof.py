@@ -1,0 +1,113 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Prove a snapshot at the end of protect_vault. The decisions are in module_utils/vault/protection/proving/."""
+
+from __future__ import annotations
+
+import base64
+import os
+from collections.abc import Callable, Mapping
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from ansible.errors import AnsibleError
+
+from ...module_utils.base.disk.files import new_file
+from ...module_utils.base.errors import CustodesError, ProtectionError
+from ...module_utils.door.marks import Private, on_controller
+from ...module_utils.vault.catalog.history import History
+from ...module_utils.vault.protection.proving import pod_proof, proof
+from ..ansible_core import Result
+from ..door.task import Task
+from ..hosts import transfers
+from ..inputs.ssh_hosts import allow_ssh
+from ..kit.current_kit import CurrentKit
+from ..kit.locked_kit import read_agent_settings
+from ..sandbox.channel import Channel
+from ..terminal.prompts import ask
+from ..values import (
+    hide,
+)
+
+
+@on_controller
+def prove(task: Task, request: Private[Mapping[str, Any]]) -> dict[str, Any]:
+    """Restore the newest snapshot in a sandbox. The task needs no_log.
+
+    Delegate it to the host that took the snapshot. `request` is the field ``proof`` of the plan.
+    """
+    allow_ssh(task.variables)
+    verdict = _restore(task, {**request, "key_shares": []} if task.check_mode else request)
+    shares = request["key_shares"] or request.get("escrow", {}).get("key_shares")
+    redact = partial(hide, options=request["store"], secrets=[shares, request["login"].get("secret_id")])
+    return {
+        **verdict._asdict(),
+        "text": redact(verdict.text),
+        "remarks": [{**remark, "text": redact(remark["text"])} for remark in verdict.remarks],
+        "changed": verdict.is_proven and bool(shares or request.get("pods")),
+    }
+
+
+def _restore(task: Task, request: Mapping[str, Any]) -> proof.Verdict:
+    if request.get("pods"):
+        return pod_proof.prove(request, _Node(task), os.environ, ask)
+    if not request.get("runs_on_host"):
+        return proof.prove(request, _Node(task), os.environ)
+    try:
+        kit = read_agent_settings(CurrentKit(task.templar, task.variables).path)
+        channel = Channel.open(task.run_command, task.variables, request["host"], kit)
+        if request["key_shares"]:
+            channel.run("equip", {})
+        return proof.Verdict(**channel.run("prove_snapshot", request))
+    except (CustodesError, AnsibleError) as error:
+        return proof.Verdict(f"Not proven: {error}")
+
+
+class _Node:
+    """The host of the task as a `proof.Node`."""
+
+    def __init__(self, task: Task) -> None:
+        self._task = task
+
+    def read_history(self, directory: str) -> History | None:
+        facts = self._run(self._task.call, "vault.protection.tasks.inspect_host", directories=[directory])["host"]
+        history: History | None = facts["directories"].get(directory)
+        return history
+
+    def fetch(self, path: str, dest: Path, *, as_root: bool) -> None:
+        if as_root:
+            with new_file(dest) as file:
+                file.write(
+                    base64.b64decode(self._run(self._task.run_module, "ansible.builtin.slurp", src=path)["content"])
+                )
+            return
+        try:
+            transfers.fetch(self._task.connection, self._task.host, path, str(dest))
+        except AnsibleError as error:
+            raise ProtectionError(f"Cannot copy {path} from the node: {error}") from error
+
+    def put(self, source: Path, path: str) -> None:
+        owner = self._run(self._task.run_module, "ansible.builtin.stat", path=str(Path(path).parent), follow=True)[
+            "stat"
+        ]
+        content = base64.b64encode(source.read_bytes()).decode()
+        self._run(
+            self._task.run_module,
+            "custodes.security_dr.safe_file",
+            path=path,
+            content=content,
+            mode="0600",
+            uid=owner["uid"],
+            gid=owner["gid"],
+        )
+
+    def _run(self, run: Callable[[str, Mapping[str, Any]], Result], name: str, **options: Any) -> Result:
+        try:
+            result = run(name, options)
+        except AnsibleError as error:
+            result = {"failed": True, "msg": str(error)}
+        if result.get("failed"):
+            raise ProtectionError(f"{name} failed on {self._task.host}: {result.get('msg')}")
+        return result
