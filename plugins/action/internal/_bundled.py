@@ -7,8 +7,6 @@ from __future__ import annotations
 
 from typing import Any
 
-# Ansible imports an action once, but a lookup again in the worker of each host. The tasks of this action use this one.
-from ansible_collections.custodes.security_dr.plugins.lookup import _agent_name  # noqa: F401  # pylint: disable=unused-import
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.bundle import BundleAction
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.hosts import background
 

@@ -12,7 +12,6 @@ from pathlib import Path
 from typing import Any
 
 from ansible.template import Templar
-from ansible_collections.custodes.security_dr.plugins.filter._pod_route import pod_route
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     ConfigError,
@@ -32,6 +31,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sit
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.conflicts import explain_unread
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths import controller_connection
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.pods import pod_route
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.stores import stores
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.variables import Reader
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.files import (

@@ -94,8 +94,8 @@ class _Node:
         ]
         content = base64.b64encode(source.read_bytes()).decode()
         self._run(
-            self._task.run_module,
-            "custodes.security_dr.safe_file",
+            self._task.call,
+            "services.safe_files.ensure_file",
             path=path,
             content=content,
             mode="0600",

@@ -15,7 +15,6 @@ from typing import Any
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible.template import Templar
 
-from ...filter._pods import pods
 from ...filter.controller_path import controller_path
 from ...module_utils.base.durations import SECONDS
 from ...module_utils.base.errors import RecoveryError
@@ -37,6 +36,7 @@ from ...module_utils.vault_api.environment import read_option
 from ...module_utils.vault_api.sites.active import get_active_hosts, get_all_hosts
 from ...module_utils.vault_api.sites.record import GROUPS
 from ..inputs.paths import controller_connection, controller_kubeconfig
+from ..inputs.pods import pods
 from ..inputs.variables import Reader, list_role_variables
 
 _TYPES: dict[str, dict[str, Any]] = {

@@ -11,7 +11,6 @@ from contextlib import ExitStack
 from dataclasses import asdict, dataclass
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.filter._pods import read_pods
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import KubectlError, VaultConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
@@ -27,6 +26,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pod
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.statefulset import open_statefulset
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.pods import read_pods
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set
 
 

@@ -4,9 +4,9 @@
 """The spellings of vault_kubernetes."""
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.filter._pod_route import pod_route
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.selection import select_pods
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.pods import pod_route
 
 KIT = {"namespace": "old", "statefulset": "bao", "context": "prod"}
 
