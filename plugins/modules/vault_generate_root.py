@@ -13,8 +13,7 @@ version_added: 1.0.0
 description:
   - Generates a root token from a quorum of unseal or recovery key shares. Use it after a restore, if you have no valid
     token for the restored cluster.
-  - The task must have C(no_log) set to true. Revoke the token with M(custodes.security_dr.vault_token_revoke) as soon
-    as you no longer need it.
+  - The task must have C(no_log) set to true. Revoke the token as soon as you no longer need it.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.connection
@@ -67,10 +66,14 @@ EXAMPLES = r"""
   register: vault_root
 
 - name: Revoke the root token
-  custodes.security_dr.vault_token_revoke:
-    url: https://vault-1:8200
-    ca_cert: /etc/vault.d/ca.pem
-    token: "{{ vault_root.token }}"
+  ansible.builtin.uri:
+    url: https://vault-1:8200/v1/auth/token/revoke-self
+    method: POST
+    headers:
+      X-Vault-Token: "{{ vault_root.token }}"
+    ca_path: /etc/vault.d/ca.pem
+    status_code: 204
+  no_log: true
 """
 
 RETURN = r"""

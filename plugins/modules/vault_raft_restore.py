@@ -58,13 +58,6 @@ options:
       - The module checks the leader's cluster ID immediately before the upload, and sends nothing if the ID differs or
         is not reported. If not set, the module restores to any cluster that accepts the token.
     type: str
-  lock:
-    description:
-      - Recovery lock, as returned by M(custodes.security_dr.vault_recovery_record).
-      - The module sends the snapshot only if the ansible-playbook process that holds the lock is still running. If this
-        option is not set, the module could keep waiting and then send the snapshot after the operator has closed the
-        terminal.
-    type: dict
   nodes:
     description:
       - Addresses of all cluster nodes. The module sends the snapshot only to an address in this list, and ignores the
@@ -113,7 +106,7 @@ leader:
 sealed:
   description:
     - Whether the leader sealed itself, because the snapshot has different Shamir keys or because the restore failed. If
-      so, unseal every node with the source cluster's key shares. See M(custodes.security_dr.vault_recovery_marker).
+      so, unseal every node with the source cluster's key shares.
   returned: changed, not in check mode
   type: bool
   sample: false
@@ -158,7 +151,6 @@ sha256:
   sample: 9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08
 """
 
-from functools import partial
 from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
@@ -178,7 +170,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.
     wait_for_nodes,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.verified_upload import before_upload
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.journal import check_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.health import read_health
 
@@ -192,7 +183,6 @@ def main() -> None:
             "force": {"type": "bool", "default": False},
             "allow_audit_removal": {"type": "bool", "default": False},
             "cluster_id": {"type": "str"},
-            "lock": {"type": "dict"},
             "nodes": {"type": "list", "elements": "str", "default": []},
             "nodes_timeout": {"type": SECONDS, "default": 120.0},
             "upload_timeout": {"type": SECONDS, "default": 600.0},
@@ -237,7 +227,6 @@ def _restore(module: SecurityDrModule, client: VaultClient, nodes: list[VaultCli
         options["reload_timeout"],
         cluster_id=options["cluster_id"],
         nodes=nodes,
-        check=partial(check_lock, options["lock"]),
         sha256=options["sha256"],
     )
     waited, problem = wait_for_nodes(nodes, result, options["nodes_timeout"])

@@ -174,9 +174,9 @@ def compare(job, paths=PATHS):
     return single_secrets.run_comparison(job, NEWEST, Selection(paths), allow_other_cluster=True)
 
 
-def restore(job, comparison, confirm=0, grants=None):
+def restore(job, comparison, grants=None):
     grants = comparison["grants"] if grants is None else grants
-    arguments = (comparison["comparison_id"], comparison["confirmations"][confirm], grants, "")
+    arguments = (comparison["comparison_id"], comparison["confirmation"], grants, "")
     result = single_secrets.run_restore(job, *arguments, check_mode=False)
     assert "failed" not in result, result["msg"]
     return result
@@ -248,7 +248,7 @@ def test_the_playbook_brings_back_destroyed_mounts_under_a_writer(world, tmp_pat
     token = cluster.client().auth.token.create(policies=[f"own-{name}" for name in policies])["auth"]["client_token"]
     own = {"store": world.store, "node": world.node, "paths": PATHS, "directory": str(tmp_path / "out")}
     own |= {"vault": {"url": cluster.addresses[0], "ca_cert": str(cluster.ca_file), "token": token}}
-    own |= {"confirm": plan["confirmations"][0], "confirm_grants": plan["grants"]}
+    own |= {"confirm": plan["confirmation"], "confirm_grants": plan["grants"]}
     variables = {f"vault_secrets_{name}": value for name, value in own.items()}
     with writing(world.live):
         run = Playbook(variables, tmp_path / "run", None, "playbooks/recover_vault_secrets.yml").run("-vvv")
@@ -329,8 +329,8 @@ def test_a_call_that_names_no_key_restores_none(world, tmp_path):
     connect(world.origin).request("DELETE", "secret/metadata/app/api")
     job = make_job(world, tmp_path)
     comparison = compare(job, ["secret/app/api", "transit/"])
-    assert comparison["confirmations"] == [f"{len(TRANSIT_KEYS) + 3} keys", "1 keys"]
-    assert [one["path"] for one in restore(job, comparison, confirm=1, grants=[])["objects"]] == ["secret/app/api"]
+    assert comparison["confirmation"] == f"{len(TRANSIT_KEYS) + 3} keys"
+    assert [one["path"] for one in restore(job, comparison, grants=[])["objects"]] == ["secret/app/api"]
     restore(job, comparison, grants=["transit/keys/signer"])
     assert list(world.live.list_keys("transit/keys")) == ["signer"]
     with pytest.raises(VaultApiError, match="not exportable"):

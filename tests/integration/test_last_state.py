@@ -61,7 +61,7 @@ def test_secrets_return_although_a_backup_has_run_since_their_deletion(world, tm
     assert (result["snapshot"]["name"], result["restorable"]) == (world.first, 2)
     assert "vanished between" in result["remarks"][0]["text"]
 
-    run_restore(job, result["comparison_id"], result["confirmations"][0], [], "", check_mode=False)
+    run_restore(job, result["comparison_id"], result["confirmation"], [], "", check_mode=False)
     secrets = [world.client.request("GET", f"secret/data/{name}") for name in ("deleted", "purged", "kept")]
     assert [secret["data"]["data"]["value"] for secret in secrets] == ["old", "old", "new"]
 

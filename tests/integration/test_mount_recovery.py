@@ -161,7 +161,7 @@ def compare(world, *paths):
 
 def restore(world, comparison, declined=()):
     grants = [path for path in comparison["grants"] if path not in declined]
-    arguments = (comparison["comparison_id"], comparison["confirmations"][0], grants, "password")
+    arguments = (comparison["comparison_id"], comparison["confirmation"], grants, "password")
     result = single_secrets.run_restore(world.job, *arguments, check_mode=False)
     assert "failed" not in result, result["msg"]
     return result
@@ -241,7 +241,7 @@ def test_logins_work_again_with_the_policies_of_their_identities(world):
     # The operator has enabled this one again, and names only a role.
     world.live.write("sys/auth/jwt", {"type": "jwt"})
     comparison = compare(world, ALICE, CI)
-    assert comparison["confirmations"] == ["6 mounts", "1 mounts"]
+    assert comparison["confirmation"] == "6 mounts"
     assert len(comparison["grants"]) == 6
     summary = " ".join(map(str.strip, restore(world, comparison)["summary"]))
     assert "payroll" in log_in(world, "auth/people/login/alice", password=PASSWORD)

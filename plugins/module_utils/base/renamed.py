@@ -30,8 +30,6 @@ VARIABLES = {
     "log_pipeline_ask_from": "log_pipeline_query_host",
     "trust_store_census": "trust_store_endpoint_scan",
     "trust_store_census_max_age": "trust_store_endpoint_scan_max_age",
-    "vault_recovery_objective": "vault_recovery_rto",
-    "vault_recovery_redundant_timeout": "vault_recovery_redundancy_timeout",
     "watchdog_patience": "watchdog_grace_period",
 }
 
@@ -58,8 +56,6 @@ REPORTS = {
 """Keys in the output of ``custodes COMMAND --json``."""
 EVIDENCE = {"what": "differences"}
 DRILL_PARTS = {"watchers": "monitoring"}
-STEP_DETAILS = {"index": "raft_index", "kept": "backup", "not_used": "skipped_snapshots"}
-"""Keys in the details of the steps of a recovery record."""
 
 AGENT_UNITS = {"degraded-detection": "custodes-detection"}
 """Services and their timers. `SnapshotService` has those of the snapshot agent."""
@@ -76,8 +72,6 @@ RESULTS = {
         "certificates.why": "reason",
     },
     "vault_escrow_snapshot": {"not_checked": "isolation_warning"},
-    "vault_quorum_preflight": {"aside": "to_reset", "rejoin": "to_rejoin", "remarks": "follow_ups"},
-    "vault_raft_data_backup": {"aside": "backup_path"},
     "vault_snapshot_backup": {"destinations.proof": "verification_method", "skipped_because": "skip_reason"},
     "vault_snapshot_fetch": {"unreachable": "unreachable_stores"},
     "vault_snapshot_store_info": {"stores.lacks": "warnings"},

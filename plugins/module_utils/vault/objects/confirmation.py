@@ -1,11 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Decide what the operator has to confirm, and which objects a confirmation covers.
-
-An unattended call has the number of objects that its release has counted. That number stays valid, and covers only
-those objects.
-"""
+"""Decide what the operator has to confirm before a restore of single objects."""
 
 from __future__ import annotations
 
@@ -37,17 +33,13 @@ def obtain_confirmation(comparison: Mapping[str, Any], consent: Consent) -> Conf
     """Ask about the restore of a comparison, and then about each object that may grant access. Raises RiskError."""
     name = comparison["cluster"]["name"]
     text = f"Objects to write to the live cluster {name}: {comparison['restorable']}."
-    restores = {
-        value: Risk(f"restore_objects:{name}", text, setting=Setting("vault_secrets_confirm", value), is_purpose=True)
-        for value in comparison["confirmations"]
-    }
+    value = comparison["confirmation"]
+    restore = Risk(f"restore_objects:{name}", text, setting=Setting("vault_secrets_confirm", value), is_purpose=True)
     grants = {
         path: Risk(f"restore_grant:{path}", question, setting=Setting(_GRANTS, path), is_purpose=True)
         for path, question in comparison["questions"].items()
     }
-    accepted = [value for value, risk in restores.items() if consent.is_accepted(risk)]
-    value = next(iter(accepted or restores))
-    consent.require(restores[value])
+    consent.require(restore)
     return Confirmation(value, _choose_grants(grants, consent))
 
 
@@ -66,12 +58,9 @@ def _choose_grants(grants: Mapping[str, Risk], consent: Consent) -> list[str]:
     return chosen
 
 
-def map_confirmations(restorable: Sequence[Difference], cluster: Mapping[str, Any]) -> dict[str, list[Difference]]:
-    """Return the objects of each valid confirmation. The first one covers all."""
-    with_keys = [one for one in restorable if not one.is_described]
-    without_keys = [one for one in with_keys if not one.is_added]
-    choices = [list(restorable), *filter(None, [with_keys, without_keys])]
-    return {f"{len(objects)} {cluster['name']}": objects for objects in choices}
+def format_confirmation(restorable: Sequence[Difference], cluster: Mapping[str, Any]) -> str:
+    """Return the value of vault_secrets_confirm that confirms the restore of these objects."""
+    return f"{len(restorable)} {cluster['name']}"
 
 
 def format_question(difference: Difference) -> str:

@@ -69,7 +69,7 @@ class Difference(NamedTuple):
         seen: `objects.fingerprint` of the live object.
         changed: Unix time of the change in the live cluster, or 0 if Vault does not record it.
         source, target: the collection in the snapshot and in the live cluster.
-        is_added: only a comparison with keys and missing mounts has this result. See confirmation.py.
+        is_added: only a comparison with keys and missing mounts has this result. See `is_unrestorable`.
         is_described: only a comparison by the descriptions of the mounts has this result.
     """
 

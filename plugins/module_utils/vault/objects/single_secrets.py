@@ -48,7 +48,7 @@ from ..snapshot.manifest import taken_by
 from ..stores import STORES_SPEC, open_store
 from ..stores.base import Store
 from . import secrets_compare
-from .confirmation import OTHER_CLUSTER, format_question, is_unrestorable, map_confirmations
+from .confirmation import OTHER_CLUSTER, format_confirmation, format_question, is_unrestorable
 from .engines.plan import Plan
 from .engines.sides import OpenStorage
 from .engines.writer import Writer, sort_for_restore
@@ -221,7 +221,7 @@ def run_comparison(job: Job, request: Request, selection: Selection, *, allow_ot
         "limits": plan.notes,
         "restorable": len(restorable),
         "unrestorable": len(unrestorable),
-        "confirmations": list(map_confirmations(restorable, cluster)),
+        "confirmation": format_confirmation(restorable, cluster),
         "questions": {one.path: format_question(one) for one in restorable if one.grants_access},
         "grants": [one.path for one in restorable if one.grants_access],
         "replaces": [one.path for one in restorable if _replaces(one)],
@@ -281,8 +281,7 @@ def run_restore(
 
     Args:
         comparison_id: the ID of the comparison that the operator has seen.
-        confirm: the number of restorable objects and the name of the cluster, separated by a space. See
-            confirmation.py for the smaller numbers.
+        confirm: the number of restorable objects and the name of the cluster, separated by a space.
         grants: the paths that the operator has confirmed although they may grant access. The others are skipped.
         password: the password for the copies of replaced content.
 
@@ -298,10 +297,10 @@ def run_restore(
     identity, cluster = job.identify(), comparison["cluster"]
     if identity["cluster"] != cluster:
         raise SecretsError(f"The comparison is for {cluster}, not for {identity['cluster']}. Nothing was changed.")
-    answer, accepted = " ".join(confirm.split()), map_confirmations(differences, cluster)
-    if answer not in accepted:
-        raise SecretsError(f"The confirmation is not '{next(iter(accepted))}'. Nothing was changed.")
-    chosen = sort_for_restore([one for one in accepted[answer] if not one.grants_access or one.path in grants])
+    expected = format_confirmation(differences, cluster)
+    if " ".join(confirm.split()) != expected:
+        raise SecretsError(f"The confirmation is not '{expected}'. Nothing was changed.")
+    chosen = sort_for_restore([one for one in differences if not one.grants_access or one.path in grants])
     if not password and (first := next(filter(_replaces, chosen), None)):
         raise SecretsError(
             f"Cannot replace {first.path} without a password for the encrypted copy of its live content. Nothing was "

@@ -259,7 +259,6 @@ def promote(
     client: VaultClient,
     node_ids: Sequence[str],
     timeout: float,
-    check_mode: bool = False,
     sleep: Callable[[float], None] = time.sleep,
     monotonic: Callable[[], float] = time.monotonic,
 ) -> list[str]:
@@ -269,7 +268,7 @@ def promote(
     autopilot state, the function sends the request for every node and does not wait.
 
     Returns:
-        The IDs of the nodes that were on the list. In check mode without the autopilot state, all IDs.
+        The IDs of the nodes that were on the list.
 
     Raises:
         VaultError: a request failed, or autopilot did not report the change within `timeout` seconds.
@@ -280,8 +279,6 @@ def promote(
         autopilot = read_autopilot(client)
         types = {server["id"]: server["node_type"] for server in autopilot["servers"]} if autopilot else {}
         listed = [name for name in node_ids if autopilot is None or types.get(name) in PERMANENT_NON_VOTERS]
-        if check_mode:
-            return listed
         for name in listed:
             try:
                 if name not in promoted or monotonic() > promoted[name] + _REPEAT_PROMOTION_SECONDS:

@@ -10,7 +10,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects
 COMPARISON = {
     "cluster": {"name": "prod"},
     "restorable": 3,
-    "confirmations": ["3 prod", "1 prod"],
+    "confirmation": "3 prod",
     "questions": {"role/a": "role/a may grant access.", "role/b,c": "role/b,c may grant access."},
 }
 
@@ -27,10 +27,9 @@ def test_the_operator_answers_for_the_restore_and_for_each_grant():
         confirm("no", "yes", "yes")
 
 
-@pytest.mark.parametrize("value", ["3 prod", "1 prod"])
 @pytest.mark.parametrize("grants", [[], ["role/b,c"]])
-def test_the_variables_answer_all_questions(value, grants):
-    assert confirm("yes", vault_secrets_confirm=value, vault_secrets_confirm_grants=grants) == (value, grants)
+def test_the_variables_answer_all_questions(grants):
+    assert confirm("yes", vault_secrets_confirm="3 prod", vault_secrets_confirm_grants=grants) == ("3 prod", grants)
 
 
 @pytest.mark.parametrize(

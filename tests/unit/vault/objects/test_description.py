@@ -46,14 +46,6 @@ def test_the_question_says_that_an_untested_engine_may_act():
     assert "MAY CHANGE AN OUTSIDE SYSTEM" in confirmation.format_question(role)
 
 
-def test_the_number_of_an_earlier_release_covers_only_its_objects():
-    secret = Difference("secret/a", "kv2", "missing")
-    key = Difference("transit/keys/a", "transit_key", "missing", is_added=True)
-    setting = Difference("auth/jwt/config", "setting", "missing", is_described=True)
-    found = confirmation.map_confirmations([secret, key, setting], {"name": "prod"})
-    assert found == {"3 prod": [secret, key, setting], "2 prod": [secret, key], "1 prod": [secret]}
-
-
 def test_no_issuer_returns_after_a_setting_of_its_mount_has_failed(monkeypatch):
     pki = Collection("pki", "pki/", "1", "pki")
     monkeypatch.setattr(mounts, "restore", Mock(side_effect=SecretsError("refused")))

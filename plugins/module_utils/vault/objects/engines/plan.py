@@ -37,8 +37,8 @@ from .sides import Mounts, OpenStorage, iter_names
 
 KEY_KINDS = (transit.KEY, ISSUER, pki.KEY, ssh.CA)
 ENGINES = {"transit": transit, "pki": pki, "ssh": ssh}
-_FIRST_AUTH_ROLES = re.compile(r"(approle|kubernetes|jwt|oidc) role/|(ns_)?token roles/|userpass users/")
-"""The types and directories that confirmation.py counts for a call from before the descriptions."""
+_COMMON_AUTH_ROLES = re.compile(r"(approle|kubernetes|jwt|oidc) role/|(ns_)?token roles/|userpass users/")
+"""The types and directories of the roles that a comparison must be able to read. See `is_unrestorable`."""
 
 
 class Plan:
@@ -192,8 +192,8 @@ class Plan:
 
     def _needs_description(self, collection: Collection) -> bool:
         if collection.is_auth:
-            is_first = _FIRST_AUTH_ROLES.fullmatch(f"{collection.type} {collection.directory}")
-            return collection.uuid == PLANNED or not is_first
+            is_common = _COMMON_AUTH_ROLES.fullmatch(f"{collection.type} {collection.directory}")
+            return collection.uuid == PLANNED or not is_common
         if collection.kind == SSH_ROLE:
             return bool(self._no_keys)
         return collection.kind in (ROLE, *SETTINGS)

@@ -54,7 +54,7 @@ def unlock(context: Context) -> None:
             context.note(f"Cannot remove the lock from the pods: {error}")
     if run.store_locked:
         store = _choose_encryption(context, context.settings.store)
-        result = cluster_lock.unlock_cluster(run.holder, store, writes=True)
+        result = cluster_lock.unlock_cluster(run.holder, store)
         if problem := result.get("problem"):
             context.note(problem)
 

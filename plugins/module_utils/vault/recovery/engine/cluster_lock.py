@@ -143,13 +143,12 @@ def _refuse_if_locked(
     return unread
 
 
-def unlock_cluster(holder: Mapping[str, Any], store: Mapping[str, Any], *, writes: bool) -> dict[str, Any]:
+def unlock_cluster(holder: Mapping[str, Any], store: Mapping[str, Any]) -> dict[str, Any]:
     """Remove the lock from the snapshot store. A failure is returned as ``problem``, because the lock expires."""
     try:
-        if writes:
-            opened = open_store(store)
-            with isolate_store(opened):
-                unlock_store(opened, holder)
+        opened = open_store(store)
+        with isolate_store(opened):
+            unlock_store(opened, holder)
     except FileError as error:
         return {"problem": f"Cannot remove the lock from the snapshot store (the lock expires after 24 hours): {error}"}
     return {}

@@ -100,7 +100,7 @@ def complete_hosts(
     """Return the settings with an address for each host.
 
     Args:
-        answers: results of the module vault_protection_host_info, each with its operation in ``item``.
+        answers: results of `protection.tasks.inspect_host`, each with its operation in ``item``.
         hostvars: the variables of each host in the inventory.
         known: the address to try first, by host.
 

@@ -31,7 +31,11 @@ def check_quorum(
 ) -> Plan:
     """Return the plan.
 
-    The module vault_quorum_preflight documents the arguments. `reports` is its option ``nodes``.
+    Args:
+        reports: for each client, the node's ``name``, ``url``, ``node_id`` and Raft ``data``.
+        lost: the nodes that the operator has declared lost.
+        earlier_plan: the plan of an interrupted run.
+        survivors_served: whether the survivors have served requests during that run.
 
     Raises:
         QuorumError: the recovery is refused.

@@ -54,7 +54,7 @@ class Plan(Stored):
     key_threshold: int = 0
 
     def to_dict(self) -> dict[str, Any]:
-        """Return the plan as a dictionary for a module result."""
+        """Return the plan as a dictionary for the journal."""
         return asdict(self)
 
 

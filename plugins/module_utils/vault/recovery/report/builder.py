@@ -12,7 +12,6 @@ from datetime import datetime, timedelta
 from typing import Any
 
 from ....base.host.user import user_name
-from ....base.renamed import STEP_DETAILS, with_earlier_keys
 from ....report.model import Remark
 from ....vault_api.products import VAULT, name_product
 from ...snapshot.chosen import ChosenSnapshot, get_moment
@@ -79,7 +78,6 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> Reco
         # An outage is always longer than an objective of seconds, and nothing shows when the last write was accepted.
         rpo_met = None
     product = data.get("product") or known_product(snapshot.get("manifest") or {}) or VAULT
-    steps: list[Step] = data["steps"]
     server = ", ".join(data.get("server_versions") or [])
     record: RecoveryRecord = {
         "format": RECORD_FORMAT,
@@ -120,7 +118,7 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> Reco
         "postcheck": data.get("postcheck") or PostcheckResult(problems=[], unchecked=[], leases=[]),
         "secrets": data.get("secrets") or [],
         "dynamic_canaries": data.get("dynamic_canaries") or [],
-        "steps": [{**step, "detail": with_earlier_keys(step["detail"], STEP_DETAILS)} for step in steps],
+        "steps": list(data["steps"]),
     }
     if replay := snapshot.get("replay"):
         record["snapshot"]["replay"] = replay

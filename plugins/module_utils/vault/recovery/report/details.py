@@ -8,13 +8,14 @@ from __future__ import annotations
 from collections.abc import Iterator
 from datetime import datetime
 
-from ....base.renamed import STEP_DETAILS
 from ....report.model import Cell, Level, Notice, Section, Span, Table, Timeline, Verdict
 from ...node.check_results import FAILED, PASSED
 from .record import RECOVERED, CanaryRead, RecoveryRecord, Step
 from .summary import duration
 
 _LEVELS = {PASSED: Level.GOOD, FAILED: Level.BAD}
+_EARLIER_DETAILS = {"index": "raft_index", "kept": "backup", "not_used": "skipped_snapshots"}
+"""A stored record can have a detail of a step under both its earlier and its current key."""
 
 
 def get_start(record: RecoveryRecord) -> float:
@@ -61,7 +62,7 @@ def _name_step(record: RecoveryRecord, step: Step) -> str:
 
 def _describe_step(record: RecoveryRecord, step: Step) -> list[Cell]:
     detail = step["detail"]
-    names = [name for name, value in detail.items() if value and STEP_DETAILS.get(name) not in detail]
+    names = [name for name, value in detail.items() if value and _EARLIER_DETAILS.get(name) not in detail]
     text = ", ".join(f"{name.replace('_', ' ')}: {_format_value(detail[name])}" for name in names)
     return [
         _name_step(record, step),

@@ -5,8 +5,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from dataclasses import replace
 from datetime import datetime
 from pathlib import Path
 from typing import Any
@@ -21,25 +19,19 @@ from ....report.page import render_page
 from ....report.terminal import render_lines
 from ..engine.journal import Journal
 from .builder import RunResult, build_record
-from .diagnosis import explain_failure
 from .record import CANARY_STEP, RECOVERED
 from .result import build_report
 from .summary import render_metrics
 
 
-def write_record(
-    journal: Journal, run_result: RunResult, now: datetime, logs: Sequence[Mapping[str, Any]] = ()
-) -> dict[str, Any]:
+def write_record(journal: Journal, run_result: RunResult, now: datetime) -> dict[str, Any]:
     """Write the record and its page, and unlock the directory. The journal is kept if the recovery has failed.
 
-    If the page cannot be written, ``unwritten`` in the result has the reason. For `logs`, see `explain_failure`.
+    If the page cannot be written, ``unwritten`` in the result has the reason.
 
     Raises:
         FileError: the record cannot be written.
     """
-    if run_result.problem:
-        problem = explain_failure(run_result.problem, journal.data.get("snapshot"), logs)
-        run_result = replace(run_result, problem=problem)
     record = build_record(journal, run_result, now)
     report = build_report(record)
     result: dict[str, Any] = {"record": record, "summary": [line.text for line in render_lines(report)]}

@@ -22,7 +22,7 @@ _VALID_AGAIN = "Access that was withdrawn after the recovered state is valid aga
 
 @dataclass(frozen=True)
 class Situation:
-    """What only the run knows. The defaults suit a user's own playbook, and the record of an earlier release.
+    """What only the run knows. The defaults suit the record of an earlier release.
 
     Attributes:
         inventories: those that a command needs to address the recovered nodes.

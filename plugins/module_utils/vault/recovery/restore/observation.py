@@ -86,7 +86,7 @@ def plan_recovery(
     now: Callable[[], datetime] = lambda: datetime.now(timezone.utc),
     **options: Any,
 ) -> dict[str, Any]:
-    """Return the plan of the recovery, as `Plan.to_dict`, its summary, and the path of the temporary keys.
+    """Return the plan of the recovery, as `Plan.to_dict`, with its summary.
 
     Args:
         clients: a client for each node, without a login.
@@ -130,7 +130,7 @@ def plan_recovery(
     if writes and has_new_nodes:
         _archive_obsolete_keys(leftovers)
         _forget_old_nodes(journal)
-    return _build_result(inputs, decision, last_record, leftovers.init_file, now(), check_mode=not writes)
+    return _build_result(inputs, decision, last_record, now(), check_mode=not writes)
 
 
 def _ignore_if_abandoned(journal: Journal | None, now: datetime) -> Journal | None:
@@ -279,7 +279,7 @@ def _build_refusal(inputs: PlanInputs, decision: Plan) -> RecoveryError:
 
 
 def _build_result(
-    inputs: PlanInputs, decision: Plan, last_record: RecoveryRecord, init_file: Path, now: datetime, check_mode: bool
+    inputs: PlanInputs, decision: Plan, last_record: RecoveryRecord, now: datetime, check_mode: bool
 ) -> dict[str, Any]:
     if decision.action == NOTHING:
         summary = describe_recovered(last_record, now)
@@ -290,11 +290,9 @@ def _build_result(
     if shares:
         summary.append(f"Key shares: the playbook needs at least {shares}.")
     return {
-        "changed": False,
         **decision.to_dict(),
         "key_threshold": shares,
         "summary": [escape_line(line) for line in summary],
-        "init_file": str(init_file),
         "open_points": len(Outcome(read_remarks(last_record)).open_points) if decision.action == NOTHING else 0,
     }
 
