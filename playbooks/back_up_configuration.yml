@@ -73,7 +73,8 @@
           register: __configuration_remote
 
         - name: Pack the files of the host
-          custodes.security_dr.configuration_archive:
+          custodes.security_dr._call:
+            on_host: vault.backup.configuration_tasks.pack
             dest: "{{ __configuration_remote.path }}/host.tar.gz"
             paths: "{{ configuration_paths | default([]) }}"
             include_keys: "{{ configuration_include_keys | default(false) }}"
@@ -103,7 +104,8 @@
               changed during the copy: "{{ __configuration_archive.unstable }}"
 
         - name: Encrypt and store the archives of all hosts
-          custodes.security_dr.configuration_snapshot:
+          custodes.security_dr._call:
+            on_host: vault.backup.configuration_tasks.store
             stores: >-
               {{ ((vault_recovery_store | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_recovery_store', controller=true)
               or vault_store | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_store', controller=true))

@@ -67,10 +67,19 @@
   become: true
   gather_facts: false
   any_errors_fatal: true
+  vars:
+    __custodes_keeps_code: true
   tasks:
     - name: Install and configure Vault on the standby site
-      ansible.builtin.import_role:
-        name: custodes.security_dr.vault_server
+      block:
+        - name: Run the role vault_server
+          ansible.builtin.import_role:
+            name: custodes.security_dr.vault_server
+
+      always:
+        - name: Clean up the hosts
+          ansible.builtin.import_tasks: tasks/remove_code.yml
+          tags: always
 
 - name: Deploy Vault
   hosts: >-
@@ -81,10 +90,19 @@
   gather_facts: false
   # If a node is unreachable, the play upgrades no node, so that the nodes do not end up with different versions.
   any_errors_fatal: true
+  vars:
+    __custodes_keeps_code: true
   tasks:
     - name: Install and configure Vault, and restart it node by node
-      ansible.builtin.import_role:
-        name: custodes.security_dr.vault_server
+      block:
+        - name: Run the role vault_server
+          ansible.builtin.import_role:
+            name: custodes.security_dr.vault_server
+
+      always:
+        - name: Clean up the hosts
+          ansible.builtin.import_tasks: tasks/remove_code.yml
+          tags: always
 
 - name: Report the open points and the notes
   ansible.builtin.import_playbook: plays/_end_job.yml

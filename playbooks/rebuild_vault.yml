@@ -179,20 +179,28 @@
   gather_facts: false
   any_errors_fatal: true
   vars:
+    __custodes_keeps_code: true
     __rebuild_plugins: "{{ hostvars['localhost'].__rebuild_saved.hosts[inventory_hostname].plugins }}"
   tasks:
     - name: Install the plugins and Vault
-      when: not __rebuild_files.results[0].stat.exists and not ansible_check_mode
+      vars:
+        __rebuild_is_bare: "{{ not __rebuild_files.results[0].stat.exists and not ansible_check_mode }}"
       block:
         - name: Copy the plugins
-          custodes.security_dr._vault_server_step:
-            step: copy_plugins
-            options:
-              plugins: "{{ __rebuild_plugins }}"
+          custodes.security_dr._call:
+            on_controller: server.plugins.copy
+            plugins: "{{ __rebuild_plugins }}"
+          when: __rebuild_is_bare
 
         - name: Install, configure and start Vault
           ansible.builtin.include_role:
             name: custodes.security_dr.vault_server
+          when: __rebuild_is_bare
+
+      always:
+        - name: Clean up the hosts
+          ansible.builtin.import_tasks: tasks/remove_code.yml
+          tags: always
 
 - name: Note the remaining work
   hosts: localhost

@@ -7,28 +7,25 @@
 - name: Save the servers
   vars:
     __save_servers_remembered: "{{ __save_servers_plan.kit.variables.vault_protect_agent.variables | default({}) }}"
-    __save_servers_agent: "{{ vault_snapshot_name | default(__save_servers_remembered.vault_snapshot_name) | default('') }}"
+    __save_servers_agent: "{{ vault_snapshot_name | default(__save_servers_remembered.vault_snapshot_name) | default('', true) }}"
   block:
     - name: Describe the server without its secrets
-      custodes.security_dr._vault_server_step:
-        step: capture
-        options:
-          service: "{{ __save_servers_plan.kit.hosts[inventory_hostname].vault_recovery_service | default('') }}"
-          port: "{{ __save_servers_plan.kit.hosts[inventory_hostname].vault_api_addr | urlsplit('port') | default(8200, true) }}"
-          audit_logs: "{{ __save_servers_plan.kit.audit_logs }}"
-          agent_name: "{{ __save_servers_agent }}"
+      custodes.security_dr._call:
+        on_controller: kit.saved_servers.capture
+        service: "{{ __save_servers_plan.kit.hosts[inventory_hostname].vault_recovery_service | default('', true) }}"
+        port: "{{ __save_servers_plan.kit.hosts[inventory_hostname].vault_api_addr | urlsplit('port') | default(8200, true) }}"
+        audit_logs: "{{ __save_servers_plan.kit.audit_logs }}"
+        agent_name: "{{ __save_servers_agent }}"
       become: true
       register: __save_servers_captured
       when: inventory_hostname in __save_servers_nodes
 
     - name: Store the server's program and plugins
-      custodes.security_dr._vault_server_step:
-        step: upload
-        options:
-          captured: __save_servers_captured
-          agent_name: "{{ __save_servers_agent }}"
-          is_wanted: "{{ vault_protect_save_program | default(__save_servers_remembered.vault_protect_save_program) | default(true) | bool }}"
-          reads_back: "{{ vault_protect_prove_again | default(false) | bool }}"
+      custodes.security_dr._call:
+        on_controller: kit.saved_servers.upload
+        agent_name: "{{ __save_servers_agent }}"
+        is_wanted: "{{ vault_protect_save_program | default(__save_servers_remembered.vault_protect_save_program) | default(true) | bool }}"
+        reads_back: "{{ vault_protect_prove_again | default(false) | bool }}"
       become: true
       register: __vault_saved_server
       # Hosts that share a store must not upload the same file simultaneously.
@@ -36,7 +33,8 @@
       when: inventory_hostname in __save_servers_nodes
 
     - name: Write the saved servers to the recovery kit
-      custodes.security_dr._vault_kit_servers:
+      custodes.security_dr._call:
+        on_controller: kit.saved_servers.write
         hosts: "{{ __save_servers_nodes }}"
       register: __save_servers_written
       when: lookup('custodes.security_dr._call', 'hosts.play.is_controller')

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Show the progress and the result of a playbook in a recovery kit."""
+"""Show the progress and the result of a playbook in a recovery kit. Stored kits name this plugin in ansible.cfg."""
 
 from __future__ import annotations
 

@@ -1,7 +1,10 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Stop a playbook of a recovery kit that cannot work, because Ansible has ignored the kit's ansible.cfg."""
+"""Stop a playbook of a recovery kit that cannot work, because Ansible has ignored the kit's ansible.cfg.
+
+Each playbook of a stored kit names this lookup, and Ansible resolves it before any task, so it keeps its name.
+"""
 
 from __future__ import annotations
 
@@ -9,7 +12,7 @@ DOCUMENTATION = r"""
 name: _kit_playbook
 short_description: (Internal) Return the full name of a playbook, unless Ansible has not loaded the recovery kit
 description:
-  - This lookup is private to the collection, and can change in any release.
+  - Only the playbooks of a recovery kit use this lookup.
   - It runs while Ansible reads the playbook, because no task starts if the variables cannot be decrypted.
 author: the custodes.security_dr authors (@custodes)
 options:

@@ -11,7 +11,7 @@ module: configuration_snapshot_fetch
 short_description: Fetch, decrypt and verify the configuration of all hosts
 version_added: 1.0.0
 description:
-  - Unpacks a snapshot of M(custodes.security_dr.configuration_snapshot). Each store needs C(age_identity).
+  - Unpacks a snapshot of the playbook C(back_up_configuration). Each store needs C(age_identity).
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.store

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Load the variables of a recovery kit that is the project of a job."""
+"""Load the variables of a recovery kit that is the project of a job. Stored kits name this plugin in ansible.cfg."""
 
 from __future__ import annotations
 

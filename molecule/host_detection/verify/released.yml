@@ -100,18 +100,3 @@
           - {rule: schedule.cron, technique: T1053.003, mentions: /etc/cron.d/planted}
         # The units have changed, and the earlier baseline has no entry for the SSH server.
         allowed_rules: [baseline.*, infrastructure.*, delivery.*, listener.unexpected, persistence.unit, schedule.timer]
-
-    - name: Simulate a Vault release in the earlier default directory
-      ansible.builtin.raw: mkdir -p /opt/vault/releases && ln -s /opt/vault/releases/0123456789ab/vault /usr/local/bin/vault
-      changed_when: true
-
-    - name: Find the directory for Vault's releases
-      ansible.builtin.import_role:
-        name: custodes.security_dr.vault_server
-        tasks_from: earlier_releases
-      vars:
-        vault_server_install_method: binary
-
-    - name: Verify that the host keeps that directory
-      ansible.builtin.assert:
-        that: vault_server_releases_directory == '/opt/vault/releases'

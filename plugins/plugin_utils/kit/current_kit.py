@@ -122,14 +122,14 @@ class CurrentKit:
         return gaps if os.access(self.path, os.W_OK) else [*gaps, Gap.WRITE_ACCESS]
 
     def read(self, password: str | None, cluster_id: str | None = None) -> Mapping[str, Any]:
-        """Return the result of vault_recovery_kit_info. Raises CustodesError."""
+        """Return the result of `read_kit`. Raises CustodesError."""
         kit = read_kit(self.path, None if password is None else VaultCipher(self._templar, password), cluster_id)
         if kit["variables"]:
             self.fingerprint = read_edition(self.path).parts
         return kit
 
     def write(self, password: str, options: Mapping[str, Any], *, check_mode: bool = False) -> dict[str, Any]:
-        """Return the result of vault_recovery_kit. Raises CustodesError."""
+        """Return the result of `write_kit`. Raises CustodesError."""
         cipher = VaultCipher(self._templar, password)
         shipping, problems = self._describe_audit_shipping(cipher, options)
         options = {**options, "variables": {**options["variables"], **shipping}}

@@ -17,7 +17,7 @@ vault_server_binary_on_host: false
 # Checksum of the archive (required) or of the binary, as sha256:….
 vault_server_checksum: ""
 # Root runs the programs in this directory, so only root may have write access to it and to its parent directories.
-vault_server_releases_directory: "{{ '/opt/vault/releases' if __vault_server_keeps_releases else '/usr/local/lib/' ~ vault_server_product ~ '-releases' }}"
+vault_server_releases_directory: /usr/local/lib/{{ vault_server_product }}-releases
 
 vault_server_user: "{{ vault_server_product }}"
 vault_server_service: "{{ vault_recovery_service | default(vault_server_product, true) | regex_replace('[.]service$', '') }}"

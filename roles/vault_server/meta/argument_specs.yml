@@ -82,8 +82,7 @@ argument_specs:
       vault_server_releases_directory:
         description: >-
           Directory on the host for the releases from an archive or a binary. Only root may have write access to it and its parents, because
-          root runs the programs in it. The default is C(/usr/local/lib/vault-releases) or C(/usr/local/lib/openbao-releases). An upgraded
-          host keeps its directory.
+          root runs the programs in it. The default is C(/usr/local/lib/vault-releases) or C(/usr/local/lib/openbao-releases).
         type: path
       vault_server_user:
         description: User and group that run the server. The default is V(vault) or V(openbao).

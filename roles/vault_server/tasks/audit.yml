@@ -22,11 +22,11 @@
   block:
     # The open point below reports a failure.
     - name: Enable the audit device with vault_server_auth or the operator's token
-      custodes.security_dr.vault_audit_file:
+      custodes.security_dr._call:
+        on_host: vault.node.api_tasks.enable_audit_file
         url: "{{ __vault_server_serving_urls | first }}"
         file_path: "{{ vault_server_audit_file }}"
-      module_defaults:
-        group/custodes.security_dr.vault: "{{ __vault_server_login }}"
+        arguments: "{{ __vault_server_login }}"
       check_mode: "{{ not __vault_server_may_enable }}"
       delegate_to: localhost
       become: false

@@ -1,18 +1,18 @@
 ---
 - name: Create the user that runs Vault
-  custodes.security_dr._vault_server_host:
-    step: apply
-    job:
-      account:
-        name: "{{ vault_server_user }}"
-        groups: ["{{ vault_server_user }}"]
-        home: "{{ vault_server_config_directory }}"
-        shell: /usr/sbin/nologin
+  custodes.security_dr._call:
+    on_host: vault.node.server_tasks.apply
+    account:
+      name: "{{ vault_server_user }}"
+      groups: ["{{ vault_server_user }}"]
+      home: "{{ vault_server_config_directory }}"
+      shell: /usr/sbin/nologin
 
 # Vault validates the new configuration in a temporary directory, even in check mode. This does not affect the running
 # node.
 - name: Validate the configuration with Vault and write it
-  custodes.security_dr.vault_server_config:
+  custodes.security_dr._call:
+    on_host: vault.node.role_tasks.configure
     program: "{{ __vault_server_program }}"
     user: "{{ vault_server_user }}"
     config_file: "{{ __vault_server_config_file }}"
@@ -51,17 +51,16 @@
   register: __vault_server_written
 
 - name: Record the options for a rebuild
-  custodes.security_dr._vault_server_host:
-    step: apply
-    job:
-      entries:
-        - {kind: directory, path: /etc/custodes, owner: root, group: root, mode: "0755"}
-        - kind: secret
-          path: /etc/custodes/vault-server.json
-          content: "{{ __vault_server_saved | to_nice_json | b64encode }}"
-          owner: root
-          group: root
-          mode: "0600"
+  custodes.security_dr._call:
+    on_host: vault.node.server_tasks.apply
+    entries:
+      - {kind: directory, path: /etc/custodes, owner: root, group: root, mode: "0755"}
+      - kind: secret
+        path: /etc/custodes/vault-server.json
+        content: "{{ __vault_server_saved | to_nice_json | b64encode }}"
+        owner: root
+        group: root
+        mode: "0600"
   # The URL of an archive can contain a secret.
   no_log: true
   when: not ansible_check_mode

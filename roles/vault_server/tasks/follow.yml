@@ -1,15 +1,23 @@
 ---
 - name: Report that there is no cluster to follow
-  custodes.security_dr._call:
-    on_controller: terminal.remarks.note
-    text: "{{ __vault_server_unverified if __vault_server_active_is_new else omit }}"
-    open_point: "{{ omit if __vault_server_active_is_new else __vault_server_unverified }}"
+  run_once: true # noqa: run-once[task]
   vars:
     __vault_server_unverified: >-
       No node of the active site served requests when this run began, so the playbook has not verified that the standby site follows it
       and has no vote. Run the playbook again when the active site is initialized and unsealed.
-  run_once: true # noqa: run-once[task]
   when: __vault_server_sites.serving_url | length == 0
+  block:
+    - name: Note that the active site is new
+      custodes.security_dr._call:
+        on_controller: terminal.remarks.note
+        text: "{{ __vault_server_unverified }}"
+      when: __vault_server_active_is_new
+
+    - name: Report that the active site does not serve requests
+      custodes.security_dr._call:
+        on_controller: terminal.remarks.open_point
+        text: "{{ __vault_server_unverified }}"
+      when: not __vault_server_active_is_new
 
 - name: Verify that this site follows the active site
   delegate_to: localhost

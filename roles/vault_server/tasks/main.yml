@@ -2,7 +2,7 @@
 - name: Check the options and the existing data
   ansible.builtin.include_tasks: preflight.yml
 
-# Otherwise a package could start it. On a bare host, the module writes its drop-in and then fails to disable the missing unit.
+# Otherwise a package could start it. On a bare host, the task writes its drop-in and then fails to disable the missing unit.
 # join_site.yml repeats this step, and reports a failure.
 - name: Prevent every start of a server that must stay stopped
   custodes.security_dr._call:
@@ -11,10 +11,6 @@
     service: "{{ vault_server_service }}"
   failed_when: false
   when: __vault_server_stays_stopped
-
-- name: Find the default directory for releases
-  ansible.builtin.import_tasks: earlier_releases.yml
-  when: vault_server_install_method != 'package'
 
 - name: Install the KMS plugin
   ansible.builtin.include_tasks: install_plugin.yml
@@ -43,12 +39,11 @@
         msg: "{{ ansible_failed_result.msg | default('Another node has failed.') }}"
 
 - name: Set up the rotation of the audit log
-  custodes.security_dr._vault_server_host:
-    step: rotate
-    job:
-      path: "{{ vault_server_audit_file }}"
-      user: "{{ vault_server_user }}"
-      service: "{{ vault_server_service }}"
+  custodes.security_dr._call:
+    on_host: vault.node.role_tasks.rotate_audit_file
+    path: "{{ vault_server_audit_file }}"
+    user: "{{ vault_server_user }}"
+    service: "{{ vault_server_service }}"
   when: vault_server_audit_file is match('/(?!dev/)')
 
 - name: Prepare the host for a failover

@@ -26,7 +26,8 @@
       when: __vault_server_urls | length > 0
 
     - name: Decide which hosts run, follow or stay stopped
-      custodes.security_dr.vault_site_plan:
+      custodes.security_dr._call:
+        on_controller: server.sites.plan
         sites: "{{ __vault_server_found }}"
         nodes: "{{ __vault_server_active.nodes | default([]) }}"
       register: __vault_server_sites

@@ -92,19 +92,18 @@
   when: __vault_server_old_settings.problem | length > 0 or __vault_server_extra_settings.problem | length > 0
 
 - name: Fail if a node with data would lose its data directory, its node ID or its seal
-  custodes.security_dr._vault_server_host:
-    step: check
-    job:
-      service: "{{ vault_server_service }}"
-      port: "{{ vault_server_listen_address | regex_search('[0-9]+$') }}"
-      config_file: "{{ __vault_server_config_file }}"
-      environment_file: "{{ __vault_server_environment_file }}"
-      data_path: "{{ vault_server_data_path }}"
-      node_id: "{{ vault_server_node_id | string }}"
-      seal_types: >-
-        {{ [vault_server_seal_type] + __vault_server_extra_settings.seal_types
-        + vault_server_environment | dictsort | selectattr(0, 'in', ['VAULT_SEAL_TYPE', 'BAO_SEAL_TYPE']) | map('last') | list }}
-      protects_seal: "{{ vault_server_protect_data | bool }}"
+  custodes.security_dr._call:
+    on_host: vault.node.role_tasks.check_node
+    service: "{{ vault_server_service }}"
+    port: "{{ vault_server_listen_address | regex_search('[0-9]+$') }}"
+    config_file: "{{ __vault_server_config_file }}"
+    environment_file: "{{ __vault_server_environment_file }}"
+    data_path: "{{ vault_server_data_path }}"
+    node_id: "{{ vault_server_node_id | string }}"
+    seal_types: >-
+      {{ [vault_server_seal_type] + __vault_server_extra_settings.seal_types
+      + vault_server_environment | dictsort | selectattr(0, 'in', ['VAULT_SEAL_TYPE', 'BAO_SEAL_TYPE']) | map('last') | select | list }}
+    protects_seal: "{{ vault_server_protect_data | bool }}"
 
 - name: Check whether the host has Raft data
   ansible.builtin.stat:

@@ -30,10 +30,10 @@
     - not ansible_check_mode
 
 - name: "Transfer the leadership from {{ __vault_server_node }}"
-  custodes.security_dr.vault_step_down:
+  custodes.security_dr._call:
+    on_host: vault.node.api_tasks.step_down
     url: "{{ hostvars[__vault_server_node].vault_api_addr }}"
-  module_defaults:
-    group/custodes.security_dr.vault: "{{ __vault_server_login }}"
+    arguments: "{{ __vault_server_login }}"
   delegate_to: localhost
   become: false
   vars:

@@ -27,7 +27,7 @@ __vault_server_lacks_plugin: >-
   and not __vault_server_extra_settings.has_kms_plugin }}
 # The template ends the text with a line break, which a heredoc needs.
 __vault_server_extra_settings: "{{ (vault_server_extra_config | default('', true) ~ '\n')
-  | custodes.security_dr._server_settings('vault_server_extra_config') }}"
+  | custodes.security_dr._call('server.settings.read_settings', 'vault_server_extra_config') }}"
 
 __vault_server_config_file: "{{ vault_server_config_directory }}/{{ vault_server_product }}.hcl"
 __vault_server_environment_file: "{{ vault_server_config_directory }}/{{ vault_server_product }}.env"
@@ -98,12 +98,11 @@ __vault_server_binary: "{{ vault_server_binary if vault_server_binary_on_host | 
 
 # Existing configuration. It may have been written by another tool.
 __vault_server_old_settings: >-
-  {{ __vault_server_old.files[0].content | default('') | b64decode | custodes.security_dr._server_settings(__vault_server_config_file) }}
+  {{ __vault_server_old.files[0].content | default('') | b64decode | custodes.security_dr._call('server.settings.read_settings', __vault_server_config_file) }}
 
 # Each release has its own directory, named after the checksum of its archive or program. /usr/local/bin/vault is a link to
 # the active release. The role changes the link only after it copied the program completely and checked that it runs.
 __vault_server_release_file: "{{ vault_server_releases_directory }}/{{ __vault_server_sum[:12] }}/{{ __vault_server_traits.command }}"
-__vault_server_keeps_releases: "{{ __vault_server_earlier_releases.stdout_lines | default([]) | length == 4 }}"
 # install_plugin.yml overrides these to install the KMS plugin with the same tasks.
 __vault_server_archive: "{{ vault_server_archive if vault_server_install_method == 'archive' else '' }}"
 __vault_server_archive_member: "{{ __vault_server_traits.command }}"

@@ -170,7 +170,7 @@ _RELATIVE_LINK = re.compile(r"!?\[(?P<text>[^][]*)\]\((?![a-z]+:)(?P<path>[^)#\s
 
 @dataclass(frozen=True, repr=False)
 class Request:
-    """The options of the module vault_recovery_kit. `hosts` has the variables of each host. Paths are absolute.
+    """The content of a kit. `hosts` has the variables of each host. Paths are absolute.
 
     `site_b` names those of the hosts that are in the second site. `private_files` has the content of the encrypted
     files of the namespace, by their names. Without these, `servers` or `namespace`, the kit keeps its own.

@@ -98,7 +98,7 @@ def resolve_files(value: Any, path: Path, name: str = "") -> Any:
 
 
 def write_kit(path: Path, request: Request, cipher: Cipher, source: Path, *, check_mode: bool) -> dict[str, Any]:
-    """Create or update the kit with the collection at `source`. Return the result of vault_recovery_kit.
+    """Create or update the kit with the collection at `source`. Return the changed ``files``, and ``notes``.
 
     Raises:
         CustodesError: see `Content` and `open_kit`. A FileError may also mean that a file cannot be written.

@@ -6,8 +6,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
 from pathlib import Path
-from typing import NamedTuple, TypedDict
+from typing import NamedTuple
 
 from ...base.disk import owned_files
 from ...base.errors import RecoveryError, VaultConfigError
@@ -20,7 +21,8 @@ from .server.process import ServerProcess, find_server, read_main_pid
 Run = Callable[[Sequence[str]], tuple[int, str]]
 
 
-class Deployment(TypedDict):
+@dataclass(frozen=True)
+class Deployment:
     """The server that the role vault_server is about to install. `seal_types` includes the disabled seals."""
 
     service: str
@@ -45,22 +47,22 @@ def check(run: Run, wanted: Deployment) -> None:
     """Raise VaultConfigError if the deployment would harm the node. Raises FileError."""
     for present in _iter_present(run, wanted):
         identity = read_identity(present.process, present.config)
-        holders = [path for path in (wanted["data_path"], identity.data_path) if _has_data(path)]
+        holders = [path for path in (wanted.data_path, identity.data_path) if _has_data(path)]
         if not holders:
             continue
         _check_identity(present.source, identity, wanted, holders)
-        if wanted["protects_seal"]:
+        if wanted.protects_seal:
             _check_seal(present, wanted)
 
 
 def _iter_present(run: Run, wanted: Deployment) -> Iterator[_Present]:
     """The running server may have other files than those that the role replaces."""
-    path = wanted["config_file"]
-    environment = parse_environment(_read_text(wanted["environment_file"]))
+    path = wanted.config_file
+    environment = parse_environment(_read_text(wanted.environment_file))
     stopped = ServerProcess(0, 0, [], [], environment, "/")
     yield _Present(path, Configuration.parse(_read_text(path), path), stopped)
     try:
-        process = find_server(read_main_pid(run, wanted["service"]), int(wanted["port"]))
+        process = find_server(read_main_pid(run, wanted.service), wanted.port)
     except RecoveryError:
         return
     yield _Present("the running server", read_configuration(process), process)
@@ -85,12 +87,12 @@ def _check_identity(source: str, identity: Identity, wanted: Deployment, holders
     node_id = identity.node_id
     # Two paths can lead to the same database, for example through a link.
     keeps_data = len(holders) == 2 and Path(holders[0], "vault.db").samefile(Path(holders[1], "vault.db"))
-    if keeps_data and node_id == wanted["node_id"]:
+    if keeps_data and node_id == wanted.node_id:
         return
     raise VaultConfigError(
         f"Cannot configure the node: it has Raft data in {' and '.join(dict.fromkeys(holders))}, and its node ID in "
-        f"{source} is '{node_id or '(unknown)'}'. With vault_server_node_id={wanted['node_id']} and "
-        f"vault_server_data_path={wanted['data_path']}, it would lose its data or its cluster membership. Nothing was "
+        f"{source} is '{node_id or '(unknown)'}'. With vault_server_node_id={wanted.node_id} and "
+        f"vault_server_data_path={wanted.data_path}, it would lose its data or its cluster membership. Nothing was "
         "changed. Set both options to the existing values. To create a new node instead, remove the old one from the "
         "cluster with 'operator raft remove-peer', and wipe its data directory yourself."
     )
@@ -99,7 +101,7 @@ def _check_identity(source: str, identity: Identity, wanted: Deployment, holders
 def _check_seal(present: _Present, wanted: Deployment) -> None:
     """A migration keeps the old stanza as a disabled one, and removes that stanza afterward."""
     active = [seal.type for seal in present.config.list_active_seals(present.process.environment)]
-    if lost := [kind for kind in active if kind not in ("shamir", *wanted["seal_types"])]:
+    if lost := [kind for kind in active if kind not in ("shamir", *wanted.seal_types)]:
         raise VaultConfigError(
             f"Cannot configure the node: it has data and the seal {lost[0]} in {present.source}, but the new "
             "configuration lacks that seal, so the node could not unseal. Nothing was changed. Set "

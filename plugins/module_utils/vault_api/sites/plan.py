@@ -30,7 +30,7 @@ class Host(NamedTuple):
 def plan_deployment(
     sites: Sites, hosts: Sequence[Host], selected: Sequence[str], nodes: Sequence[Mapping[str, Any]]
 ) -> dict[str, Any]:
-    """Return the result of the module vault_site_plan. Raises ConfigError.
+    """Return the ``active``, ``standby`` and ``stopped`` hosts, and the plan of all ``hosts``. Raises ConfigError.
 
     Args:
         hosts: the hosts of both sites.

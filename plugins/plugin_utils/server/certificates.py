@@ -1,0 +1,179 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The steps of install_vault_certificates, which read the playbook's variables. No result has a secret."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any
+from urllib.parse import urlsplit
+from uuid import uuid4
+
+from ansible import constants
+from ansible.errors import AnsibleError
+from ansible.utils.display import Display
+
+from ...module_utils.base.disk.files import new_file
+from ...module_utils.base.errors import CustodesError, TlsError
+from ...module_utils.door.marks import on_controller
+from ...module_utils.net.addresses import normalize_address
+from ...module_utils.pki import own_pki
+from ...module_utils.pki.chain import get_alt_names, matches_host
+from ...module_utils.pki.node_certificates import NodeCertificate, read_leaf
+from ...module_utils.vault.kit.location import find_kit
+from ...module_utils.vault.kit.servers import read_servers
+from ...module_utils.vault_api.client import VaultClient
+from ...module_utils.vault_api.connection import Connection
+from ...module_utils.vault_api.login.auth import find_token
+from ...module_utils.vault_api.route import Route
+from ..ansible_core import Result, to_plain
+from ..door.task import Task
+from ..inputs.ssh_hosts import allow_ssh
+from ..recovery.requests import explain
+from .node_certificates import read_ca_files, read_operator_certificate, read_trusted
+
+_CHECKED, _ANSWER = "__vault_certificates_checked", "__vault_certificates_answer"
+"""The variables that the playbook registers."""
+_ALTERNATIVE = "To install your own files, set vault_server_tls_cert and vault_server_tls_key."
+_RUN_AGAIN = "Run the playbook again to finish all nodes."
+
+
+@on_controller
+def check(task: Task) -> Result:
+    """Get and verify the certificate of a node. The cluster's PKI signs a new one in each run."""
+    with _adding_advice("No node was changed."):
+        node = _call_node(task)
+        names = _list_required_names(task, node)
+        certificate = _read_given_certificate(task, names) or _sign(task, node, names)
+        result = {"url": node["url"], "service": _get(task, "vault_recovery_service"), "names": names}
+    if certificate is None:
+        Display().display(f"{node['url']}: the token may request a certificate for {', '.join(names)}.")
+        return result
+    covered = ", ".join(get_alt_names(read_leaf(certificate.chain)))
+    Display().display(f"{node['url']}: the new certificate is valid for {covered} until {certificate.expires_at}.")
+    return {**result, "chain": certificate.chain, "ca": certificate.ca}
+
+
+@on_controller
+def install(task: Task) -> Result:
+    """Make the node use the checked certificate."""
+    checked = _get(task, _CHECKED)
+    if "chain" not in checked:
+        # In check mode, the PKI has signed nothing.
+        return {"changed": True}
+    with _adding_advice(_RUN_AGAIN):
+        given = _read_given_certificate(task, checked["names"])
+        roots = "".join(node.get("ca", "") for node in _read_checked(task).values())
+        result = _call_node(task, chain=checked["chain"], ca=roots, key=given.key if given else None)
+    return {"changed": result["changed"]}
+
+
+@on_controller
+def describe_change(task: Task) -> Result:
+    """Return the input of playbooks/tasks/take_over.yml, which updates the agents and the kit."""
+    checked = _read_checked(task)
+    with _adding_advice(_RUN_AGAIN):
+        bundle = "".join(read_ca_files(task.variables["hostvars"][host]) for host in checked)
+    nodes = {host: {"url": node["url"], "service": node["service"]} for host, node in checked.items()}
+    return {"takeover": {"nodes": nodes, "ca_cert": _save(bundle) if bundle else "", "only_follows": True}}
+
+
+@contextmanager
+def _adding_advice(advice: str) -> Iterator[None]:
+    try:
+        yield
+    except (CustodesError, AnsibleError) as error:
+        raise TlsError(f"{error} {advice}") from error
+
+
+def _list_required_names(task: Task, node: Result) -> list[str]:
+    """Return the names that the agents and the joining nodes verify."""
+    own = str(_get(task, "vault_recovery_tls_server_name") or urlsplit(node["url"]).hostname)
+    shared = node["join_name"]
+    is_shared = shared and shared != own and matches_host(shared, read_leaf(node["chain"]))
+    return [own, shared] if is_shared else [own]
+
+
+def _read_given_certificate(task: Task, names: list[str]) -> NodeCertificate | None:
+    certificate = read_operator_certificate(task.definition.get_loader(), _get_host(task), names)
+    if certificate and certificate.names != names:
+        raise TlsError(f"Cannot use vault_server_tls_cert: it must be valid for {' and '.join(names)}. Reissue it.")
+    return certificate
+
+
+def _sign(task: Task, node: Result, names: list[str]) -> NodeCertificate | None:
+    pki, trusted = _read_pki(task), read_trusted(_get_host(task))
+    # The node's chain came through SSH. It has the temporary CA, which the kit lacks after a rehearsal.
+    client = _connect(task, node["url"], trusted + node["chain"])
+    requests = _call_node(task, names=names, optional_names=get_alt_names(read_leaf(node["chain"])))["requests"]
+    if task.check_mode:
+        result: NodeCertificate | own_pki.Refusal | None = own_pki.check_permission(client, pki)
+    else:
+        result = own_pki.sign_node(client, pki, requests, trusted)
+    if isinstance(result, own_pki.Refusal):
+        raise TlsError(
+            f"Cannot get a certificate for {', '.join(names)}. {result.reason} To use another role, set "
+            f"vault_recovery_pki_path to MOUNT/sign/ROLE. {_ALTERNATIVE}"
+        )
+    return result
+
+
+def _read_pki(task: Task) -> own_pki.OwnPki:
+    kit = find_kit(task.variables["ansible_inventory_sources"])
+    saved = read_servers(kit).own_pki if kit else None
+    if path := _get(task, "vault_recovery_pki_path"):
+        return own_pki.choose_role(str(path), saved)
+    if not saved:
+        raise TlsError(
+            "Cannot get a certificate: no recovery kit in this directory names a PKI mount that issues it. "
+            f"{_ALTERNATIVE} To let the cluster sign, set vault_recovery_pki_path to MOUNT/sign/ROLE."
+        )
+    return saved
+
+
+def _connect(task: Task, url: str, trusted: str) -> VaultClient:
+    options = {name: _get(task, f"vault_recovery_{name}") for name in ("tls_server_name", "resolve")}
+    allow_ssh(task.variables)
+    Route.detour.assign(url, task.variables["inventory_hostname"])
+    client = VaultClient(Connection.from_options({**options, "ca_cert": _save(trusted)}, url))
+    given = _get(task, "vault_recovery_pki_token") or (_get(task, _ANSWER) or {}).get("user_input")
+    client.token = find_token({"token": given or None}, os.environ, client)
+    if not client.token:
+        raise TlsError(f"Cannot get a certificate without a token. Set vault_recovery_pki_token. {_ALTERNATIVE}")
+    return client
+
+
+def _call_node(task: Task, **options: Any) -> Result:
+    options["url"] = normalize_address(_get(task, "vault_api_addr") or "")
+    options["service"] = _get(task, "vault_recovery_service")
+    arguments = {name: value for name, value in options.items() if value}
+    result = task.call("vault.node.tls_tasks.manage_certificate", arguments)
+    if result.get("failed"):
+        raise TlsError(explain(result))
+    return result
+
+
+def _read_checked(task: Task) -> dict[str, Result]:
+    hosts = task.variables["hostvars"]
+    return {host: to_plain(hosts[host][_CHECKED]) for host in task.variables["groups"]["vault"]}
+
+
+def _get_host(task: Task) -> Mapping[str, Any]:
+    variables: Mapping[str, Any] = task.variables["hostvars"][task.variables["inventory_hostname"]]
+    return variables
+
+
+def _get(task: Task, name: str) -> Any:
+    return to_plain(_get_host(task).get(name))
+
+
+def _save(bundle: str) -> str:
+    """Return the path of a new file that Ansible deletes at the end of the run."""
+    path = Path(constants.DEFAULT_LOCAL_TMP, f"ca-{uuid4().hex}.pem")
+    with new_file(path, sync=False) as file:
+        file.write(bundle.encode())
+    return str(path)
