@@ -36,9 +36,9 @@
     __dr_drill_signer: "{{ dr_drill_verify_signature | default(__dr_drill_default_signer) }}"
   tasks:
     - name: Verify the hashes of the records
-      custodes.security_dr.drill_record:
+      custodes.security_dr._call:
+        on_controller: drill.records.verify
         directory: "{{ __dr_drill_directory }}"
-        state: verified
         known_sha256: "{{ __dr_drill_known_sha256 | default(omit, true) }}"
       register: __dr_drill_verified
 

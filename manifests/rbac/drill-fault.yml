@@ -1,5 +1,5 @@
 ---
-# Permissions of the drill_fault module, for a fault of the type kubernetes. Apply and bind the Role in the workload's namespace:
+# Permissions for a drill's fault of the type kubernetes. Apply and bind the Role in the workload's namespace:
 #   kubectl --request-timeout=30s --namespace NAMESPACE apply --filename drill-fault.yml
 #   kubectl --request-timeout=30s --namespace NAMESPACE create rolebinding custodes-drill-fault \
 #     --role custodes-drill-fault --serviceaccount ACCOUNT_NAMESPACE:ACCOUNT

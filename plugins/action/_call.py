@@ -17,6 +17,7 @@ from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible.plugins.action import ActionBase, normal
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import is_hidden, iter_values
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_message
 from ansible_collections.custodes.security_dr.plugins.module_utils.door import signature
 from ansible_collections.custodes.security_dr.plugins.module_utils.door.marks import Place
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix
@@ -98,4 +99,10 @@ def _is_secret(rules: Mapping[str, Any]) -> bool:
 
 
 def _describe_failure(error: CustodesError, message: str) -> Result:
-    return {"changed": False, **error.fields, "failed": True, "msg": message, "error_type": type(error).__name__}
+    return {
+        "changed": False,
+        **error.fields,
+        "failed": True,
+        "msg": escape_message(message),
+        "error_type": type(error).__name__,
+    }

@@ -15,7 +15,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.fil
     read_regular,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError, FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import deprecated_aliases
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import MAX_BYTES
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.report import (
@@ -24,10 +23,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill.report 
     render_markdown,
 )
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.earlier_drill import warn_about_earlier_names
 
 SPEC: dict[str, dict[str, Any]] = {
-    "directory": {"type": "path", "required": True, **deprecated_aliases("folder")},
+    "directory": {"type": "path", "required": True},
     "html": {"type": "path"},
     "markdown": {"type": "path"},
     "today": {"type": "str"},
@@ -43,7 +41,6 @@ class ActionModule(Action):
         """Run the task."""
         super().run(tmp, task_vars)
         options = self.validate_argument_spec(argument_spec=SPEC, required_one_of=[("html", "markdown")])[1]
-        warn_about_earlier_names(SPEC, self._task.args)
         try:
             today = str(date.fromisoformat(options["today"]) if options["today"] else datetime.now(timezone.utc).date())
         except ValueError:

@@ -31,8 +31,7 @@ attributes:
 options:
   directory:
     description:
-      - Directory containing the drill records that M(custodes.security_dr.drill_record) writes.
-    aliases: [folder]
+      - Directory containing the drill records that the playbook C(dr_drill) writes.
     type: path
     required: true
   html:

@@ -11,14 +11,16 @@
       changed_when: true
 
     - name: Check that the fault can be injected
-      custodes.security_dr.drill_fault:
+      custodes.security_dr._call:
+        on_host: drill.fault_tasks.ensure_fault
         name: drilled
         systemd_unit: drilled.service
       check_mode: true
       register: __check_mode_result
 
     - name: Stop the service, and wait for the rollback timer
-      custodes.security_dr.drill_fault:
+      custodes.security_dr._call:
+        on_host: drill.fault_tasks.ensure_fault
         name: drilled
         systemd_unit: drilled.service
         rollback_after: 20
@@ -40,19 +42,22 @@
       changed_when: false
 
     - name: Roll back the fault after the rollback timer has run
-      custodes.security_dr.drill_fault:
+      custodes.security_dr._call:
+        on_host: drill.fault_tasks.ensure_fault
         name: drilled
         systemd_unit: drilled.service
         state: rolled_back
       register: __late_rollback
 
     - name: Inject the fault again
-      custodes.security_dr.drill_fault:
+      custodes.security_dr._call:
+        on_host: drill.fault_tasks.ensure_fault
         name: drilled
         systemd_unit: drilled.service
 
     - name: Resolve the fault before the automatic rollback
-      custodes.security_dr.drill_fault:
+      custodes.security_dr._call:
+        on_host: drill.fault_tasks.ensure_fault
         name: drilled
         systemd_unit: drilled.service
         state: rolled_back
@@ -64,7 +69,8 @@
       changed_when: false
 
     - name: Check that a fault on an unknown service is refused
-      custodes.security_dr.drill_fault:
+      custodes.security_dr._call:
+        on_host: drill.fault_tasks.ensure_fault
         name: nothing
         systemd_unit: nothing-of-that-name.service
       register: __unknown_service

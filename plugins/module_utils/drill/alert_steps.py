@@ -84,7 +84,7 @@ def _send_alert(part: RunningPart, step: Step, _outcome: Json) -> None:
     if part.progress.dry_run:
         # Only an obstacle counts. The drill itself needs neither Alertmanager's status nor its metrics.
         _route_alert(part, step)
-    part.progress.alert_sent_at = part.call(
+    part.progress.alert_sent_at = part.run_module(
         "alertmanager_alert",
         **_test_alert(part, step),
         annotations=_annotations(part, step),
@@ -128,7 +128,7 @@ def _resolve_alert(part: RunningPart, step: Step, _outcome: Json) -> None:
 def _list_prometheus_alerts(part: RunningPart, wait: int) -> list[Json]:
     settings = part.settings
     options = settings.to_alertmanager(urls=settings.alertmanagers, labels=settings.monitoring_labels, wait=wait)
-    return list(part.call("alertmanager_alert_info", **options)["alerts"])
+    return list(part.run_module("alertmanager_alert_info", **options)["alerts"])
 
 
 def _check_no_earlier_alert(part: RunningPart, _step: Step, _outcome: Json) -> None:

@@ -25,12 +25,12 @@ def _check_renewal(part: RunningPart, step: Step, _outcome: Json) -> None:
     settings = part.settings
     command = settings.renewal_commands.get(step.host, [])
     certificates = [Certificate(**one) for one in settings.found.served.get(step.host, ())] or [Certificate()]
-    request = {
-        "program": command[0] if command else "",
-        "programs": list_programs(settings.certificates_renew),
-        "files": [file for certificate in certificates for file in certificate.files],
-    }
-    answer = part.ask_host("check_renewal", request)
+    answer = part.call(
+        "drill.hosts.tasks.check_renewal",
+        program=command[0] if command else "",
+        programs=list_programs(settings.certificates_renew),
+        files=[file for certificate in certificates for file in certificate.files],
+    )["answer"]
     if not answer["has_program"]:
         raise DrillError(
             f"The program of dr_drill_certificates_renew is missing or not executable on {step.host}. Correct the host "
@@ -61,7 +61,7 @@ def _check_schedules(
 def _read_endpoints(part: RunningPart) -> dict[str, Json]:
     """Return each result of tls_endpoint_info with its ``owner``. Raises DrillError if the roots are unusable."""
     settings, endpoints = part.settings, part.settings.certificates_endpoints
-    found = part.call("tls_endpoint_info", endpoints=endpoints, ca_cert=settings.certificates_ca_cert)
+    found = part.run_module("tls_endpoint_info", endpoints=endpoints, ca_cert=settings.certificates_ca_cert)
     entries = found["certificates"]
     of_endpoints = {f"{entry['name']}: {entry['reason']}" for entry in entries}
     if of_roots := [problem for problem in found["problems"] if problem not in of_endpoints]:
@@ -141,7 +141,9 @@ def _renew(part: RunningPart, step: Step, outcome: Json) -> None:
 def _await_files(part: RunningPart, step: Step, _outcome: Json) -> None:
     """The command for an agent may delete its files, and a running server does not miss them."""
     files, wait = part.progress.agent_files.get(step.host), part.settings.certificates_objective
-    if files and (missing := part.ask_host("await_files", {"files": files, "wait": wait})["missing"]):
+    if not files:
+        return
+    if missing := part.call("drill.hosts.tasks.await_files", files=files, wait=wait)["answer"]["missing"]:
         raise DrillError(
             f"The forced renewal has removed {', '.join(missing)}, and the agent has not written a new certificate "
             f"within {wait} s. The server may not start again without it. Read the agent's log, and repair it now."

@@ -26,7 +26,7 @@ def _marker(part: RunningPart, step: Step) -> str:
 
 
 def _check_scanner(part: RunningPart, step: Step, _outcome: Json) -> None:
-    scanner = part.ask_host("check_scanner", {})
+    scanner = part.call("drill.hosts.tasks.check_scanner")["answer"]
     is_readable = bool(scanner) and "obstacle" not in scanner
     if not is_readable and not part.settings.has_own_scan_command:
         reason = scanner.get("obstacle", "it is not installed")
@@ -45,15 +45,18 @@ def _check_scanner(part: RunningPart, step: Step, _outcome: Json) -> None:
 def _start_miner(part: RunningPart, step: Step, _outcome: Json) -> None:
     settings = part.settings
     request = {"parent": settings.host_detection_directory, "marker": _marker(part, step)}
-    miner = part.ask_host("start_miner", {**request, "seconds": settings.rollback_after})
+    miner = part.call("drill.hosts.tasks.start_miner", **request, seconds=settings.rollback_after)["answer"]
     part.progress.miners[step.host] = {**miner, "since": part.clock()}
 
 
 def _remove_miner(part: RunningPart, step: Step, _outcome: Json) -> None:
+    miner = part.progress.miners[step.host]
+    directory = miner["directory"]
     try:
-        part.ask_host("remove_miner", part.progress.miners[step.host])
+        part.call(
+            "drill.hosts.tasks.remove_miner", directory=directory, pid=miner["pid"], pid_started=miner["pid_started"]
+        )
     except DrillError as error:
-        directory = part.progress.miners[step.host]["directory"]
         part.record({"findings": [f"Cannot delete {directory} on {step.host}: {error} Delete it."]})
 
 
@@ -71,7 +74,8 @@ def _await_scan(part: RunningPart, step: Step, _outcome: Json) -> None:
         return
     scanner, miner = part.progress.scanners[step.host], part.progress.miners[step.host]
     wait = scanner["max_pause"] if part.settings.waits_for_scan else 0
-    scan = part.ask_host("await_scan", {"marker": _marker(part, step), "since": miner["started_at"], "wait": wait})
+    marker = _marker(part, step)
+    scan = part.call("drill.hosts.tasks.await_scan", marker=marker, since=miner["started_at"], wait=wait)["answer"]
     if not scan and part.settings.has_own_scan_command:
         return
     if not scan:

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Convert between today's drill data and the earlier layout, which has the same version but other key names.
+"""Read drill data in the earlier layout, which has the same version but other key names.
 
 Records are hashed and signed, so they are converted only in memory, after they are verified. Each key is converted by
 itself, because a record can carry findings in the earlier layout over from its predecessor.
@@ -12,12 +12,13 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from ..base.renamed import DRILL_PARTS
 from .fields import DrillRecord
 
 Json = dict[str, Any]
 
 TIMER_FILE_SUFFIX = ".undone"
+PART_NAMES = {"watchers": "monitoring"}
+"""Today's name of each part that had another one."""
 
 # Earlier key names, by the key that contains them.
 _KEYS = {
@@ -26,7 +27,6 @@ _KEYS = {
     "objective": {"what": "description", "at_most": "maximum"},
     "findings": {"phase": "part"},
     "closed": {"on": "at"},
-    "result": {"problem": "failure_reason", "skipped": "skip_reason"},
     "fault": {
         "what": "description",
         "injected": "injected_at",
@@ -37,7 +37,7 @@ _KEYS = {
 }
 _FAULT_STATE_KEYS = {"undo": "rollback", "switch": "timer_pid", "switch_started": "timer_started"}
 # Earlier values, by today's key.
-_VALUES = {"scope": DRILL_PARTS, "name": DRILL_PARTS, "part": DRILL_PARTS, "rolled_back_by": {"dead-man": "timer"}}
+_VALUES = {"scope": PART_NAMES, "name": PART_NAMES, "part": PART_NAMES, "rolled_back_by": {"dead-man": "timer"}}
 
 
 def upgrade(value: Any, kind: str = "record") -> Any:
@@ -49,33 +49,14 @@ def upgrade(value: Any, kind: str = "record") -> Any:
     if not isinstance(value, Mapping) or kind not in _KEYS:
         return value
     renamed = {new: value[old] for old, new in _KEYS[kind].items() if old in value}
-    return {key: upgrade(item, key) for key, item in {**without_earlier_keys(value, kind), **renamed}.items()}
+    kept = {key: item for key, item in value.items() if key not in _KEYS[kind]}
+    return {key: upgrade(item, key) for key, item in {**kept, **renamed}.items()}
 
 
 def upgrade_record(record: Mapping[str, object]) -> DrillRecord:
     """Return a stored record or journal in today's layout."""
     upgraded: DrillRecord = upgrade(record)
     return upgraded
-
-
-def without_earlier_keys(value: Mapping[str, Any], kind: str) -> Json:
-    """Return a dict without the earlier keys of its top level."""
-    return {key: item for key, item in value.items() if key not in _KEYS[kind]}
-
-
-def downgrade(value: Any, kind: str = "record") -> Any:
-    """Return a value of today's layout in the earlier layout. This is the reverse of `upgrade`."""
-    if isinstance(value, list):
-        return [downgrade(item, kind) for item in value]
-    if isinstance(value, str):
-        return _invert(_VALUES.get(kind, {})).get(value, value)
-    if not isinstance(value, Mapping) or kind not in _KEYS:
-        return value
-    return {_invert(_KEYS[kind]).get(key, key): downgrade(item, key) for key, item in value.items()}
-
-
-def _invert(names: Mapping[str, str]) -> dict[str, str]:
-    return {new: old for old, new in names.items()}
 
 
 def upgrade_fault_state(name: str, state: Json) -> Json:

@@ -5,7 +5,7 @@
 
 Before the fault is injected, a rollback timer is started on the host: a transient systemd timer, or a background
 process on hosts without systemd. The timer rolls the fault back after a time limit, even if the controller fails.
-The drill_fault module writes NAME.json to the state directory, and the timer writes NAME.rolled-back.
+The injector writes NAME.json to the state directory, and the timer writes NAME.rolled-back.
 If the fault has a stop condition, a watcher process rolls it back as soon as the condition is met,
 and writes NAME.stopped.
 """
@@ -25,7 +25,6 @@ from typing import Any, Optional
 from ..base.disk.files import damaged_file_error, explain, is_refusal, parse_json, read_at_most, write_json
 from ..base.disk.paths import open_private_directory, remove_file
 from ..base.errors import DrillError, FileError, StoppedError
-from ..base.renamed import DRILL_PARTS
 from ..base.times import format_exact_time
 from ..base.untrusted import MAX_BYTES
 from . import answers, earlier, watcher
@@ -312,7 +311,7 @@ class FaultInjector:
 
     def stored_name(self, name: str) -> str:
         """Return `name`, or the earlier name of that drill part if an earlier release left its fault behind."""
-        for old, new in DRILL_PARTS.items():
+        for old, new in earlier.PART_NAMES.items():
             if new == name and self.state(name) is None and "timer_unit" in (self.state(old) or {}):
                 return old
         return name

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The options of the drill_fault module for each part of a drill, with the alerts that its fault causes."""
+"""The arguments of `ensure_fault` for each part of a drill, with the alerts that its fault causes."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def fault_options(part: str, settings: Settings) -> Json:
     options = {
         **{name: fault.get(name) for name in FAULT_TYPES},
         "name": part.replace("_", "-"),
-        "directory": fault.get("directory", fault.get("folder")),
+        "directory": fault.get("directory"),
         "stop_condition": {"urls": urls, **_stop_condition(part, settings)} if urls else None,
         "rollback_after": settings.rollback_after,
         "wait": settings.fault_wait,
@@ -93,7 +93,7 @@ def _instances(part: str, settings: Settings) -> list[str]:
     backend = urlsplit(settings.logs_primary.get("url", "")).hostname if part == "logs" else ""
     instances = [backend or "", *hosts, *(settings.of_host(host, "ansible_host") for host in hosts)]
     for address in fault.get("unreachable", ()):
-        # The module reports an invalid address.
+        # The host reports an invalid address.
         with suppress(ValueError):
             instances.append(split_host_port(address)[0])
     return list(dict.fromkeys(instances))

@@ -41,7 +41,7 @@ class KubernetesFault(Fault):
     """A fault that is in effect when no pod of the workload's selector is left.
 
     Attributes:
-        target: the ``kubernetes`` option of the drill_fault module.
+        target: the fields of `fault_tasks.Workload`.
         kubectl: kubectl with its global options. Empty until `prepare` has run.
         replicas: number of replicas before the fault.
     """

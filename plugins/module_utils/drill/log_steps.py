@@ -12,7 +12,7 @@ from __future__ import annotations
 from ..base.errors import DrillError
 from . import results
 from .procedure import Code, Step
-from .running_part import RunningPart, StepTable
+from .running_part import RunningPart, StepTable, require_success
 from .settings import Json
 
 _ROLLBACK_SECONDS = 20
@@ -23,7 +23,7 @@ _BACKOFF_FACTOR = 3
 
 def _log_line(part: RunningPart, step: Step, _outcome: Json) -> None:
     settings, called_at = part.settings, part.clock()
-    logged = part.call("log_marker", file=settings.logs_marker_file or None)
+    logged = part.call("logs.tasks.write_marker", file=settings.logs_marker_file or None)
     _judge_inputs(part, step.host, logged.get("inputs", []))
     if "marker" not in logged:
         # In check mode, the host responds without logging a line.
@@ -77,8 +77,8 @@ def _hold_fault(part: RunningPart, _step: Step, _outcome: Json) -> None:
 
 def _check_outage(part: RunningPart, step: Step, _outcome: Json) -> None:
     line, primary = part.progress.lines[step.host], part.settings.logs_primary
-    options = {"marker": line["marker"], "since": line["since"], "backends": [primary], "wait": 0}
-    if part.call("log_marker_info", **options, required=False)["backends"][primary["name"]]["found"]:
+    options = {"marker": line["marker"], "since": line["since"], "backends": [primary], "wait": 0, "required": False}
+    if require_success(part.calls.search_logs(options))["backends"][primary["name"]]["found"]:
         raise DrillError(
             f"The fault is not real: {primary['name']} has received the line during the outage. The host reaches that "
             "backend in a way that the fault does not affect. Correct dr_drill_logs_fault, or rehearse again."
@@ -104,7 +104,8 @@ def _await_backlog(part: RunningPart, step: Step, _outcome: Json) -> None:
 
 
 def _search_logs(part: RunningPart, line: Json, backends: list[Json], wait: int) -> Json:
-    return part.call("log_marker_info", marker=line["marker"], since=line["since"], backends=backends, wait=wait)
+    options = {"marker": line["marker"], "since": line["since"], "backends": backends, "wait": wait}
+    return require_success(part.calls.search_logs(options))
 
 
 STEPS: StepTable = {

@@ -14,7 +14,6 @@ from ..base.hiding.redaction import Redactor
 from ..base.text import escape_line, shorten_output
 from ..base.times import format_exact_time, normalize_time, parse_exact_time
 from ..report.model import Fix, OpenPoint, Remark
-from .earlier import without_earlier_keys
 
 Result = dict[str, Any]
 """The result of a drill part so far, in the format that `Drill.finish_part` expects."""
@@ -87,7 +86,7 @@ def merge(result: Result, updates: Mapping[str, Any]) -> Result:
 
 
 def merge_fault(result: Result, task: Mapping[str, Any]) -> Result:
-    """Merge the result of the drill_fault module into the result, including the reason of a stop."""
+    """Merge the result of `ensure_fault` into the result, including the reason of a stop."""
     reason = task.get("stop_reason") or (task.get("msg") if task.get("stopped") else "")
     if reason and "stop_reason" not in result:
         # The tasks of the part did not know that the fault had ended, so their results prove nothing.
@@ -108,7 +107,7 @@ def merge_fault(result: Result, task: Mapping[str, Any]) -> Result:
 
 
 def is_failed_rollback(task: Mapping[str, Any], recorded_fault: Optional[Mapping[str, Any]]) -> bool:
-    """Return whether a result of the drill_fault module leaves a fault that is not known to be rolled back."""
+    """Return whether a result of `ensure_fault` leaves a fault that is not known to be rolled back."""
     if "fault" in task:
         return False
     is_injected = bool(recorded_fault and not recorded_fault["rolled_back_at"])
@@ -132,14 +131,14 @@ def result_from_fault(task: Mapping[str, Any], recorded_fault: Optional[Mapping[
     """Return the fault and any rollback problems.
 
     Args:
-        task: result of the drill_fault module, with its ``host`` and the requested ``state``.
+        task: result of `ensure_fault`, with its ``host`` and the requested ``state``.
         recorded_fault: the fault as it was recorded before.
     """
     if "fault" not in task:
         return {"failure_reason": task.get("msg") or "Cannot roll back the fault: its host is unreachable."}
     fault = recorded_fault
     if task["fault"]:
-        fault = without_earlier_keys(task["fault"], "fault")
+        fault = dict(task["fault"])
         fault["description"] += f" on {task['host']}"
     if not fault or task["state"] == "injected":
         return {"fault": fault}
@@ -151,7 +150,7 @@ def result_from_fault(task: Mapping[str, Any], recorded_fault: Optional[Mapping[
     return {"fault": fault, "failure_reason": f"{lost_message}: {fault['description']}."}
 
 
-def outcome(part: Mapping[str, Any], result: Result, stop_on_failure: bool) -> dict[str, str]:
+def judge(part: Mapping[str, Any], result: Result, stop_on_failure: bool) -> dict[str, str]:
     """Return the ``summary`` of a finished drill part, and the ``abort_reason`` (empty if the drill continues)."""
     reason = result.get("failure_reason") or result.get("skip_reason") or ""
     measured = "" if part["measured"] is None else f", {part['measured']:.1f} s of {part['objective']['maximum']:g}"

@@ -15,6 +15,7 @@ from ..report.model import Fix
 from ..report.risks import Consent, Risk, Setting
 from ..vault.catalog.request import LATEST
 from ..vault_api.nodes.addresses import spelled_as
+from . import earlier
 from .fault_commands import FAULT_TYPES
 from .fields import SURVEY, SURVEY_VERSION
 from .settings import PARTS, STOP_NOTHING, Json, Settings, is_command
@@ -52,6 +53,9 @@ def _find_problems(settings: Settings, now: datetime) -> Iterator[str]:
     scope = settings.scope
     if settings.mode not in ("rehearsal", "drill"):
         yield f"dr_drill_mode is {settings.mode}. Set it to rehearsal or drill."
+    # Ansible ignores an unknown tag, so the drill would inject the fault of a part that the operator has skipped.
+    for tag in earlier.PART_NAMES.keys() & {*settings.tags, *settings.skip_tags}:
+        yield f"The tag {tag} does not exist. Use {earlier.PART_NAMES[tag]}."
     if settings.parts and not settings.wanted_parts:
         yield "No part is configured. Run dr-drill.yml in a recovery kit, or set vault_store (docs/guides/drills.md)."
         return

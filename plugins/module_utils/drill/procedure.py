@@ -109,7 +109,7 @@ class Step(NamedTuple):
     Attributes:
         tasks: the role's task file. ``step`` runs on the controller, and the other files touch `host`.
             ``on_host`` lets the step itself call modules there.
-        state: the state for the drill_fault module, or the step that PREPARE_MOVE prepares.
+        state: the state for `ensure_fault`, or the step that PREPARE_MOVE prepares.
         entry_points: the steps of the role vault_recovery.
         subject: the host or the server whose verdict the step decides. Without one, a failure ends the part.
         number: the position of the subject among those of the part.

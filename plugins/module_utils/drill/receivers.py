@@ -26,7 +26,7 @@ def can_query(part: RunningPart) -> bool:
 
 def search_receiver(part: RunningPart, marker: str, **search: object) -> Json:
     """Return the result of alert_receiver_info. Raises DrillError."""
-    return part.call("alert_receiver_info", **{**get_receiver(part), "marker": marker, **search})
+    return part.run_module("alert_receiver_info", **{**get_receiver(part), "marker": marker, **search})
 
 
 def has_arrived(part: RunningPart, marker: str) -> bool:

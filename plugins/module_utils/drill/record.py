@@ -23,7 +23,6 @@ from ..base.disk.service_paths import make_work_directory
 from ..base.errors import DrillError, FileError
 from ..base.host import textfile
 from ..base.playbooks import playbook_lock
-from ..base.renamed import DRILL_PARTS
 from ..base.times import format_exact_time, to_unix_time
 from ..base.untrusted import MAX_BYTES
 from . import chain, earlier
@@ -106,7 +105,7 @@ class Drill:
             "schema_version": SCHEMA_VERSION,
             "id": f"{now.astimezone(timezone.utc):%Y%m%dT%H%M%SZ}",
             "mode": details["mode"],
-            "scope": earlier.upgrade(list(details["scope"]), "scope"),
+            "scope": list(details["scope"]),
             "operator": details["operator"],
             "approver": details.get("approver") or "",
             "participants": list(details.get("participants") or []),
@@ -134,7 +133,7 @@ class Drill:
         drill = self._current_drill()
         drill["parts"].append(
             {
-                "name": DRILL_PARTS.get(name, name),
+                "name": name,
                 "title": title,
                 "objective": {**objective},
                 "started_at": format_exact_time(now),
@@ -174,15 +173,10 @@ class Drill:
             FileError: the journal cannot be read or written.
             DrillError: the part was not started.
         """
-        drill, name = self._current_drill(), DRILL_PARTS.get(name, name)
+        drill = self._current_drill()
         part = next((entry for entry in drill["parts"] if entry["name"] == name and entry["finished_at"] is None), None)
-        if part is None and self.check_mode:
-            return {"changed": True, "drill": drill}
         if part is None:
-            raise DrillError(
-                f"Cannot finish the part {name}: it was not started in {self.directory / JOURNAL}. "
-                "Start it first, with state: started."
-            )
+            raise DrillError(f"Cannot finish the part {name}: it was not started in {self.directory / JOURNAL}.")
         drill.pop(PENDING_RESULT_KEY, None)
         part["finished_at"] = format_exact_time(now)
         part["measured"] = result.get("measured")
@@ -274,7 +268,7 @@ class Drill:
         if drill is None and self.check_mode:
             return {"id": "check", "mode": "rehearsal", "operator": "", "scope": [], "parts": [], "findings": []}
         if drill is None:
-            raise DrillError(f"No drill was started in {self.directory}. Start one first, with state: started.")
+            raise DrillError(f"No drill was started in {self.directory}.")
         return drill
 
     def _save_journal(self, drill: DrillRecord) -> None:
@@ -323,7 +317,6 @@ def render_metrics(records: Sequence[tuple[str, Mapping[str, Any]]]) -> str:
         for part in record["parts"]:
             if part["verdict"] == PASSED and part["name"] in last_passed:
                 last_passed[part["name"]] = max(last_passed[part["name"]], finished_at)
-    last_passed.update({old: last_passed[new] for old, new in DRILL_PARTS.items() if new in last_passed})
     findings = [finding for finding in (drills[-1][1]["findings"] if drills else []) if finding["status"] == "open"]
     not_drilled = History(upgraded).find_last_quarter().not_drilled if upgraded else [*PART_LABELS]
     return textfile.render_gauges(

@@ -3,13 +3,13 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Convert the task results of a drill part to an entry in the drill record.
 
-The drill_result filter uses these functions. All times are from the controller's clock.
+All times are from the controller's clock.
 """
 
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ..vault.catalog import passed_over
@@ -114,11 +114,3 @@ def alert_result(since: float, delivery: Mapping[str, Any], description: str) ->
         "measured": round(delivery["arrived_at"] - since, 3),
         "evidence": [f"{description}: {delivery['alert_id']}"],
     }
-
-
-RESULT_BUILDERS: dict[str, Callable[..., Result]] = {
-    "vault": vault_result,
-    "logs": logs_result,
-    "certificates": certificates_result,
-    "alert": alert_result,
-}

@@ -8,7 +8,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from typing import Any, Optional
+from typing import Any, Optional, Protocol
 
 from ..base.errors import DrillError
 from ..base.hiding.command_output import hide_in_output
@@ -19,12 +19,21 @@ from .settings import Json, Settings
 
 _MAX_SUBJECT_REASON = 2000
 
-RunModule = Callable[[str, Json, bool], Json]
-"""Run a module of the collection with its options, optionally in check mode.
 
-It runs on the step's host if the step's tasks are ``on_host``, and else on the controller. Logs are always searched
-from the controller.
-"""
+class Calls(Protocol):
+    """The work of a step outside of its own process. Each method also returns the result of a failure.
+
+    The work runs on the step's host if the step's tasks are ``on_host``, and else on the controller.
+    """
+
+    def call(self, function: str, arguments: Json, check_mode: bool) -> Json:
+        """Call a function that is marked with `on_host`."""
+
+    def run_module(self, name: str, options: Json, check_mode: bool) -> Json:
+        """Run one of the collection's modules for users."""
+
+    def search_logs(self, options: Json) -> Json:
+        """Search log backends for a marker, always from the controller."""
 
 
 @dataclass
@@ -35,7 +44,7 @@ class RunningPart:
     settings: Settings
     progress: Progress
     result: Result
-    run_module: RunModule
+    calls: Calls
     clock: Callable[[], float] = time.time
     sleep: Callable[[float], None] = time.sleep
     is_check_mode: bool = False
@@ -48,19 +57,19 @@ class RunningPart:
 
     def attempt(self, module: str, *, check_mode: bool = False, **options: Any) -> Json:
         """Return the result of a module, even if it fails."""
-        return self.run_module(module, options, check_mode)
+        return self.calls.run_module(module, options, check_mode)
 
-    def call(self, module: str, **options: Any) -> Json:
+    def run_module(self, module: str, **options: Any) -> Json:
         """Return the result of a module. Raises DrillError if it fails."""
         return require_success(self.attempt(module, **options))
+
+    def call(self, function: str, **arguments: Any) -> Json:
+        """Return the result of a function on the step's host. Raises DrillError if it fails."""
+        return require_success(self.calls.call(function, arguments, False))
 
     def record(self, values: Mapping[str, Any]) -> None:
         """Add values to the result of the part."""
         self.result = merge(self.result, values)
-
-    def ask_host(self, step: str, request: Json) -> Json:
-        """Return the answer of the module _drill_host. Raises DrillError."""
-        return dict(self.call("_drill_host", step=step, request=request)["answer"])
 
     def measure(self, seconds: float) -> None:
         """Add the time of one subject. The slowest one counts."""

@@ -52,7 +52,9 @@ class StopCondition:
     """The stop condition of one fault.
 
     Args:
-        options: see SPEC and the documentation of the drill_fault module.
+        options: see SPEC. An alert with the ``labels`` ends the fault, unless it is in ``ignore`` or expected.
+            ``expected_alerts`` map labels to regular expressions. ``target_alerts`` have the same format, and are
+            expected only for the ``instances`` or the pods of the stopped service.
         kubernetes: ``workload`` and ``namespace`` of a Kubernetes fault.
         clock: returns monotonic seconds.
 

@@ -5,7 +5,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from functools import partial
 from typing import Any
 
@@ -64,16 +65,13 @@ class Task(PipingAction):
             check_mode: change nothing, even if this task may.
         """
         functions.locate(function, Place.HOST)
-        of_task = self._task.check_mode
-        self._task.check_mode = of_task or check_mode
-        try:
+        with self._checking(check_mode):
             return self.run_with_consent(partial(self._send, function), arguments, self.variables)
-        finally:
-            self._task.check_mode = of_task
 
-    def run_module(self, name: str, options: Mapping[str, Any]) -> Result:
+    def run_module(self, name: str, options: Mapping[str, Any], *, check_mode: bool = False) -> Result:
         """Return the result of a module for users on `host`, by its full name. Raises AnsibleError."""
-        return self._execute_module(name, self.pipe_options(options), task_vars=self.variables)
+        with self._checking(check_mode):
+            return self._execute_module(name, self.pipe_options(options), task_vars=self.variables)
 
     def run_command(self, command: str, **options: Any) -> Result:
         """Return ``rc``, ``stdout`` and ``stderr`` of a shell command on `host`, which needs no Python for it."""
@@ -86,6 +84,15 @@ class Task(PipingAction):
     def name_host(self) -> str:
         """Return the host that a remark of this task is about, or "" for the controller."""
         return name_host(self.variables, self._task.delegate_to)
+
+    @contextmanager
+    def _checking(self, check_mode: bool) -> Iterator[None]:
+        of_task = self._task.check_mode
+        self._task.check_mode = of_task or check_mode
+        try:
+            yield
+        finally:
+            self._task.check_mode = of_task
 
     def _find_keeper(self) -> code.Keeper | None:
         """The removal runs as root or as the connection's user, so no other user keeps code."""

@@ -8,10 +8,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.plan.values import read_settings
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import Settings
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import to_plain
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths import operator_path
+from ...module_utils.door.marks import as_filter
+from ...module_utils.drill.fault_options import fault_options
+from ...module_utils.drill.plan.values import read_settings
+from ...module_utils.drill.settings import Settings
+from ..ansible_core import to_plain
+from ..inputs.paths import operator_path
 
 
 def read_drill_settings(values: Mapping[str, Any], hostvars: Mapping[str, Mapping[str, Any]]) -> Settings:
@@ -20,6 +22,12 @@ def read_drill_settings(values: Mapping[str, Any], hostvars: Mapping[str, Mappin
     if isinstance(plain.get("plan"), dict):
         plain["plan"] = {name: _resolve(entry, hostvars) for name, entry in plain["plan"].items()}
     return read_settings(plain, hostvars)
+
+
+@as_filter
+def describe_fault(part: str, settings: Mapping[str, Any], hostvars: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the arguments of `ensure_fault` for a part, except the state."""
+    return fault_options(part, read_drill_settings(settings, hostvars))
 
 
 def _resolve(entry: Any, hostvars: Mapping[str, Mapping[str, Any]]) -> Any:

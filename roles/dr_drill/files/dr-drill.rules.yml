@@ -6,7 +6,7 @@ groups:
 - name: dr-drill
   rules:
   - alert: DrillOverdue
-    expr: time() - max by (cluster, part) (custodes_drill_last_passed_timestamp_seconds{part!="watchers"} or label_replace(custodes_drill_last_passed_timestamp_seconds{part="watchers"}, "part", "monitoring", "", "")) > (100 * 86400)
+    expr: time() - max by (cluster, part) (custodes_drill_last_passed_timestamp_seconds) > (100 * 86400)
     keep_firing_for: 1m
     labels:
       severity: warning

@@ -180,10 +180,23 @@ argument_specs:
         type: path
       dr_drill_logs_fault:
         description:
-          - Fault that takes the primary log backend away. Specify C(host) and one of the C(unreachable), C(systemd_unit), C(kubernetes) or
-            C(commands) options of M(custodes.security_dr.drill_fault). Without C(host), C(unreachable) applies to each host of the part.
-          - The optional keys C(expected_alerts), C(instances) and C(cluster) describe the alerts that the fault causes. See the C(stop_condition)
-            option of that module. C(alertmanagers) replaces O(dr_drill_alertmanagers) on the host of the fault. An empty list disables the stop condition.
+          - Fault that takes the primary log backend away. It has a C(host), and one of C(unreachable), C(systemd_unit), C(kubernetes) and C(commands).
+            Without C(host), C(unreachable) applies to each host of the part.
+          - C(unreachable) lists TCP addresses as C(HOST:PORT). The host blocks their IP addresses with C(nft), which also ends open connections.
+            Containers are not affected.
+          - C(systemd_unit) is a unit to stop. The rollback also starts the units that systemd has stopped with it.
+          - C(kubernetes) has the C(workload) to scale to 0 replicas, such as V(statefulset/loki), its C(namespace), and optionally C(kubeconfig) and
+            C(context). The drill refuses a StatefulSet that deletes its volumes when it is scaled down.
+          - C(commands) has C(inject), C(rollback) and C(check), each as a list of arguments without secrets. C(rollback) must be safe to run twice.
+            C(check) must succeed while the service is healthy, and fail during the fault.
+          - C(expected_alerts) lists further alerts that the fault causes. Each entry maps C(alertname) and any other labels to regular expressions,
+            which must match the whole value. A missing label has an empty value.
+          - C(instances) replaces the addresses of the stopped service, as C(HOST) or C(HOST:PORT). The collection's alerts about that service are
+            expected only for these instances. With C(cluster), an alert of another cluster is unexpected, unless its entry has C(cluster).
+          - C(alertmanagers) replaces O(dr_drill_alertmanagers) on the host of the fault. An empty list disables the stop condition.
+            Silenced alerts do not end the fault. An inhibited alert does, unless it has been firing since before the fault.
+          - C(directory) has the state of the fault, and defaults to C(/run/custodes-drill). No other user may have write access.
+            Set C(become) to V(false) for a fault that needs no root.
         type: dict
         default: {}
       dr_drill_logs_hosts:

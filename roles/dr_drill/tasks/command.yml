@@ -17,5 +17,7 @@
   when: __dr_drill_step.subject not in __dr_drill_on_host.unfit_hosts | default([])
 
 - name: Check the result of the step '{{ __dr_drill_step.name }}'
-  custodes.security_dr.drill_step:
+  custodes.security_dr._call:
+    on_controller: drill.parts.run_step
+    arguments: "{{ __dr_drill_step_arguments }}"
     outcome: "{{ __dr_drill_outcome }}"

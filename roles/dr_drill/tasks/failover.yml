@@ -1,6 +1,8 @@
 ---
 - name: Prepare the step '{{ __dr_drill_step.name }}'
-  custodes.security_dr.drill_step:
+  custodes.security_dr._call:
+    on_controller: drill.parts.run_step
+    arguments: "{{ __dr_drill_step_arguments }}"
     step: {code: PREPARE_MOVE, state: "{{ __dr_drill_step.code }}"}
   run_once: true # noqa: run-once[task]
   register: __dr_drill_move
@@ -20,12 +22,16 @@
         vault_recovery_failover: "{{ {'command': vault_failover_command | default('')} | combine(__dr_drill_move.options) }}"
 
     - name: Record the result of the step '{{ __dr_drill_step.name }}'
-      custodes.security_dr.drill_step:
+      custodes.security_dr._call:
+        on_controller: drill.parts.run_step
+        arguments: "{{ __dr_drill_step_arguments }}"
         outcome: "{{ vault_recovery_result }}"
       run_once: true # noqa: run-once[task]
 
   rescue:
     - name: Record the failure of the step '{{ __dr_drill_step.name }}'
-      custodes.security_dr.drill_step:
+      custodes.security_dr._call:
+        on_controller: drill.parts.run_step
+        arguments: "{{ __dr_drill_step_arguments }}"
         outcome: "{{ ansible_failed_result }}"
       run_once: true # noqa: run-once[task]

@@ -1,9 +1,9 @@
 ---
 - name: "{{ __dr_drill_step.name }}"
-  custodes.security_dr.drill_fault:
+  custodes.security_dr._call:
+    on_host: drill.fault_tasks.ensure_fault
+    arguments: "{{ dr_drill_part | custodes.security_dr._call('drill.settings.describe_fault', __dr_drill_settings, hostvars) }}"
     state: "{{ __dr_drill_step.state }}"
-  module_defaults:
-    custodes.security_dr.drill_fault: "{{ dr_drill_part | custodes.security_dr.drill_fault_options(__dr_drill_settings, hostvars) }}"
   delegate_to: "{{ __dr_drill_step.host }}"
   become: "{{ __dr_drill_step.become }}"
   check_mode: "{{ __dr_drill_step.dry_run }}"
@@ -14,5 +14,7 @@
   when: __dr_drill_step.subject not in __dr_drill_on_host.unfit_hosts | default([])
 
 - name: Check the result of the step '{{ __dr_drill_step.name }}'
-  custodes.security_dr.drill_step:
+  custodes.security_dr._call:
+    on_controller: drill.parts.run_step
+    arguments: "{{ __dr_drill_step_arguments }}"
     outcome: "{{ __dr_drill_outcome }}"

@@ -1,8 +1,8 @@
 ---
 - name: Write the drill record
-  custodes.security_dr.drill_record:
+  custodes.security_dr._call:
+    on_controller: drill.records.finish
     directory: "{{ __dr_drill_directory }}"
-    state: "{{ __dr_drill_part_finish.record_state | default('finished') }}"
     abort_reason: "{{ __dr_drill_abort_reason | default(omit, true) }}"
     finding_owner: "{{ dr_drill_finding_owner }}"
     finding_days: "{{ dr_drill_finding_days }}"
@@ -47,10 +47,10 @@
   when: [__dr_drill_hook | length > 0, dr_drill_mode == 'drill', not ansible_check_mode]
 
 - name: Show the verdict of each drill part, and ping the heartbeat
-  custodes.security_dr.drill_step:
+  custodes.security_dr._call:
+    on_controller: drill.job.conclude
     settings: "{{ __dr_drill_settings }}"
-    phase: conclude
-    outcome:
+    results:
       record: "{{ __dr_drill_record }}"
       signatures: "{{ __dr_drill_signed }}"
       report: "{{ __dr_drill_report_result }}"

@@ -14,5 +14,7 @@
   register: __dr_drill_outcome
 
 - name: Judge the checks of the isolated node
-  custodes.security_dr.drill_step:
+  custodes.security_dr._call:
+    on_controller: drill.parts.run_step
+    arguments: "{{ __dr_drill_step_arguments }}"
     outcome: "{{ __dr_drill_outcome }}"

@@ -14,5 +14,7 @@
   failed_when: false
 
 - name: Fail if another controller is using the DR cluster
-  custodes.security_dr.drill_step:
+  custodes.security_dr._call:
+    on_controller: drill.parts.run_step
+    arguments: "{{ __dr_drill_step_arguments }}"
     outcome: "{{ __dr_drill_locks }}"

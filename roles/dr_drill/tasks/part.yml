@@ -1,20 +1,14 @@
 ---
 # plugins/module_utils/drill/procedure.py has the steps of each part. A step names its task file: step.yml runs on the
-# controller, and the other files touch a host and pass the outcome to drill_step. The play of the failover has the hosts of both sites after
+# controller, and the other files touch a host and pass the outcome to run_step. The play of the failover has the hosts of both sites after
 # localhost, so each task runs once.
 - name: Run the drill part, roll back its changes, and record its result
-  module_defaults:
-    custodes.security_dr.drill_step:
-      settings: "{{ __dr_drill_settings }}"
-      part: "{{ dr_drill_part }}"
-      step: "{{ __dr_drill_step | default(omit) }}"
-    custodes.security_dr.drill_part:
-      directory: "{{ __dr_drill_directory }}"
-      name: "{{ dr_drill_part }}"
   block:
     - name: Start the drill part, unless the maintenance window has ended or a real alert is firing
-      custodes.security_dr.drill_step:
-        phase: start
+      custodes.security_dr._call:
+        on_controller: drill.parts.start
+        settings: "{{ __dr_drill_settings }}"
+        part: "{{ dr_drill_part }}"
       run_once: true # noqa: run-once[task]
       register: __dr_drill_next
 
@@ -27,15 +21,19 @@
 
   rescue:
     - name: Record the reason for the failure
-      custodes.security_dr.drill_part:
+      custodes.security_dr._call:
+        on_controller: drill.parts.record_failure
+        directory: "{{ __dr_drill_directory }}"
         failed_task: "{{ ansible_failed_result }}"
       run_once: true # noqa: run-once[task]
       register: __dr_drill_last_failure
 
   always:
     - name: Decide how to clean up after the drill part
-      custodes.security_dr.drill_step:
-        phase: end
+      custodes.security_dr._call:
+        on_controller: drill.parts.plan_cleanup
+        settings: "{{ __dr_drill_settings }}"
+        part: "{{ dr_drill_part }}"
       run_once: true # noqa: run-once[task]
       register: __dr_drill_next
 
@@ -45,11 +43,12 @@
       loop_control: *steps
 
     - name: Record the verdict of this drill part
-      custodes.security_dr.drill_part:
-        state: finished
-        result:
-          owner: "{{ dr_drill_finding_owner }}"
-          due_days: "{{ dr_drill_finding_days }}"
+      custodes.security_dr._call:
+        on_controller: drill.parts.finish
+        directory: "{{ __dr_drill_directory }}"
+        part: "{{ dr_drill_part }}"
+        finding_owner: "{{ dr_drill_finding_owner }}"
+        finding_days: "{{ dr_drill_finding_days }}"
         stop_on_failure: "{{ dr_drill_stop_on_failure }}"
       run_once: true # noqa: run-once[task]
       register: __dr_drill_part_finish

@@ -1,14 +1,14 @@
 ---
 - name: Find the parts of the drill, and write drill.yml in a rehearsal
-  custodes.security_dr._drill_survey:
-    step: plan
+  custodes.security_dr._call:
+    on_controller: drill.survey.plan
     settings: "{{ __dr_drill_settings }}"
   register: __dr_drill_surveyed
 
 - name: Check the drill settings
-  custodes.security_dr.drill_step:
+  custodes.security_dr._call:
+    on_controller: drill.job.check
     settings: "{{ __dr_drill_settings }}"
-    phase: check
   register: __dr_drill_checked
 
 - name: Fail if dr_drill_finding_days or vault_rpo is not valid
@@ -19,20 +19,19 @@
     quiet: true
 
 - name: Take the drill lock, and start the drill record
-  custodes.security_dr.drill_record:
+  custodes.security_dr._call:
+    on_controller: drill.records.start
     directory: "{{ __dr_drill_directory }}"
-    state: started
-    drill:
-      mode: "{{ dr_drill_mode }}"
-      scope: "{{ __dr_drill_scope }}"
-      not_drilled: "{{ __dr_drill_checked.not_drilled }}"
-      operator: "{{ __dr_drill_checked.operator }}"
-      approver: "{{ dr_drill_approver }}"
-      participants: "{{ dr_drill_participants }}"
-      reason: "{{ dr_drill_reason }}"
-      versions: "{{ {'ansible': ansible_version.full} | combine(__dr_drill_checked.versions) }}"
-      environment: "{{ __dr_drill_checked.environment }}"
-      window: "{{ __dr_drill_checked.window }}"
+    mode: "{{ dr_drill_mode }}"
+    scope: "{{ __dr_drill_scope }}"
+    not_drilled: "{{ __dr_drill_checked.not_drilled }}"
+    operator: "{{ __dr_drill_checked.operator }}"
+    approver: "{{ dr_drill_approver }}"
+    participants: "{{ dr_drill_participants }}"
+    reason: "{{ dr_drill_reason }}"
+    versions: "{{ {'ansible': ansible_version.full} | combine(__dr_drill_checked.versions) }}"
+    environment: "{{ __dr_drill_checked.environment }}"
+    window: "{{ __dr_drill_checked.window }}"
     closed_findings: "{{ dr_drill_closed_findings }}"
   register: __dr_drill_start_result
 
@@ -43,14 +42,14 @@
   when: __dr_drill_start_result.killed_record is not none
 
 - name: Record the restore tests and the state of the log archive
-  custodes.security_dr._drill_backups:
+  custodes.security_dr._call:
+    on_controller: drill.backups.record
     settings: "{{ __dr_drill_settings }}"
-    variables:
-      vault_store: "{{ vault_store | default([], true) }}"
-      store: "{{ vault_recovery_store | default({}) }}"
-      other_stores: "{{ vault_recovery_other_stores | default([]) }}"
-      age_identity: "{{ vault_recovery_age_identity | default('') }}"
-      rpo: "{{ vault_rpo | default(vault_recovery_rpo | default(''), true) }}"
+    vault_store: "{{ vault_store | default([], true) }}"
+    store: "{{ vault_recovery_store | default({}) }}"
+    other_stores: "{{ vault_recovery_other_stores | default([]) }}"
+    age_identity: "{{ vault_recovery_age_identity | default('') }}"
+    rpo: "{{ vault_rpo | default(vault_recovery_rpo | default(''), true) }}"
   when: "'vault' in __dr_drill_scope"
 
 - name: Call the webhook for the start of the drill

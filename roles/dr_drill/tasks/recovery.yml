@@ -12,5 +12,7 @@
     vault_recovery_drill: "{{ __dr_drill_target.recovery }}"
 
 - name: Check the result of the step '{{ __dr_drill_step.name }}'
-  custodes.security_dr.drill_step:
+  custodes.security_dr._call:
+    on_controller: drill.parts.run_step
+    arguments: "{{ __dr_drill_step_arguments }}"
     outcome: "{{ vault_recovery_result }}"

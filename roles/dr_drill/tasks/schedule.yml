@@ -1,5 +1,9 @@
 ---
 # The playbook schedule_dr_drill.yml runs these tasks.
+- name: Stop at a removed variable
+  custodes.security_dr._call:
+    on_controller: inputs.selection.check_role
+
 - name: Check that the rehearsal command is set
   ansible.builtin.assert:
     that: dr_drill_schedule_command | length > 0

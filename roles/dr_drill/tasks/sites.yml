@@ -11,6 +11,8 @@
   failed_when: false
 
 - name: "{{ __dr_drill_step.name }}"
-  custodes.security_dr.drill_step:
+  custodes.security_dr._call:
+    on_controller: drill.parts.run_step
+    arguments: "{{ __dr_drill_step_arguments }}"
     outcome: {results: "{{ __dr_drill_outcome.results }}", play_hosts: "{{ ansible_play_hosts_all }}"}
   run_once: true # noqa: run-once[task]

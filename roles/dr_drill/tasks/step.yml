@@ -1,3 +1,5 @@
 ---
 - name: "{{ __dr_drill_step.name }}"
-  custodes.security_dr.drill_step:
+  custodes.security_dr._call:
+    on_controller: drill.parts.run_step
+    arguments: "{{ __dr_drill_step_arguments }}"

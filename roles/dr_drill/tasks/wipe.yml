@@ -20,7 +20,9 @@
       failed_when: false
 
     - name: Check that the data on the DR cluster belongs to a drill
-      custodes.security_dr.drill_step:
+      custodes.security_dr._call:
+        on_controller: drill.parts.run_step
+        arguments: "{{ __dr_drill_step_arguments }}"
         step: {code: IDENTIFY_DATA}
       register: __dr_drill_wipe
 
@@ -35,7 +37,9 @@
       failed_when: false
 
     - name: Select the hosts with an open database
-      custodes.security_dr.drill_step:
+      custodes.security_dr._call:
+        on_controller: drill.parts.run_step
+        arguments: "{{ __dr_drill_step_arguments }}"
         step: {code: FIND_DATABASES}
         outcome: "{{ __dr_drill_outcome }}"
       register: __dr_drill_wipe
@@ -69,5 +73,7 @@
       failed_when: false
 
     - name: Check that the DR cluster is empty
-      custodes.security_dr.drill_step:
+      custodes.security_dr._call:
+        on_controller: drill.parts.run_step
+        arguments: "{{ __dr_drill_step_arguments }}"
         outcome: "{{ __dr_drill_outcome }}"

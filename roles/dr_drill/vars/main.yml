@@ -12,9 +12,9 @@ __dr_drill_settings: >-
   {{ {
     'plan': dr_drill_plan,
     'estate': hostvars.localhost.__dr_drill_surveyed.estate | default({}),
-    'parts': dr_drill_parts | custodes.security_dr.drill_part_names,
-    'tags': ansible_run_tags | custodes.security_dr.drill_part_names,
-    'skip_tags': ansible_skip_tags | custodes.security_dr.drill_part_names,
+    'parts': dr_drill_parts | unique,
+    'tags': ansible_run_tags | list,
+    'skip_tags': ansible_skip_tags | list,
     'mode': dr_drill_mode,
     'operator': dr_drill_operator | default('', true) | string,
     'environment': dr_drill_environment,
@@ -77,6 +77,11 @@ __dr_drill_settings: >-
     'has_second_site': groups['vault_site_b'] | default([]) | length > 0,
     'production_hosts': groups['vault'] | default([]) + groups['vault_site_b'] | default([]),
   } }}
+
+__dr_drill_step_arguments:
+  settings: "{{ __dr_drill_settings }}"
+  part: "{{ dr_drill_part }}"
+  step: "{{ __dr_drill_step }}"
 
 __dr_drill_abort_labels_default: {severity: critical}
 __dr_drill_abort_labels: >-

@@ -52,9 +52,9 @@ def start_miner(parent: str, marker: str, seconds: int) -> dict[str, Any]:
     return {"started_at": time.time(), "directory": directory, **identity}
 
 
-def remove_miner(miner: dict[str, Any]) -> None:
+def remove_miner(directory: str, pid: int, pid_started: str | None) -> None:
     """End the process of a result of `start_miner`, and delete its directory. Raises FileError."""
-    if miner["pid_started"] and read_start_time(miner["pid"]) == miner["pid_started"]:
+    if pid_started and read_start_time(pid) == pid_started:
         with suppress(ProcessLookupError):
-            os.kill(miner["pid"], signal.SIGKILL)
-    remove_tree(miner["directory"])
+            os.kill(pid, signal.SIGKILL)
+    remove_tree(directory)

@@ -8,7 +8,7 @@ from __future__ import annotations
 import os
 import shutil
 import time
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import asdict
 from typing import Any, Optional
@@ -42,21 +42,22 @@ def find_obstacle() -> str:
     return "the search needs root" if os.geteuid() else ""
 
 
-def survey(run: Run, request: Mapping[str, Any]) -> Json:
+def survey(run: Run, is_whole: bool, programs: Sequence[str], further_addresses: Sequence[str]) -> Json:
     """Return the host's answer, which plan/hosts.py reads. Raises CustodesError.
 
     Args:
-        request: ``is_whole``, which is false if only the backups matter; the ``programs`` of the forced renewal; and
-            further ``addresses`` that a fault may block.
+        is_whole: false if only the backups matter.
+        programs: those of the forced renewal.
+        further_addresses: addresses that a fault may block, in addition to those that the host names.
     """
     host = _Host(run)
     answer: Json = {"backup_timer": host.check_backup_timer(), "faults": _list_faults()}
-    if not request["is_whole"]:
+    if not is_whole:
         return answer
     found = host.search_certificates()
-    renewals = find_renewals(run, time.time(), _list_used_files(found), request["programs"])
+    renewals = find_renewals(run, time.time(), _list_used_files(found), programs)
     pipeline, scanner = host.describe_pipeline(), describe_scanner(Scanner(run, time.time()))
-    addresses = [*request["addresses"], *(address for renewal in renewals for address in renewal.ca_addresses)]
+    addresses = [*further_addresses, *(address for renewal in renewals for address in renewal.ca_addresses)]
     addresses += [format_host_port(str(one.get("host")), one["port"]) for one in pipeline.get("backends", {}).values()]
     addresses += filter(None, [scanner.get("log_store")])
     return {
@@ -70,11 +71,10 @@ def survey(run: Run, request: Mapping[str, Any]) -> Json:
     }
 
 
-def check_renewal(run: Run, request: Mapping[str, Any]) -> Json:
-    """Return whether the host has the ``program`` of the forced renewal, and its renewals if it can be searched."""
-    program = request["program"]
+def check_renewal(run: Run, program: str, programs: Sequence[str], files: Sequence[str]) -> Json:
+    """Return whether the host has the `program` of the forced renewal, and its renewals if it can be searched."""
     answer: Json = {"has_program": not program or _is_command(run, program), "obstacle": find_obstacle()}
-    renewals = [] if answer["obstacle"] else find_renewals(run, time.time(), request["files"], request["programs"])
+    renewals = [] if answer["obstacle"] else find_renewals(run, time.time(), files, programs)
     return {**answer, "renewals": [asdict(renewal) for renewal in renewals]}
 
 

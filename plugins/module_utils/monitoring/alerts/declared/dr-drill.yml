@@ -4,10 +4,7 @@ name: dr-drill
 rules:
   # The metric is 0 for a drill part that has never passed. A quarter has up to 92 days.
   - alert: DrillOverdue
-    # The part monitoring also has a series with its earlier name. Both series raise one alert.
-    expr: >-
-      time() - max by (cluster, part) (custodes_drill_last_passed_timestamp_seconds{part!="watchers"}
-      or label_replace(custodes_drill_last_passed_timestamp_seconds{part="watchers"}, "part", "monitoring", "", "")) > $threshold
+    expr: time() - max by (cluster, part) (custodes_drill_last_passed_timestamp_seconds) > $threshold
     keep_firing_for: 1m
     labels: {severity: warning}
     annotations:

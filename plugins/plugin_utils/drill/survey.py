@@ -14,58 +14,67 @@ from pathlib import Path
 from typing import Any
 
 from ansible.errors import AnsibleError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.service_paths import make_work_directory
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line, escape_message
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.estate import Estate
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.plan import ca_access, draft, file, report
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.plan.hosts import Json, Survey
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.plan.proposal import CaFiles
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import Settings, list_programs
-from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import (
+
+from ...module_utils.base.disk.service_paths import make_work_directory
+from ...module_utils.base.errors import CustodesError, FileError
+from ...module_utils.base.text import escape_line
+from ...module_utils.door.marks import Private, on_controller
+from ...module_utils.drill.estate import Estate
+from ...module_utils.drill.plan import ca_access, draft, file, report
+from ...module_utils.drill.plan.hosts import Json, Survey
+from ...module_utils.drill.plan.proposal import CaFiles
+from ...module_utils.drill.settings import Settings, list_programs
+from ...module_utils.net.addresses import (
     format_host_port,
     split_host_port,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.chain import IMPORT_ERROR
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.commands import format_playbook
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix, Note, OpenPoint
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.location import find_kit, read_cluster_name
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import GROUPS
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import (
-    Action,
+from ...module_utils.pki.chain import IMPORT_ERROR
+from ...module_utils.report.commands import format_playbook
+from ...module_utils.report.model import Fix, Note, OpenPoint
+from ...module_utils.vault.kit.location import find_kit, read_cluster_name
+from ...module_utils.vault_api.sites.record import GROUPS
+from .. import run_state
+from ..ansible_core import (
     evaluate,
     is_controller,
     to_plain,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.drill.settings import read_drill_settings
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.logs.searches import explain_missing_search
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring.settings import (
+from ..door.task import Task
+from ..inputs.selection import check_role
+from ..logs.searches import explain_missing_search
+from ..monitoring.settings import (
     choose_forecast_host,
     read_forecast,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.reports import list_inventories, show
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set
+from ..terminal.reports import list_inventories, show
+from ..values import read_set
+from .settings import read_drill_settings
 
 _REGISTERED = "__dr_drill_host"
 _POD_VARIABLES = ("vault_recovery_kubernetes", "fluent_bit_kubernetes", "monitoring_kubernetes")
 
 
-class ActionModule(Action):
-    """See the module of the same name for documentation."""
+@on_controller
+def search_host(task: Task) -> Json:
+    """Return the ``answer`` of the task's host, and its ``monitoring``. No error of a host ends the drill here.
 
-    TRANSFERS_FILES = False
+    Register the result as __dr_drill_host.
+    """
+    return _Search(task).search_host()
 
-    def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> Json:
-        """Run the task."""
-        super().run(tmp, task_vars)
-        self._variables = task_vars or {}
-        self._kit = find_kit(self._variables.get("ansible_inventory_sources", ()))
-        try:
-            result = self._search_host() if self._task.args["step"] == "host" else self._plan()
-        except CustodesError as error:
-            return {"failed": True, "msg": escape_message(str(error)), "error_type": type(error).__name__}
-        return {"changed": False, **result}
+
+@on_controller
+def plan(task: Task, settings: Private[Json]) -> Json:
+    """Return the ``estate`` that follows from the answers of all hosts. A rehearsal also writes drill.yml."""
+    check_role(task)
+    return _Search(task).plan(read_drill_settings(settings, task.variables["hostvars"]))
+
+
+class _Search:
+    def __init__(self, task: Task) -> None:
+        self._task = task
+        self._variables = task.variables
+        self._kit = find_kit(task.variables.get("ansible_inventory_sources", ()))
 
     def _read(self, name: str) -> Any:
         """Return a variable of the controller, or None."""
@@ -100,14 +109,16 @@ class ActionModule(Action):
                 addresses.append(format_host_port(*split_host_port(url)))
         return addresses
 
-    def _search_host(self) -> Json:
-        """Return the ``answer`` and the ``monitoring``. No error of a host ends the drill here."""
+    def search_host(self) -> Json:
         name, is_whole = self._variables["inventory_hostname"], self._is_whole()
         if name not in self._list_searched_hosts():
             return {}
         programs = list_programs(self._read("dr_drill_certificates_renew") or {})
         request = {"is_whole": is_whole, "programs": programs, "addresses": self._list_vault_addresses()}
-        result = self._execute("custodes.security_dr._drill_host", {"step": "survey", "request": request})
+        try:
+            result = self._task.call("drill.hosts.tasks.search_host", request)
+        except AnsibleError as error:
+            result = {"msg": str(error)}
         answer = result.get("answer") or {"obstacle": f"its search failed: {escape_line(str(result.get('msg'))):.300}"}
         reads_monitoring = is_whole and not is_controller(self._variables) and self._choose_forecast_host() == name
         monitoring = self._read_monitoring() if reads_monitoring else {}
@@ -116,17 +127,19 @@ class ActionModule(Action):
 
     def _execute(self, module: str, options: Mapping[str, Any]) -> Json:
         try:
-            return dict(self._execute_module(module, dict(options), task_vars=self._variables))
+            return self._task.run_module(module, options)
         except AnsibleError as error:
             return {"failed": True, "msg": str(error)}
 
     def _choose_forecast_host(self) -> str:
-        return choose_forecast_host(self._templar, self._variables)
+        return choose_forecast_host(self._task.templar, self._variables)
 
     def _read_monitoring(self) -> Json:
-        is_drill = evaluate(self._templar, "dr_drill_mode") == "drill"
+        is_drill = evaluate(self._task.templar, "dr_drill_mode") == "drill"
         try:
-            return {"forecast": read_forecast(self._execute, self._templar, self._variables, predicts=not is_drill)}
+            return {
+                "forecast": read_forecast(self._execute, self._task.templar, self._variables, predicts=not is_drill)
+            }
         except CustodesError as error:
             return {"problem": str(error)}
 
@@ -148,8 +161,7 @@ class ActionModule(Action):
         survey.forecast, survey.forecast_problem = monitoring.get("forecast", {}), monitoring.get("problem", "")
         return survey
 
-    def _plan(self) -> Json:
-        settings = read_drill_settings(self._task.args["settings"], self._variables["hostvars"])
+    def plan(self, settings: Settings) -> Json:
         survey = self._collect()
         _report_faults(survey)
         if not self._is_whole() or not (survey.hosts or survey.forecast):

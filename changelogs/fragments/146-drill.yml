@@ -1,0 +1,11 @@
+---
+removed_features:
+  - The drill part and tag ``watchers`` is removed, and a drill refuses that name. Use ``monitoring`` in ``dr_drill_parts``, ``--tags`` and ``--skip-tags``.
+    Records with the earlier name still verify.
+  - The metric ``custodes_drill_last_passed_timestamp_seconds`` no longer has the series ``part="watchers"``. Use ``part="monitoring"``.
+    Run a rehearsal, which rewrites ``dr_drill_metrics_file``. Until then, an overdue monitoring part fires ``DrillOverdue`` under both names.
+  - In the ``dr_drill_*_fault`` variables, replace ``folder`` with ``directory``, and ``undo`` in ``commands`` with ``rollback``.
+  - drill_report - the alias ``folder`` is removed. Use ``directory``.
+  - The internal modules ``drill_fault``, ``drill_part``, ``drill_record`` and ``drill_step`` are removed, and so are the filters ``drill_cluster_state``,
+    ``drill_fault_options``, ``drill_part_names``, ``drill_result``, ``drill_told``, ``resolved`` and ``vault_ports``. Use the playbooks ``dr_drill`` and
+    ``verify_drill_records``. ``ansible-doc -t role custodes.security_dr.dr_drill`` describes the keys of a fault.
