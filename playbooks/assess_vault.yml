@@ -33,6 +33,7 @@
 
     # This runs on the first host of the play, which is localhost.
     - name: Show what the cluster would survive
-      custodes.security_dr._vault_assessment:
+      custodes.security_dr._call:
+        on_controller: protection.assessment.assess
       connection: local
       run_once: true # noqa: run-once[task]

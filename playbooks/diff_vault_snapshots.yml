@@ -47,8 +47,8 @@
       | combine(vault_secrets_node | default({})) }}
   tasks:
     - name: Compare the snapshots
-      custodes.security_dr._vault_sandboxed:
-        module: vault_snapshot_diff_info
+      custodes.security_dr._call:
+        on_controller: sandbox.operations.diff_snapshots
         defaults: "{{ __vault_diff_node }}"
         options:
           stores: "{{ __vault_diff_stores }}"

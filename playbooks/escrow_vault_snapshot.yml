@@ -57,6 +57,7 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   vars:
+    __custodes_keeps_code: true
     __vault_escrow_snapshot: "{{ hostvars['localhost'].__vault_escrow_snapshot }}"
     __vault_escrow_remote: "{{ not lookup('custodes.security_dr._call', 'hosts.play.is_controller') }}"
     __vault_escrow_paths:
@@ -106,30 +107,31 @@
           when: __vault_escrow_remote and __vault_escrow_snapshot.manifest is truthy
 
         - name: Check the sandbox before the key holders enter their shares
-          custodes.security_dr.vault_escrow_snapshot: &escrow_options
-            snapshot: "{{ __vault_escrow_source }}"
-            sha256: "{{ __vault_escrow_snapshot.sha256 }}"
-            seal_type: "{{ vault_escrow_seal_type | default('awskms') }}"
-            seal_options: "{{ vault_escrow_seal | default({}) }}"
-            seal_credentials: "{{ vault_escrow_seal_credentials | default({}) }}"
-            stores: "{{ vault_escrow_stores | custodes.security_dr._call('inputs.stores.stores', 'vault_escrow_stores', controller=not __vault_escrow_remote) }}"
-            canaries: "{{ vault_escrow_canaries | default([]) }}"
-            must_not_reach: "{{ vault_escrow_must_not_reach | default([]) }}"
-            vault_binary: "{{ __vault_escrow_node.vault_binary }}"
-            extra_config: "{{ vault_escrow_extra_config | default('') }}"
-            work_directory: "{{ __vault_escrow_node.work_directory | default(omit, true) }}"
-          args:
+          custodes.security_dr._call:
+            on_host: vault.sandbox_operations.create_escrow
             key_shares: []
+            arguments: &escrow_options
+              snapshot: "{{ __vault_escrow_source }}"
+              sha256: "{{ __vault_escrow_snapshot.sha256 }}"
+              seal_type: "{{ vault_escrow_seal_type | default('awskms') }}"
+              seal_options: "{{ vault_escrow_seal | default({}) }}"
+              seal_credentials: "{{ vault_escrow_seal_credentials | default({}) }}"
+              stores: "{{ vault_escrow_stores | custodes.security_dr._call('inputs.stores.stores', 'vault_escrow_stores', controller=not __vault_escrow_remote) }}"
+              canaries: "{{ vault_escrow_canaries | default([]) }}"
+              must_not_reach: "{{ vault_escrow_must_not_reach | default([]) }}"
+              vault_binary: "{{ __vault_escrow_node.vault_binary }}"
+              extra_config: "{{ vault_escrow_extra_config | default('') }}"
+              work_directory: "{{ __vault_escrow_node.work_directory | default(omit, true) }}"
           check_mode: true
           changed_when: false
-          # The next run of the module reports any other error, and still uses the stores that work.
+          # The next task reports any other error, and still uses the stores that work.
           failed_when: __vault_escrow_check.error_type | default('') == 'RestoredNodeError'
           register: __vault_escrow_check
           when: __vault_sandbox.host is undefined
 
         - name: Create, verify and store the escrow snapshot
-          custodes.security_dr._vault_sandboxed:
-            module: vault_escrow_snapshot
+          custodes.security_dr._call:
+            on_controller: sandbox.operations.create_escrow
             options: *escrow_options
             defaults:
               key_shares: "{{ vault_escrow_key_shares | default(vault_key_shares) | default([]) | custodes.security_dr._call('inputs.logins.key_shares', 'vault_escrow_key_shares') }}"
@@ -150,6 +152,9 @@
             path: "{{ __vault_escrow_directory.path }}"
             state: absent
           when: __vault_escrow_directory.path is defined
+
+        - name: Remove the collection's code
+          ansible.builtin.import_tasks: tasks/remove_code.yml
 
 - name: Report the open points and the notes
   ansible.builtin.import_playbook: plays/_end_job.yml

@@ -35,7 +35,8 @@
       ansible.builtin.import_tasks: tasks/choose_sandbox.yml
 
     - name: Read the configuration without its secrets
-      custodes.security_dr._vault_configuration_info:
+      custodes.security_dr._call:
+        on_host: vault.proof.tasks.read_server_configuration
         service: "{{ vault_recovery_service | default(omit, true) }}"
         port: "{{ vault_api_addr | default('') | urlsplit('port') | default(omit, true) }}"
       become: true
@@ -51,7 +52,8 @@
   gather_facts: false
   tasks:
     - name: Restore the newest snapshot on isolated nodes
-      custodes.security_dr._vault_proof:
+      custodes.security_dr._call:
+        on_controller: sandbox.proof.prove_kit
         servers: "{{ dict(__vault_proof_hosts | zip(__vault_proof_results)) }}"
       delegate_to: "{{ __vault_sandbox.host | default('localhost') }}"
       become: "{{ __vault_sandbox.host is defined }}"

@@ -48,7 +48,6 @@
         | custodes.security_dr.controller_path | default(omit, true) }}
       kubernetes: "{{ __vault_pod_route.kubernetes | default(omit) }}"
       namespace: ""
-    custodes.security_dr.vault_recovery_login: *connection
   tasks:
     - name: Find the pods
       ansible.builtin.import_tasks: tasks/find_pods.yml
@@ -69,13 +68,16 @@
       when: not ansible_check_mode and vault_recovery_key_shares | default(vault_key_shares) | default([], true) | length == 0
 
     - name: Create the credential with a temporary root token
-      custodes.security_dr.vault_recovery_login:
-        key_shares: "{{ vault_recovery_key_shares | default(vault_key_shares) | default([]) | custodes.security_dr._call('inputs.logins.key_shares', 'vault_recovery_key_shares') }}"
+      custodes.security_dr._call:
+        on_controller: sandbox.logins.create_login
+        connection: *connection
         key_threshold: "{{ __vault_login_health.nodes[0].seal.threshold | default(omit) }}"
-        role: "{{ vault_login_role | default(omit) }}"
-        policies: "{{ vault_login_policies | default(omit) }}"
-        cancel_existing: "{{ vault_login_cancel | default(false) }}"
-        dest: "{{ vault_login_file | default('login.json') | custodes.security_dr.controller_path }}"
+        options:
+          key_shares: "{{ vault_recovery_key_shares | default(vault_key_shares) | default([]) | custodes.security_dr._call('inputs.logins.key_shares', 'vault_recovery_key_shares') }}"
+          role: "{{ vault_login_role | default(omit) }}"
+          policies: "{{ vault_login_policies | default(omit) }}"
+          cancel_existing: "{{ vault_login_cancel | default(false) }}"
+          dest: "{{ vault_login_file | default('login.json') | custodes.security_dr.controller_path }}"
       register: __vault_login
 
     - name: Show the next step

@@ -44,6 +44,7 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   vars:
+    __custodes_keeps_code: true
     __vault_secrets_is_local: "{{ lookup('custodes.security_dr._call', 'hosts.play.is_controller') }}"
     __vault_secrets_configured: >-
       {{ vault_secrets_store | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_secrets_store', controller=__vault_secrets_is_local)
@@ -74,7 +75,8 @@
       when: vault_secrets_to is defined
       block:
         - name: Write the secrets of the snapshot to a file
-          custodes.security_dr._vault_rescue:
+          custodes.security_dr._call:
+            on_controller: sandbox.rescue.write_secrets
           register: __vault_secrets_rescue
 
         - name: Show the file and its paths
@@ -104,7 +106,8 @@
       ansible.builtin.import_tasks: tasks/ask_token.yml
 
     - name: Ask for the key shares
-      custodes.security_dr._vault_key_shares:
+      custodes.security_dr._call:
+        on_controller: sandbox.logins.ask_snapshot_shares
         stores: "{{ __vault_secrets_stores }}"
         snapshot: "{{ __vault_secrets_source.snapshot }}"
       no_log: true
@@ -119,87 +122,95 @@
         msg: >-
           The next step restores the snapshot on an isolated node. To follow it on {{ __vault_secrets_place }}: tail -F {{ __vault_secrets_files }}/progress.txt
 
-    - name: Compare the snapshot with the live cluster
-      custodes.security_dr._vault_sandboxed:
-        module: vault_secrets_compare
-        defaults: "{{ __vault_secrets_defaults }}"
-        options:
-          stores: "{{ __vault_secrets_stores }}"
-          snapshot: "{{ __vault_secrets_source.snapshot }}"
-          paths: "{{ [vault_secrets_paths] | flatten }}"
-          since: "{{ vault_secrets_since | default(omit) }}"
-          only_missing: "{{ vault_secrets_only_missing | default(false) }}"
-          allow_other_cluster: "{{ vault_secrets_allow_other_cluster | default(false) }}"
-          max_requests_per_second: "{{ vault_secrets_max_requests_per_second | default(omit) }}"
-          directory: "{{ __vault_secrets_directory }}"
-      delegate_to: "{{ __vault_sandbox.host | default(inventory_hostname) }}"
-      become: "{{ true if __vault_sandbox.host is defined else omit }}"
-      register: __vault_secrets_comparison
-
-    - name: Write the comparison as a page
-      custodes.security_dr._call:
-        on_host: services.safe_files.ensure_file
-        path: "{{ __vault_secrets_directory }}/comparison.html"
-        content: "{{ __vault_secrets_comparison | custodes.security_dr.comparison_page | b64encode }}"
-        mode: "0600"
-      check_mode: false
-      changed_when: false
-      no_log: true
-
-    - name: Show the differences, and ask before a restore
-      custodes.security_dr._vault_report:
-        job: comparison
-        result: "{{ __vault_secrets_comparison }}"
-        footer: >-
-          All differences are in {{ __vault_secrets_directory }}/comparison.html, and on {{ __vault_secrets_place }} in
-          {{ __vault_secrets_files }}/comparison.json.
-        is_plan: "{{ __vault_secrets_restores }}"
-      register: __vault_secrets_answers
-
-    - name: Restore the objects
-      when: __vault_secrets_restores | bool
+    - name: Compare and restore the objects
       block:
-        - name: Ask for a password for the copies of replaced content
-          custodes.security_dr.secret_prompt:
-            prompt: Choose a password for the encrypted copies of the content that will be replaced
-          no_log: true
-          register: __vault_secrets_password
-          when: vault_secrets_copy_password is not defined and __vault_secrets_comparison.replaces | length > 0
-
-        - name: Write the objects to the live cluster, and read them back
-          custodes.security_dr._vault_sandboxed:
-            module: vault_secrets_restore
+        - name: Compare the snapshot with the live cluster
+          custodes.security_dr._call:
+            on_controller: sandbox.operations.compare_with_cluster
             defaults: "{{ __vault_secrets_defaults }}"
             options:
               stores: "{{ __vault_secrets_stores }}"
-              comparison_id: "{{ __vault_secrets_comparison.comparison_id }}"
-              confirm: "{{ __vault_secrets_answers.confirm }}"
-              confirm_grants: "{{ __vault_secrets_answers.confirm_grants }}"
-              copy_password: >-
-                {{ vault_secrets_copy_password | default(__vault_secrets_password.user_input) | default('', true) | string | default(omit, true) }}
+              snapshot: "{{ __vault_secrets_source.snapshot }}"
+              paths: "{{ [vault_secrets_paths] | flatten }}"
+              since: "{{ vault_secrets_since | default(omit) }}"
+              only_missing: "{{ vault_secrets_only_missing | default(false) }}"
+              allow_other_cluster: "{{ vault_secrets_allow_other_cluster | default(false) }}"
               max_requests_per_second: "{{ vault_secrets_max_requests_per_second | default(omit) }}"
               directory: "{{ __vault_secrets_directory }}"
           delegate_to: "{{ __vault_sandbox.host | default(inventory_hostname) }}"
           become: "{{ true if __vault_sandbox.host is defined else omit }}"
-          register: __vault_secrets_result
+          register: __vault_secrets_comparison
 
-      always:
-        - name: Add the result to the page
+        - name: Write the comparison as a page
           custodes.security_dr._call:
             on_host: services.safe_files.ensure_file
             path: "{{ __vault_secrets_directory }}/comparison.html"
-            content: "{{ __vault_secrets_comparison | combine({'restore': __vault_secrets_result}) | custodes.security_dr.comparison_page | b64encode }}"
+            content: "{{ __vault_secrets_comparison | custodes.security_dr._call('sandbox.reports.render_comparison') | b64encode }}"
             mode: "0600"
+          check_mode: false
           changed_when: false
           no_log: true
-          when: __vault_secrets_result.record_file is defined
 
-        - name: Show the result and the remaining work
-          custodes.security_dr._vault_report:
-            job: restore
-            result: "{{ __vault_secrets_result }}"
-            footer: "Page: {{ __vault_secrets_directory }}/comparison.html"
-          when: __vault_secrets_result.record_file is defined
+        - name: Show the differences, and ask before a restore
+          custodes.security_dr._call:
+            on_controller: sandbox.reports.show_comparison
+            result: "{{ __vault_secrets_comparison }}"
+            footer: >-
+              All differences are in {{ __vault_secrets_directory }}/comparison.html, and on {{ __vault_secrets_place }} in
+              {{ __vault_secrets_files }}/comparison.json.
+            is_plan: "{{ __vault_secrets_restores }}"
+          register: __vault_secrets_answers
+
+        - name: Restore the objects
+          when: __vault_secrets_restores | bool
+          block:
+            - name: Ask for a password for the copies of replaced content
+              custodes.security_dr.secret_prompt:
+                prompt: Choose a password for the encrypted copies of the content that will be replaced
+              no_log: true
+              register: __vault_secrets_password
+              when: vault_secrets_copy_password is not defined and __vault_secrets_comparison.replaces | length > 0
+
+            - name: Write the objects to the live cluster, and read them back
+              custodes.security_dr._call:
+                on_controller: sandbox.operations.restore_to_cluster
+                defaults: "{{ __vault_secrets_defaults }}"
+                options:
+                  stores: "{{ __vault_secrets_stores }}"
+                  comparison_id: "{{ __vault_secrets_comparison.comparison_id }}"
+                  confirm: "{{ __vault_secrets_answers.confirm }}"
+                  confirm_grants: "{{ __vault_secrets_answers.confirm_grants }}"
+                  copy_password: >-
+                    {{ vault_secrets_copy_password | default(__vault_secrets_password.user_input) | default('', true) | string | default(omit, true) }}
+                  max_requests_per_second: "{{ vault_secrets_max_requests_per_second | default(omit) }}"
+                  directory: "{{ __vault_secrets_directory }}"
+              delegate_to: "{{ __vault_sandbox.host | default(inventory_hostname) }}"
+              become: "{{ true if __vault_sandbox.host is defined else omit }}"
+              register: __vault_secrets_result
+
+          always:
+            - name: Add the result to the page
+              custodes.security_dr._call:
+                on_host: services.safe_files.ensure_file
+                path: "{{ __vault_secrets_directory }}/comparison.html"
+                content: >-
+                  {{ __vault_secrets_comparison | combine({'restore': __vault_secrets_result})
+                  | custodes.security_dr._call('sandbox.reports.render_comparison') | b64encode }}
+                mode: "0600"
+              changed_when: false
+              no_log: true
+              when: __vault_secrets_result.record_file is defined
+
+            - name: Show the result and the remaining work
+              custodes.security_dr._call:
+                on_controller: sandbox.reports.show_restore
+                result: "{{ __vault_secrets_result }}"
+                footer: "Page: {{ __vault_secrets_directory }}/comparison.html"
+              when: __vault_secrets_result.record_file is defined
+
+      always:
+        - name: Remove the collection's code
+          ansible.builtin.import_tasks: tasks/remove_code.yml
 
 - name: Report the open points and the notes
   ansible.builtin.import_playbook: plays/_end_job.yml

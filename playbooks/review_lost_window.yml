@@ -60,8 +60,7 @@
     __vault_lost_window_vault: >-
       {{ vault_lost_window_vault | default({}) | combine(__vault_pod_route | default({})) | custodes.security_dr._call('inputs.paths.controller_connection')
       | custodes.security_dr._call('inputs.logins.with_token', __vault_token.user_input | default(none)) }}
-  module_defaults:
-    group/custodes.security_dr.vault: >-
+    __vault_lost_window_login: >-
       {{ __vault_lost_window_vault | combine(vault_protect_previous_auth[__vault_kit_login.position] if __vault_kit_login.position is defined else {}) }}
   tasks:
     - name: Fail if an option is unknown
@@ -82,7 +81,8 @@
       when: vault_lost_window_until is defined and not ansible_check_mode
 
     - name: Find the login of the kit that the restored cluster accepts
-      custodes.security_dr._vault_kit_login:
+      custodes.security_dr._call:
+        on_controller: sandbox.logins.find_kit_login
         vault: "{{ __vault_lost_window_vault }}"
         previous: "{{ vault_protect_previous_auth }}"
       register: __vault_kit_login
@@ -98,7 +98,9 @@
         msg: "The next step reads the audit log. To follow it: tail -F {{ __vault_lost_window_directory }}/progress.txt"
 
     - name: Compare the audit log with the restored cluster # noqa: jinja[spacing]
-      custodes.security_dr.vault_lost_window_review:
+      custodes.security_dr._call:
+        on_host: vault.lost_window.tasks.review
+        arguments: "{{ __vault_lost_window_login }}"
         sources: >-
           {{ __vault_lost_window_sources | custodes.security_dr._call('inputs.paths.controller_connection', environment=false) | custodes.security_dr._call('inputs.paths.operator_path') }}
         recovery: "{{ omit if __vault_lost_window_has_times else __vault_lost_window_recovery }}"
@@ -118,15 +120,15 @@
       custodes.security_dr._call:
         on_host: services.safe_files.ensure_file
         path: "{{ __vault_lost_window_page }}"
-        content: "{{ __vault_lost_window_review | custodes.security_dr.lost_window_page | b64encode }}"
+        content: "{{ __vault_lost_window_review | custodes.security_dr._call('sandbox.reports.render_review') | b64encode }}"
         mode: "0600"
       check_mode: false
       changed_when: false
       no_log: true
 
     - name: Show the review, and ask before a repair
-      custodes.security_dr._vault_report:
-        job: lost_window
+      custodes.security_dr._call:
+        on_controller: sandbox.reports.show_review
         result: "{{ __vault_lost_window_review }}"
         footer: "The work list with its commands is {{ __vault_lost_window_page }}."
         is_plan: "{{ __vault_lost_window_repairs }}"
@@ -136,7 +138,9 @@
       when: __vault_lost_window_repairs | bool
       block:
         - name: Withdraw the planned access, and verify the result
-          custodes.security_dr.vault_lost_window_repair:
+          custodes.security_dr._call:
+            on_host: vault.lost_window.tasks.repair
+            arguments: "{{ __vault_lost_window_login }}"
             review_id: "{{ __vault_lost_window_review.record.review_id }}"
             confirm: "{{ __vault_lost_window_answer.confirm }}"
             max_requests_per_second: "{{ __vault_lost_window_options.max_requests_per_second | default(omit) }}"
@@ -148,15 +152,15 @@
           custodes.security_dr._call:
             on_host: services.safe_files.ensure_file
             path: "{{ __vault_lost_window_page }}"
-            content: "{{ __vault_lost_window_repair | custodes.security_dr.lost_window_page | b64encode }}"
+            content: "{{ __vault_lost_window_repair | custodes.security_dr._call('sandbox.reports.render_review') | b64encode }}"
             mode: "0600"
           changed_when: false
           no_log: true
           when: __vault_lost_window_repair.record is defined
 
         - name: Show the result and the open withdrawals
-          custodes.security_dr._vault_report:
-            job: lost_window
+          custodes.security_dr._call:
+            on_controller: sandbox.reports.show_review
             result: "{{ __vault_lost_window_repair }}"
           when: __vault_lost_window_repair.record is defined
 

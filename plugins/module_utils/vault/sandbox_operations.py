@@ -1,26 +1,39 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""From the options of the modules that need a sandbox to their cores. A job on a host has the same options."""
+"""The functions that need a sandbox, with their options. A job of the channel to a host has the same options."""
 
 from __future__ import annotations
 
+import os
 import tempfile
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any
+from typing import Annotated, Any
 
 from ..base.durations import SECONDS
 from ..base.errors import StoreError
 from ..base.hiding.redaction import PRIVATE
+from ..door.marks import FLAT, on_host
+from ..door.tasks import HostTask, LoginTask
+from ..report.model import load_remark
+from ..report.outcome import REMARKS
+from ..vault_api.client import HVAC_IMPORT_ERROR
 from ..vault_api.login.key_shares import parse_key_shares
+from .catalog import diff
 from .catalog.request import LATEST, PREVIOUS, Request
 from .catalog.sources import find_source
 from .objects import last_state
-from .objects.single_secrets import JOB_SPEC, Job, run_restore
+from .objects.confirmation import OTHER_CLUSTER
+from .objects.secrets_compare import Selection
+from .objects.single_secrets import JOB_SPEC, Job, compare_snapshots, run_restore
 from .proof import escrow
-from .sandbox.node_options import NODE_SPEC
+from .sandbox.aws_profile import resolve_profile
+from .sandbox.certificate import CRYPTOGRAPHY_IMPORT_ERROR
+from .sandbox.node_options import NODE_SPEC, NodeOptions
+from .sandbox.workspace import get_default_directory, workspace
 from .stores import STORES_SPEC, open_store
+from .stores.base import Store
 
 COMPARE_SPEC: dict[str, dict[str, Any]] = {
     **JOB_SPEC,
@@ -66,6 +79,53 @@ DIFF_SPEC: dict[str, dict[str, Any]] = {
     "namespace": {"type": "str"},
 }
 
+_CompareOptions = Annotated[dict[str, Any], {FLAT: True, "options": COMPARE_SPEC}]
+_RestoreOptions = Annotated[dict[str, Any], {FLAT: True, "options": RESTORE_SPEC}]
+_EscrowOptions = Annotated[dict[str, Any], {FLAT: True, "options": ESCROW_SPEC}]
+_DiffOptions = Annotated[dict[str, Any], {FLAT: True, "options": DIFF_SPEC}]
+
+
+@on_host
+def compare_with_cluster(task: LoginTask, options: _CompareOptions) -> dict[str, Any]:
+    """Compare a snapshot with the live cluster. This returns no value, and writes its files in check mode too."""
+    options["allow_other_cluster"] |= task.consent.is_accepted(OTHER_CLUSTER)
+    result = compare_secrets(_open_job(task), options)
+    task.report(*map(load_remark, result.pop(REMARKS)))
+    return result
+
+
+@on_host
+def restore_to_cluster(task: LoginTask, options: _RestoreOptions) -> dict[str, Any]:
+    """Restore the objects of a comparison. One that equals the snapshot stays, so a killed run can be repeated."""
+    return restore_secrets(_open_job(task), options, check_mode=task.check_mode)
+
+
+@on_host
+def diff_snapshots(task: HostTask, options: _DiffOptions) -> dict[str, Any]:
+    """List the changes between two snapshots, without a value. The depth ``storage`` needs no key and no node."""
+    sources = open_diff_sources(options)
+    if options["depth"] == "objects":
+        task.require_library("hvac", HVAC_IMPORT_ERROR)
+        return compare_snapshots(sources, NodeOptions.from_options(options), Selection(options["paths"]), os.environ)
+    with workspace(Path(options["work_directory"] or get_default_directory())) as directory:
+        return dict(diff.compare(sources, directory))
+
+
+@on_host
+def create_escrow(task: HostTask, options: _EscrowOptions) -> dict[str, Any]:
+    """Create, verify and store a snapshot that the recovery key shares unseal. Check mode starts no node."""
+    task.require_library("hvac", HVAC_IMPORT_ERROR)
+    task.require_library("cryptography", CRYPTOGRAPHY_IMPORT_ERROR)
+    request, seal_type = build_escrow_request(options), options["seal_type"]
+    environ = resolve_profile(seal_type, request.seal[seal_type], os.environ)
+    result = escrow.run(request, environ, check_mode=task.check_mode)
+    task.report(*map(load_remark, result.pop(REMARKS, [])))
+    return result
+
+
+def _open_job(task: LoginTask) -> Job:
+    return Job.from_options(task.params, task.session, os.environ)
+
 
 def compare_secrets(job: Job, options: Mapping[str, Any]) -> dict[str, Any]:
     """Return the result for COMPARE_SPEC. Raises CustodesError."""
@@ -98,3 +158,8 @@ def find_diff_sources(options: Mapping[str, Any]) -> list[tuple[list[Any], Reque
     if not before and not after:
         raise StoreError("Cannot compare snapshots: set vault_store (option stores).")
     return [(list(before or after), Request.parse(old)), (list(after or before), Request.parse(new))]
+
+
+def open_diff_sources(options: Mapping[str, Any]) -> list[tuple[list[Store], Request]]:
+    """Return the result of `find_diff_sources` with open stores. Raises CustodesError."""
+    return [([*map(open_store, stores)], request) for stores, request in find_diff_sources(options)]

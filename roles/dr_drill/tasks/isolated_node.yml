@@ -6,7 +6,8 @@
   when: __vault_sandbox.problem is defined and __vault_sandbox.host is undefined
 
 - name: Restore the newest snapshot on one isolated node
-  custodes.security_dr._vault_proof:
+  custodes.security_dr._call:
+    on_controller: sandbox.proof.prove_kit
     for_drill: true
   delegate_to: "{{ __vault_sandbox.host | default('localhost') }}"
   become: "{{ __vault_sandbox.host is defined }}"

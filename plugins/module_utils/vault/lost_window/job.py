@@ -120,7 +120,7 @@ def _build_window(options: Mapping[str, Any], recovery: Mapping[str, Any]) -> Wi
 
 
 def review(client: VaultClient, options: Mapping[str, Any]) -> dict[str, Any]:
-    """Write RECORD and CHANGES, and return the result of vault_lost_window_review. Raises CustodesError."""
+    """Write RECORD and CHANGES, and return the task's result. Raises CustodesError."""
     directory, sources = Path(options["directory"]), build_sources(options["sources"])
     recovery = _read_recovery(options["recovery"], options.get("failover"))
     window = _build_window(options, recovery)
@@ -197,7 +197,7 @@ def review(client: VaultClient, options: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def repair(client: VaultClient, options: Mapping[str, Any], *, check_mode: bool) -> dict[str, Any]:
-    """Withdraw the planned access of a review, and return the result of vault_lost_window_repair.
+    """Withdraw the planned access of a review, and return the task's result.
 
     Raises:
         CustodesError: nothing was changed. If single objects fail, the result has ``failed`` instead.

@@ -23,7 +23,7 @@ _GRANTS = "vault_secrets_confirm_grants"
 
 
 class Confirmation(NamedTuple):
-    """The options of vault_secrets_restore that carry the operator's answers."""
+    """The options of a restore that carry the operator's answers."""
 
     confirm: str
     confirm_grants: list[str]

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Build the reports for the results of vault_secrets_compare and vault_secrets_restore."""
+"""Build the reports for a comparison and for a restore of single objects."""
 
 from __future__ import annotations
 

@@ -304,14 +304,14 @@ def run_restore(
     if not password and (first := next(filter(_replaces, chosen), None)):
         raise SecretsError(
             f"Cannot replace {first.path} without a password for the encrypted copy of its live content. Nothing was "
-            "changed. Enter one, or set vault_secrets_copy_password (module option copy_password)."
+            "changed. Enter one, or set vault_secrets_copy_password."
         )
     chosen_paths = {one.path for one in chosen}
     skipped = [one.path for one in differences if one.path not in chosen_paths]
     if skipped and not chosen:
         raise SecretsError(
             f"Nothing was changed. These objects may grant access, and were not confirmed: {', '.join(skipped)}. "
-            "Answer yes for each one, or list them in vault_secrets_confirm_grants (module option confirm_grants)."
+            "Answer yes for each one, or list them in vault_secrets_confirm_grants."
         )
     if check_mode or not chosen:
         return {"changed": bool(chosen), "objects": [], "unconfirmed": skipped, "summary": []}

@@ -221,7 +221,7 @@ def run(request: Request, environ: Mapping[str, str], check_mode: bool = False) 
     _check_audit_stanzas(source, request.extra_config)
     check_isolation(request.must_not_reach, 3.0)
     nodes = _Nodes(request, environ, source)
-    result: dict[str, Any] = {"isolation_warning": "", "stores": [store.label for store in request.stores]}
+    result: dict[str, Any] = {"stores": [store.label for store in request.stores]}
     missing: list[Store] = []
     failures: list[CustodesError] = []
     verified: set[tuple[Optional[str], Optional[int]]] = set()

@@ -33,11 +33,10 @@ NODE_SPEC: dict[str, dict[str, Any]] = {
     "read_only_paths": {"type": "list", "elements": "path", "default": []},
     "vault_binary": {"type": "str"},
     "extra_config": {"type": "str", "default": ""},
-    "isolation_ensured_by": {"type": "str"},
     "work_directory": {"type": "path"},
     "restore_timeout": {"type": SECONDS, "default": 600.0},
 }
-"""Documented in doc_fragments/restored_node.py."""
+"""Documented in docs/reference/backup-rules.md."""
 
 
 @dataclass(frozen=True)

@@ -197,10 +197,10 @@ JOBS: dict[str, Callable[[SandboxHost, Options], Options]] = {
     "equip": _equip,
     "prove_snapshot": _prove_snapshot,
     "prove_recovery": _prove_recovery,
-    "vault_secrets_compare": _compare_secrets,
-    "vault_secrets_restore": _restore_secrets,
-    "vault_snapshot_diff_info": _compare_snapshots,
-    "vault_escrow_snapshot": _make_escrow,
+    "compare_with_cluster": _compare_secrets,
+    "restore_to_cluster": _restore_secrets,
+    "diff_snapshots": _compare_snapshots,
+    "create_escrow": _make_escrow,
 }
 
 

@@ -1,0 +1,168 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Run prove_vault. The checks are in module_utils/vault/proof."""
+
+from __future__ import annotations
+
+import os
+import shutil
+from collections.abc import Mapping
+from contextlib import ExitStack
+from dataclasses import asdict, replace
+from pathlib import Path
+from typing import Any
+
+from ansible.errors import AnsibleError
+from ansible.utils.display import Display
+
+from ...filter.controller_path import controller_path
+from ...module_utils.base.errors import ConfigError, CustodesError
+from ...module_utils.base.hiding.redaction import list_values, mask_values
+from ...module_utils.door.marks import EMPTY, on_controller
+from ...module_utils.vault.catalog.request import NEWEST
+from ...module_utils.vault.objects.expected_shares import (
+    find_expected_shares,
+)
+from ...module_utils.vault.proof.bench import Request
+from ...module_utils.vault.proof.controller import check_controller
+from ...module_utils.vault.proof.report import build_report
+from ...module_utils.vault.proof.run import prove
+from ...module_utils.vault.recovery.engine.settings import (
+    Settings,
+)
+from ...module_utils.vault.sandbox.node_options import NodeOptions
+from ...module_utils.vault_api.login.key_shares import find_key_shares
+from ..ansible_core import Result
+from ..door.task import Task
+from ..hosts.uploads import uploaded
+from ..terminal.prompts import ask
+from ..terminal.reports import conclude
+from ..terminal.share_questions import ask_all_key_shares
+from ..values import (
+    hide,
+    list_login_secrets,
+    read_set,
+    to_plain,
+)
+from .channel import Channel
+from .pod_lender import Lender
+from .restore_input import (
+    VARIABLES,
+    ask_seal_secret,
+    read_node,
+    read_recovery,
+)
+
+_VARIABLES = (
+    *VARIABLES,
+    *("vault_proof_token", "vault_proof_directory", "vault_protect_previous_auth"),
+)
+
+
+@on_controller
+def prove_kit(task: Task, servers: Mapping[str, Any] = EMPTY, for_drill: bool = False) -> Result:
+    """Prove the newest snapshot, the recovery kit, the key shares and a new server program.
+
+    Args:
+        servers: the result of `vault.proof.tasks.read_server_configuration`, by the name of each node.
+        for_drill: return the checks for a drill to judge, without a page and without a second program.
+    """
+    variables: dict[str, Any] = {}
+    secrets: list[Any] = []
+    host = to_plain(task.variables.get("__vault_sandbox", {}).get("host", ""))
+    stack = ExitStack()
+    try:
+        variables = read_set(task.variables["hostvars"]["localhost"], _VARIABLES)
+        if for_drill:
+            variables.pop("vault_binary", None)
+        recovery, node = read_recovery(variables), _read_node(variables.get("vault_secrets_node", {}))
+        if not recovery.store:
+            raise ConfigError("Cannot prove a snapshot: run this in a recovery kit, or set vault_store.")
+        lender = Lender.find(task.variables)
+        if host:
+            _require_equipment(task.variables["hostvars"][host])
+        else:
+            node = lender.lend(stack, node) if lender else node
+            _require_program(node)
+            node = ask_seal_secret(node)
+        request = _build_request(variables, servers, recovery, node)
+        secrets = [
+            lender.loan.secrets if lender else [],
+            request.key_shares,
+            request.token,
+            request.node.seal_credentials,
+            list_login_secrets(request.recovery.login),
+            *map(list_login_secrets, request.recovery.previous_auth),
+        ]
+        Display().display("Restoring the newest snapshot on isolated nodes.")
+        if host:
+            loan, programs = lender.pack(stack) if lender else ({}, {})
+            record = _prove_on(task, host, request, loan, programs)
+        else:
+            record = prove(request, os.environ, stores_result=not task.check_mode)
+        if not for_drill:
+            record["checks"].append(check_controller(request, record))
+        record = mask_values(record, [value for value in list_values(secrets) if len(value) >= 8])
+        source = record.pop("source")
+        if for_drill:
+            return {"proof": record, "source": source}
+        report, stem = build_report(record), Path(variables.get("vault_proof_directory") or ".", "vault-proof")
+        return conclude(report, record, stem, check_mode=task.check_mode)
+    except (CustodesError, AnsibleError, OSError, ValueError) as error:
+        return {"failed": True, "msg": hide(str(error), variables, secrets)}
+    finally:
+        stack.close()
+
+
+def _prove_on(task: Task, host: str, request: Request, loan: dict[str, Any], programs: dict[str, str]) -> Result:
+    channel = Channel.open(task.run_command, task.variables, host)
+    options = {"request": asdict(request), "stores_result": not task.check_mode}
+    program = {"program": request.new_program} if "/" in request.new_program else {}
+    with uploaded(task.connection, host, program | programs) as uploads:
+        return channel.run("prove_recovery", {**options, **loan, **uploads})
+
+
+def _require_equipment(host_variables: Mapping[str, Any]) -> None:
+    if problem := to_plain(host_variables.get("__vault_sandbox_equipment", {}).get("problem")):
+        raise ConfigError(f"No isolated node was started: {problem}")
+
+
+def _build_request(
+    variables: Mapping[str, Any], servers: Mapping[str, Mapping[str, Any]], recovery: Settings, node: NodeOptions
+) -> Request:
+    if "vault_key_shares" in variables:
+        shares = find_key_shares(variables["vault_key_shares"])
+    else:
+        escrow_stores = recovery.list_escrow_stores(recovery.stores)
+        shares = ask_all_key_shares(find_expected_shares(recovery.stores, NEWEST, escrow_stores))
+    program, token = str(variables.get("vault_binary", "")), variables.get("vault_proof_token", "")
+    if program and not shares and not token:
+        token = ask("Without key shares, the comparison needs an administrator's token from before the snapshot", True)
+    return Request(
+        recovery=recovery,
+        node=node,
+        key_shares=shares,
+        new_program=controller_path(program) if "/" in program else program,
+        token=(token or "").strip(),
+        configs={name: _get_configuration(result) for name, result in servers.items()},
+    )
+
+
+def _get_configuration(result: Mapping[str, Any]) -> Any:
+    return result.get("configuration") or str(result.get("msg", "the run does not include that host."))
+
+
+def _require_program(node: NodeOptions) -> None:
+    """Fail before the key holders type their shares."""
+    if node.vault_binary or shutil.which("vault") or shutil.which("bao"):
+        return
+    raise ConfigError(
+        "Cannot prove a snapshot: neither vault nor bao is on PATH. Nothing was started. Copy the program from a node "
+        "to a directory on PATH. vault_binary does not replace that program: it names a second one to compare with."
+    )
+
+
+def _read_node(options: Mapping[str, Any]) -> NodeOptions:
+    """The proof logs in as a recovery does, so it ignores the node's own login."""
+    return replace(read_node(options), key_shares=(), namespace="", restored_role_id="", restored_secret_id="")
