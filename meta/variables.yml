@@ -170,13 +170,15 @@ playbooks:
         List of host:port addresses, such as the databases that Vault manages. The playbook fails if vault_escrow_host can reach any of them.
       vault_kubernetes: NAMESPACE/STATEFULSET, if Vault runs in Kubernetes. Without vault_escrow_host, the program and the seal then come from a pod.
       vault_escrow_seal: "Parameters of the source cluster's seal stanza: region, kms_key_id, endpoint, ..."
-      vault_escrow_seal_type: Seal type of the source cluster. Defaults to awskms.
+      vault_escrow_seal_type: "Seal type of the source cluster: awskms (default), azurekeyvault, gcpckms, static or transit."
       vault_escrow_seal_credentials: Secret parameters of the seal stanza. Needed only if neither the environment nor the host's identity provides credentials.
       vault_escrow_key_shares: "Enough recovery key shares to meet the threshold. Default: vault_key_shares. If neither is set, the playbook asks."
       vault_escrow_canaries: KV paths that must be readable in the escrow snapshot without the KMS.
       vault_escrow_binary: Path or name of the Vault binary. Defaults to vault_binary, or else to `vault`, or to `bao` for a snapshot of OpenBao.
       vault_escrow_extra_config: Additional HCL for the ephemeral nodes, such as OpenBao's audit stanzas and KMS plugin.
-      vault_escrow_work_directory: Parent directory for the temporary data of the ephemeral Vault nodes.
+      vault_escrow_work_directory: >-
+        Parent directory for the temporary data of the ephemeral Vault nodes, in which no other user can replace a subdirectory. It needs six times the
+        uncompressed snapshot. Defaults to the system's temporary directory.
   fail_back_vault:
     roles: [vault_recovery]
     also: [vault_store, vault_store_credentials, vault_escrow_stores, vault_rpo, vault_key_shares, vault_api_addr, vault_product, vault_failover_confirm,
@@ -283,7 +285,9 @@ playbooks:
       vault_kubernetes: NAMESPACE/STATEFULSET, if Vault runs in Kubernetes. The address, the program and the seal then come from a pod.
       vault_ask_token: Set to true to prompt for the token, as a recovery kit does.
       vault_store: Snapshot store, such as s3://BUCKET/prod. vault_secrets_store and vault_recovery_store override it.
-      vault_secrets_node: Options of the restored node, such as seal_options and restored_role_id. Without a login, the playbook asks for key shares.
+      vault_secrets_node: >-
+        Options of the restored node, such as seal_options and restored_role_id: see docs/reference/backup-rules.md. Without a login, the playbook asks for
+        key shares.
       vault_secrets_snapshot: latest, previous, a name, a time, a URL or a path. Defaults to the newest snapshot before vault_secrets_since, or to latest.
       vault_secrets_since: Leave out the changes before this time, such as 2026-11-24T14:00:00Z.
       vault_secrets_only_missing: Set to true to restore only deleted objects.
@@ -318,7 +322,7 @@ playbooks:
       vault_lost_window_end: Time of the recovery.
       vault_lost_window_until: Repeat only the withdrawals before this time, because later ones may be an intruder's. Set "end" if there was no intruder.
       vault_lost_window_exclude_actors: Do not repeat the withdrawals of these display names, entity IDs, roles, addresses or networks.
-      vault_lost_window_options: "Further options of the module vault_lost_window_review: protect, overlap, look_back_days, max_requests_per_second."
+      vault_lost_window_options: "Further options: protect, overlap, look_back_days, max_requests_per_second. See docs/reference/lost-window.md."
       vault_lost_window_directory: "Directory for the record and its page. Default: ./vault-lost-window."
       vault_lost_window_confirm: The number of planned objects and the name of the cluster, for a run without a terminal.
   rotate_root_ca:

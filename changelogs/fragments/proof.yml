@@ -1,8 +1,9 @@
 ---
 breaking_changes:
   - >-
-    Escrow: ``escrow_vault_snapshot`` and ``vault_escrow_snapshot`` fail on a host without a sandbox, and ``isolation_ensured_by`` no longer turns off
-    the sandbox of a restore test, a proof or a comparison. Use a Linux host with bubblewrap, and with root or unprivileged user namespaces.
+    Escrow: ``escrow_vault_snapshot`` fails on a host without a sandbox, and so do a restore test, a proof and a comparison. Use a Linux host with
+    bubblewrap, and with root or unprivileged user namespaces. Remove the option ``isolation_ensured_by`` from ``vault_secrets_node`` and
+    ``vault_restore_test_node``: it no longer exists.
   - >-
     Proof: ``prove_vault`` fails if it has not tested the key shares or the escrow snapshot, if it has rejected a newer snapshot, or if an upgrade is
     ``unknown``. Without a terminal, set ``vault_key_shares``.
@@ -14,7 +15,7 @@ breaking_changes:
     list the wanted ones in ``vault_secrets_confirm_grants``, or set it to ``[]``. For a snapshot of a copy with another name, set
     ``vault_secrets_allow_other_cluster``.
   - >-
-    Single secrets: ``recover_vault_secrets`` and ``vault_secrets_compare`` fail, also in check mode, if a path is not found, needs another run, or
+    Single secrets: ``recover_vault_secrets`` fails, also in check mode, if a path is not found, needs another run, or
     cannot be restored. The playbook still restores the other objects. Remove such paths from ``vault_secrets_paths``.
   - >-
     Lost window: ``review_lost_window`` fails if it cannot read a source or a part of the cluster, or if only you can repeat a withdrawal.

@@ -70,10 +70,6 @@ options:
       - Additional HCL for the node, such as C(plugin_directory).
     type: str
     default: ""
-  isolation_ensured_by:
-    description:
-      - Has no effect. The node always runs in a sandbox.
-    type: str
   work_directory:
     description:
       - Directory for the node's data, which needs five times the uncompressed size of the snapshot. Only one node runs

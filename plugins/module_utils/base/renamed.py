@@ -71,7 +71,6 @@ RESULTS = {
         "certificates.verifies": "chain_valid",
         "certificates.why": "reason",
     },
-    "vault_escrow_snapshot": {"not_checked": "isolation_warning"},
     "vault_snapshot_backup": {"destinations.proof": "verification_method", "skipped_because": "skip_reason"},
     "vault_snapshot_fetch": {"unreachable": "unreachable_stores"},
     "vault_snapshot_store_info": {"stores.lacks": "warnings"},

@@ -16,7 +16,7 @@ from .settings import Json
 
 
 def record_proof(part: RunningPart, _step: Step, outcome: Json) -> None:
-    """Record the result of the action _vault_proof. Raises DrillError unless the data is back."""
+    """Record the result of sandbox.proof.prove_kit. Raises DrillError unless the data is back."""
     checks, source = {check["id"]: check for check in outcome["proof"]["checks"]}, outcome["source"]
     lines = {name: "{title}: {result}. {detail}".format(**check) for name, check in checks.items()}
     results = {name: check["result"] for name, check in checks.items()}

@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ansible.utils.display import Display
@@ -55,7 +55,7 @@ def create_login(task: Task, connection: Private[Options], options: Private[Opti
 
 
 @on_controller
-def find_kit_login(task: Task, vault: Private[Options], previous: Private[list[Options]]) -> Result:
+def find_kit_login(task: Task, vault: Private[Options], previous: Private[list[Mapping[str, Any]]]) -> Result:
     """Return the ``position`` of the earlier login that a restored cluster accepts, if it refuses that of `vault`.
 
     The result has no secret.

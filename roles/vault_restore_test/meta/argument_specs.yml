@@ -19,7 +19,7 @@ argument_specs:
       vault_restore_test_node:
         description:
           - Options of the restored node, such as C(vault_binary), C(seal_options), C(seal_credentials), C(restored_role_id) and C(allowed_hosts).
-          - M(custodes.security_dr.vault_secrets_compare) describes all of them. Key shares are refused.
+          - C(docs/reference/backup-rules.md) describes all of them. Key shares are refused.
         type: dict
         default: {}
       vault_restore_test_canaries:
