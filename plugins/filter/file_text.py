@@ -31,10 +31,26 @@ _value:
   type: str
 """
 
+import json
 from collections.abc import Callable
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.text_files import repair_text
+from ansible.errors import AnsibleFilterError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.text_files import decode_text
+
+
+def file_text(text: str) -> str:
+    """Decode the bytes that the lookup has read."""
+    data = text.encode(errors="surrogateescape")
+    if json.detect_encoding(data) == "utf-8" and "\0" not in text and "\ufeff" not in text:
+        return text
+    # The lookup strips a final line break, which is half of a character in big-endian UTF-16.
+    if len(data) % 2 and data.endswith(b"\0"):
+        data = data[:-1]
+    try:
+        return decode_text(data)
+    except ValueError as error:
+        raise AnsibleFilterError(f"Cannot decode the file of this lookup: {error}. Save it as UTF-8.") from None
 
 
 class FilterModule:
@@ -42,4 +58,4 @@ class FilterModule:
 
     def filters(self) -> dict[str, Callable[..., Any]]:
         """Return the filter by its name."""
-        return {"file_text": repair_text}
+        return {"file_text": file_text}

@@ -266,14 +266,17 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
 
     def _normalize_options(self, vault: bool) -> None:
         """Bring pasted secrets, key shares and addresses into their plain form."""
-        self.params.update(clean_secrets(self.params))
+        try:
+            self.params.update(clean_secrets(self.params))
+        except CustodesError as error:
+            self._refused = str(error)
         for name in _VAULT_ADDRESSES if vault else ():
             if isinstance(value := self.params.get(name), str):
                 self.params[name] = normalize_address(value)
             elif isinstance(value, list):
                 self.params[name] = [normalize_address(item) if isinstance(item, str) else item for item in value]
         # Ansible masks only the values as the task set them.
-        self.no_log_values.update(list_values([*map(clean_secret, self.no_log_values)]))
+        self.no_log_values.update(list_values([clean_secret(one) for one in self.no_log_values if "\0" not in one]))
         if isinstance(shares := self.params.get("key_shares"), list):
             self.no_log_values.update(list_values(shares := find_key_shares(shares)))
             # An invalid share keeps its position for `check_key_shares`.

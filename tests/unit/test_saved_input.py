@@ -12,6 +12,8 @@ from pathlib import Path
 import pytest
 from ansible.module_utils.testing import patch_module_args
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
+from ansible_collections.custodes.security_dr.plugins.filter.file_text import file_text
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import certificates
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.net import tls, transport
@@ -21,6 +23,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.services.conf
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import auth
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import parse_key_shares
 from lab.pki import Authority
 from unit.vault.recovery.test_settings import read
 
@@ -40,8 +43,24 @@ def test_token_file(save, tmp_path):
     assert auth.find_token({"token_path": str(tmp_path), "token_file": "token"}, {}) == "hvs.token"
 
 
+def look_up(data):
+    """Only a UTF-16 file needs the filter."""
+    text = data.decode(errors="surrogateescape")
+    return file_text(text) if b"\0" in data else text
+
+
+def test_utf_16_without_the_filter_is_refused(capsys):
+    text = ("ab" * 33).encode("utf-16-le").decode()
+    for read_value in (lambda: read(auth={"password": text}), lambda: parse_key_shares(text)):
+        with pytest.raises(CustodesError, match="add the filter"):
+            read_value()
+    with patch_module_args({"password": text}), pytest.raises(SystemExit):
+        SecurityDrModule({})
+    assert "Cannot use the password: it has a NUL character" in capsys.readouterr().out
+
+
 def test_secrets_from_the_file_lookup(save):
-    token, password = (save(text).decode(errors="surrogateescape") for text in ("hvs.token \n", " pass word \n"))
+    token, password = (look_up(save(text)) for text in ("hvs.token \n", " pass word \n"))
     assert auth.find_token({"token": token.rstrip()}, {}) == auth.find_token({}, {"VAULT_TOKEN": token}) == "hvs.token"
     settings = read(auth={"secret_id": token, "password": password}, target_token=token)
     assert (settings.auth, settings.target_token) == (

@@ -5,47 +5,35 @@
 
 from __future__ import annotations
 
+import json
 import re
 
-# Without a BOM, UTF-16 is recognized by two ASCII characters at the start. UTF-8 text has no NUL there.
-_ENCODINGS = (
-    (rb"\xff\xfe\0\0", "utf-32-le"),
-    (rb"\0\0\xfe\xff", "utf-32-be"),
-    (rb"\xff\xfe|(?:[\t-~]\0){2}", "utf-16-le"),
-    (rb"\xfe\xff|(?:\0[\t-~]){2}", "utf-16-be"),
-)
+UTF_16_ADVICE = "If it comes from a UTF-16 file, add the filter custodes.security_dr.file_text to the lookup."
+"""For a value with a NUL. Ansible's file lookup reads every file as UTF-8."""
 
+_NOT_TEXT = "it is not text in UTF-8 or UTF-16"
 _PADDING = " \t\n\v\f\r\x85\xa0\u2028\u2029\u202f\u205f\u2060\u3000\ufeff" + "".join(map(chr, range(0x2000, 0x2010)))
 _QUOTE_PAIRS = ('""', "''", "\u201c\u201d", "\u2018\u2019", "\u201e\u201c")
 
 
-def detect_encoding(data: bytes) -> str:
-    """Return the name of the codec for a file. Its first four bytes are enough. The codec keeps a BOM."""
-    return next((name for start, name in _ENCODINGS if re.match(start, data)), "utf-8")
-
-
-def decode_text(data: bytes, errors: str = "replace") -> str:
-    """Return the text of a file without BOMs, and with LF line ends.
+def decode_text(data: bytes, errors: str = "strict") -> str:
+    """Return the text of a file in UTF-8 or UTF-16, without BOMs and with LF line ends.
 
     Args:
-        errors: as for `bytes.decode`. With ``strict``, the function raises UnicodeDecodeError.
+        errors: ``replace`` suits a format that has its own checks, such as PEM, whose comments can be in any encoding.
+
+    Raises:
+        ValueError: the data is not such text. The message is a clause that quotes nothing. The caller names the file.
     """
-    return normalize_text(data.decode(detect_encoding(data), errors))
-
-
-def normalize_text(text: str) -> str:
-    """Return a text with LF line ends and without BOMs. Concatenated files have a BOM at the start of later lines."""
-    # A file that was converted twice has CR CR LF.
-    text = text.replace("\r\r\n", "\n").replace("\r\n", "\n").replace("\r", "\n")
-    return text.lstrip("\ufeff").replace("\n\ufeff", "\n")
-
-
-def repair_text(text: str) -> str:
-    """Decode a file that was read as plain UTF-8, as Ansible's file lookup does. Other text stays unchanged."""
-    if "\0" in text:
-        # The lookup strips a final line break, which is half of a character in big-endian UTF-16.
-        return decode_text(text.encode(errors="surrogateescape")).rstrip("\ufffd")
-    return normalize_text(text) if "\ufeff" in text else text
+    try:
+        text = data.decode(json.detect_encoding(data), errors)
+    except UnicodeDecodeError:
+        raise ValueError(_NOT_TEXT) from None
+    # A file with two encodings may decode without an error, but then it has NULs.
+    if errors == "strict" and "\0" in text:
+        raise ValueError(_NOT_TEXT)
+    # A file that was converted twice has CR CR LF. Joined files have a BOM at the start of a line.
+    return re.sub(r"\r\r\n|\r\n?", "\n", text).replace("\n\ufeff", "\n")
 
 
 def decode_certificates(data: bytes) -> str:
@@ -54,7 +42,7 @@ def decode_certificates(data: bytes) -> str:
         import ssl  # noqa: PLC0415 - most runs of the agent do not need it
 
         return ssl.DER_cert_to_PEM_cert(data)
-    return re.sub(r"(?m)^[ \t]+", "", decode_text(data).encode("ascii", "ignore").decode())
+    return re.sub(r"(?m)^[ \t]+", "", decode_text(data, "replace").encode("ascii", "ignore").decode())
 
 
 def select_certificates(text: str) -> str:
@@ -65,7 +53,7 @@ def select_certificates(text: str) -> str:
 
 def trim_pasted(text: str) -> str:
     """Return a name or an address without the blanks, zero-width characters and quotes that a copy brings along."""
-    value = repair_text(text).strip(_PADDING)
+    value = text.strip(_PADDING)
     if len(value) > 1 and value[0] + value[-1] in _QUOTE_PAIRS:
         return value[1:-1].strip(_PADDING)
     return value

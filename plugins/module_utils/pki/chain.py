@@ -229,7 +229,7 @@ class Bundle:
         self.source = source
         self.roots: dict[str, crypto.X509] = {}
         # OpenSSL parses the roots, because distributions ship roots that cryptography rejects.
-        for block in _PEM.findall(decode_text(pem).encode()):
+        for block in _PEM.findall(decode_text(pem, "replace").encode()):
             with suppress(crypto.Error):
                 root = crypto.load_certificate(crypto.FILETYPE_PEM, block)
                 self.roots[root.digest("sha256").decode().replace(":", "").lower()] = root

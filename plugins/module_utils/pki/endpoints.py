@@ -219,7 +219,7 @@ def _verify_chain(name: str, chain: Sequence[Any], bundle: Bundle, host: Optiona
 
 def _verify_file(path: str, bundle: Bundle) -> EndpointResult:
     try:
-        chain = parse_certificates(decode_text(read_regular(path, MAX_BYTES)).encode(), path)
+        chain = parse_certificates(decode_text(read_regular(path, MAX_BYTES), "replace").encode(), path)
     except OSError as error:
         return EndpointResult(path, None, f"{path} cannot be read: {error.strerror}.")
     except TlsError as error:

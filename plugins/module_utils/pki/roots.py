@@ -21,7 +21,7 @@ from typing import Any, NamedTuple, Optional
 
 from ..base.errors import TlsError
 from ..base.renamed import RESULTS
-from ..base.text_files import repair_text
+from ..base.text_files import UTF_16_ADVICE
 
 _PEM = re.compile(rb"-----BEGIN CERTIFICATE-----\s(.*?)-----END CERTIFICATE-----", re.DOTALL)
 _END = b"-----END CERTIFICATE-----"
@@ -97,7 +97,9 @@ def parse_roots(entries: Sequence[Mapping[str, Any]], now: datetime) -> list[Roo
 def _parse_root(name: str, content: str, present: bool, now: datetime) -> Root:
     if not _NAME.fullmatch(name):
         raise TlsError(f"{name!r:.120} is not a valid root name. Use letters, digits, '.', '_' and '-'.")
-    pem = repair_text(content).encode()
+    if "\0" in content:
+        raise TlsError(f"The content of {name} has a NUL character. {UTF_16_ADVICE}")
+    pem = content.encode()
     if b"PRIVATE KEY-----" in pem:
         raise TlsError(
             f"The content of {name} includes a private key. Provide only the certificate, and keep the key secret."

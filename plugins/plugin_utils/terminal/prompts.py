@@ -61,7 +61,8 @@ def read_answer(prompt: str, *, is_secret: bool) -> str:
     if not _may_ask():
         raise AnsiblePromptNoninteractive("Prompts are turned off.")
     with ASKING:
-        return decode_text(Display().prompt_until(prompt, private=is_secret, complete_input=FinalLineBreak()))
+        answer = Display().prompt_until(prompt, private=is_secret, complete_input=FinalLineBreak())
+    return decode_text(answer, "replace")
 
 
 def ask(question: str, is_secret: bool) -> str | None:

@@ -126,7 +126,7 @@ def write_json(
     """Replace `dest` with this JSON object. Raises FileError, also if `read_json` would reject the content."""
     data = (json.dumps(value, indent=indent, sort_keys=True) + "\n").encode()
     try:
-        load_json(decode_text(data, "strict"), surrogates=True)
+        load_json(data.decode(), surrogates=True)
     except ValueError as error:
         raise FileError(f"Cannot write {dest}: the new content is invalid: {error}. The file is unchanged.") from error
     with new_file(dest) as file:
@@ -247,10 +247,9 @@ def read_secret(path: Name) -> str:
     with os.fdopen(open_input(path, allow_inherited=True), "rb") as file:
         data = read_at_most(file, MAX_SECRET_BYTES)
     try:
-        return decode_text(data, "strict").strip()
-    except UnicodeDecodeError:
-        # The original error quotes a byte of the secret.
-        raise OSError(0, "it is not text") from None
+        return decode_text(data).strip()
+    except ValueError as error:
+        raise OSError(0, str(error)) from None
 
 
 def read_regular(path: Name, max_bytes: int) -> bytes:
@@ -311,7 +310,7 @@ def read_json(path: Name, max_bytes: int = MAX_BYTES, unique: bool = False) -> d
 def parse_json(data: bytes, source: Name, unique: bool = False) -> dict[str, Any]:
     """Parse a JSON object. Raises FileError with a message that names `source`."""
     try:
-        value = load_json(decode_text(data, "strict"), surrogates=True, unique=unique)
+        value = load_json(decode_text(data), surrogates=True, unique=unique)
     except ValueError as error:
         raise damaged_file_error(source, str(error)) from error
     if not isinstance(value, dict):

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import re
 from collections.abc import Iterable, Iterator
@@ -12,7 +13,6 @@ from contextlib import suppress
 
 from ..disk.files import read_regular
 from ..text import escape_line
-from ..text_files import detect_encoding
 from ..untrusted import MAX_BYTES
 
 _IGNORED = r"\..*|(?:group|host)_vars|vars_plugins|.*(?:~|\.(?:pyc|pyo|swp|bak|rpm|md|txt|rst|orig|cfg|retry))"
@@ -58,8 +58,8 @@ def _select(names: Iterable[str]) -> list[str]:
 
 
 def _find_problem(data: bytes) -> str | None:
-    encoding = detect_encoding(data)
-    if encoding != "utf-8":
+    encoding = json.detect_encoding(data)
+    if not encoding.startswith("utf-8"):
         return f"the file is in {encoding[:6].upper()}. Save it as UTF-8 without a byte order mark (BOM)."
     lines = re.split(r"\r\n?|\n", data.decode(errors="replace"))
     is_yaml = _is_yaml(lines)

@@ -70,7 +70,7 @@ def read_expiry_dates(data: bytes) -> list[datetime]:
 
     Raises ValueError if the data contains no certificate, or a damaged one.
     """
-    pem = decode_text(data).encode()
+    pem = decode_text(data, "replace").encode()
     header_count = len(_BEGIN.findall(pem))
     if not header_count:
         return [read_not_after(data)]

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import base64
+import json
 import os
 import re
 import stat
@@ -15,7 +16,7 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from itertools import islice
 
-from ...base.text_files import decode_text, detect_encoding
+from ...base.text_files import decode_text
 from .found import CERTIFICATE, CRL, File, to_pem
 
 MAX_DEPTH, MAX_ENTRIES, MAX_SECONDS = 8, 100_000, 30
@@ -64,10 +65,11 @@ def describe(path: str, data: bytes) -> File | None:
     if data.startswith(_JAVA_KEYSTORES):
         entries = [(match.end(), int.from_bytes(match[1], "big")) for match in _KEYSTORE_ENTRY.finditer(data)]
         return File(path, [to_pem(data[start : start + size]) for start, size in entries])
-    is_utf8 = detect_encoding(data) == "utf-8"
-    if is_utf8 and b"-----BEGIN " not in data:
+    is_utf8 = b"-----BEGIN " in data
+    if not is_utf8 and not json.detect_encoding(data).startswith(("utf-16", "utf-32")):
         return None
-    text = decode_text(data)
+    # A binary file can contain PEM, and its first NULs would make it look like UTF-16.
+    text = decode_text(data.replace(b"\0", b"?") if is_utf8 else data, "replace")
     # In JSON, a line break has two characters.
     blocks = list(dict.fromkeys(map(normalize_block, BLOCK.finditer(text.replace("\\n", "\n")))))
     certificates = [block for block in blocks if block.startswith(f"-----BEGIN {CERTIFICATE}")]

@@ -12,6 +12,7 @@ import bz2
 import codecs
 import glob
 import gzip
+import json
 import lzma
 import os
 import re
@@ -22,7 +23,6 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, Optional
 
 from ...base.disk.input_files import open_input
-from ...base.text_files import detect_encoding
 from ...base.untrusted import DataError, read_object_at
 from .entries import Record, clean_text, is_docker_record, read_message
 
@@ -101,7 +101,9 @@ class _Reader:
             elif start.startswith(b"__CURSOR="):
                 yield from _join_parts(_read_journal_export(file))
             else:
-                lines = _split_lines(self._decode(file, name, detect_encoding(start)), name, self._report)
+                # The NULs that copytruncate leaves at the start are not UTF-32.
+                encoding = "utf-8" if start.startswith(b"\0\0") else json.detect_encoding(start).removesuffix("-sig")
+                lines = _split_lines(self._decode(file, name, encoding), name, self._report)
                 yield from _join_parts(_read_records(_join_indented(lines)))
         except (*_READ_ERRORS, ValueError) as error:
             self._report(f"Cannot read {name} to its end: {getattr(error, 'strerror', None) or error}.")

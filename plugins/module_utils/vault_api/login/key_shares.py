@@ -16,7 +16,7 @@ from itertools import combinations, islice
 from typing import Optional
 
 from ...base.errors import Code, CustodesError, VaultConfigError
-from ...base.text_files import repair_text
+from ...base.text_files import UTF_16_ADVICE
 
 SHARES_REFUSED = "key_shares_refused"
 """The field of a failed result if a server has refused the key shares."""
@@ -37,7 +37,7 @@ _WORD = re.compile(rf"""({_LABEL})|[^\s,;"'`\u2018\u2019\u201c\u201d\[\]{{}}]+""
 def find_key_shares(value: object) -> list[str]:
     """Return all shares in a string, a list or a dictionary, in their order. Invalid and repeated shares stay."""
     items = value if isinstance(value, (list, tuple)) else [value or ""]
-    original = "\n".join(repair_text(str(item)) for item in items).strip()
+    original = "\n".join(map(str, items)).strip()
     text, other_values = _OTHER_VALUE.subn(" ", _NOISE.sub("", original))
     words = list(_WORD.finditer(text))
     has_prose = other_values or _FIELD.search(text) or any(word[1] for word in words)
@@ -61,11 +61,13 @@ def drop_repeated(shares: Iterable[str]) -> list[str]:
 
 def describe_invalid(shares: Iterable[str], source: str) -> Optional[str]:
     """Return a message with the positions of the invalid shares in the variable `source`, or None. It has no share."""
-    positions = [str(number) for number, share in enumerate(shares, 1) if not _decode(share)]
-    if not positions:
+    invalid = {str(number): share for number, share in enumerate(shares, 1) if not _decode(share)}
+    if not invalid:
         return None
+    if any("\0" in share for share in invalid.values()):
+        return f"{source} has a NUL character. {UTF_16_ADVICE}"
     return (
-        f"In {source}, the key share at position {', '.join(positions)} is neither base64 (44 characters) nor hex (64 "
+        f"In {source}, the key share at position {', '.join(invalid)} is neither base64 (44 characters) nor hex (64 "
         "or 66 characters). Copy the whole share again. If it is encrypted with PGP, decrypt it first."
     )
 

@@ -11,6 +11,7 @@ from unittest.mock import Mock
 import pytest
 import yaml
 from ansible.module_utils.testing import patch_module_args
+from ansible_collections.custodes.security_dr.plugins.filter.file_text import file_text
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError, VaultConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import (
     collect_shares,
@@ -55,7 +56,7 @@ FORMS = {
     "text as words": TEXT.split(),
     "colors": "".join(f"\x1b[0m{line}\x1b[0m\r\n" for line in TEXT.splitlines()),
     "bom": f"\ufeff{A} {B} {C}",
-    "utf-16 through the file lookup": TEXT.encode("utf-16").decode(errors="surrogateescape"),
+    "utf-16 through the file lookup": file_text(TEXT.encode("utf-16").decode(errors="surrogateescape")),
     "json": json.dumps(INIT, indent=2),
     "json split by Ansible": json.dumps(INIT, separators=(",", ":")).split(","),
     "json of the api": json.dumps({"root_token": TOKEN, "keys_base64": SHARES, "keys": INIT["unseal_keys_hex"]}),
