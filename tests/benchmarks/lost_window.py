@@ -52,7 +52,7 @@ def measure() -> Iterator[Row]:
                 "overlap": 0,
                 "directory": f"{directory}/out",
             }
-            result = run_module(directory, "vault_lost_window_review", {**login, **options, "sources": [source]})
+            result = run_module(directory, "vault.lost_window.tasks.review", {**login, **options, "sources": [source]})
             return result, json.loads(Path(directory, "out/lost-window.json").read_text())
 
         offset, role = afternoon.log.stat().st_size, afternoon.origin.seed.recovery

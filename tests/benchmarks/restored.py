@@ -26,13 +26,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects
 from benchmarks._measure import BenchmarkError, Row, Run, main, note, ratio, run
 from lab import Lab
 from lab.disasters import store_escrow
+from lab.functions import build_command
 from lab.pki import write_private
 from lab.playbook import Playbook, make_origin, take_snapshot
 from lab.processes import free_port
 from lab.restored import create_login, node_options
 from lab.seed import fill
 from lab.vault import VaultCluster
-from tools.checkout import get_import_name
 
 RUNS = 3
 SCRIPT = """
@@ -69,10 +69,10 @@ def send(cluster: VaultCluster, method: str, paths: list[str], threads: int = TH
 
 
 def run_module(directory: Path, name: str, options: dict[str, Any]) -> Run:
-    """Run a module without Ansible."""
+    """Run a function behind the door without Ansible."""
     file = directory / f"{time.time_ns()}.json"
     write_private(file, json.dumps({"ANSIBLE_MODULE_ARGS": options}).encode())
-    return run([sys.executable, "-m", get_import_name(name), str(file)], name=name, timeout=3600)
+    return run(build_command(name, file), name=name, timeout=3600)
 
 
 def rescue(directory: Path, variables: dict[str, Any]) -> Run:
@@ -106,8 +106,10 @@ def measure_secrets(lab: Lab, count: int) -> Iterator[Row]:
     send(cluster, "POST", [f"secret/data/{name}" for name in names], 32)
     take_snapshot(cluster, directory / "store")
     options = {**live, **node, "stores": [store], "directory": str(directory / "out"), "max_requests_per_second": 0}
-    ours = run_module(directory, "vault_secrets_compare", {**options, "paths": ["secret/"]})
-    restore = run_module(directory, "vault_secrets_compare", {**options, "paths": ["secret/dr/canary"]})
+    ours = run_module(directory, "vault.sandbox_operations.compare_with_cluster", {**options, "paths": ["secret/"]})
+    restore = run_module(
+        directory, "vault.sandbox_operations.compare_with_cluster", {**options, "paths": ["secret/dr/canary"]}
+    )
     # The first pass stands for the restored node, which has the same data and an empty cache.
     cluster.restart()
     started = time.monotonic()
@@ -164,7 +166,7 @@ def measure_restore(lab: Lab, mib: int) -> Iterator[Row]:
         yield ratio(f"one secret into a file with {way} vs that restore test", pairs, limit)
     yield Row("the same, peak memory of the largest process", max(ours.peak_mib for ours, _test in pairs), "MiB", 100)
     result = run_module(
-        directory, "vault_snapshot_diff_info", {"stores": stores, "work_directory": str(directory / "w")}
+        directory, "vault.sandbox_operations.diff_snapshots", {"stores": stores, "work_directory": str(directory / "w")}
     )
     yield Row(f"diff of two snapshots of {mib} MiB, with their download and verification", result.seconds, "s")
     yield Row("the same, peak memory", result.peak_mib, "MiB")

@@ -18,7 +18,7 @@ import sys
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import chdir, contextmanager, redirect_stdout, suppress
 from dataclasses import dataclass, field
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
 from typing import Any, NamedTuple
 from unittest import mock
@@ -26,6 +26,7 @@ from unittest import mock
 import ansible_collections.custodes.security_dr as collection
 import yaml
 from ansible.module_utils.testing import patch_module_args
+from ansible_collections.custodes.security_dr.plugins.module_utils.door import host
 from lab.pki import write_private
 from tools.checkout import get_import_name
 
@@ -95,9 +96,13 @@ class Ansible:
                 name = task_spec.module.removeprefix(f"{_COLLECTION}.")
                 module_args = {**(defaults if name in _load_vault_module_names() else {}), **task_spec.options}
                 keywords = {f"_ansible_{keyword}": task_spec.keywords[keyword] for keyword in ("check_mode", "no_log")}
+                if function := module_args.pop("on_host", None):
+                    main = partial(host.run, host.load(function))
+                else:
+                    main = importlib.import_module(get_import_name(name)).main
                 stdout = io.StringIO()
                 with patch_module_args({**module_args, **keywords}), redirect_stdout(stdout), suppress(SystemExit):
-                    importlib.import_module(get_import_name(name)).main()
+                    main()
                 result = {"changed": False, **json.loads(stdout.getvalue())}
                 # ansible-core 2.22 sends the no_log values to the controller, which masks them and removes this key.
                 result.pop("_ansible_new_secrets", None)

@@ -10,7 +10,6 @@ import os
 import shutil
 import signal
 import subprocess
-import sys
 from collections.abc import Iterator
 from dataclasses import replace
 from datetime import datetime, timezone
@@ -22,6 +21,7 @@ from integration.preflight_refusal import preflight_refusal
 from integration.run_ansible import Ansible, task
 from lab import Lab
 from lab.binaries import vault_binary
+from lab.functions import build_command
 from lab.pki import write_private
 from lab.playbook import Finished, Origin, Playbook, make_origin, take_snapshot
 from lab.processes import free_port, wait_for
@@ -30,6 +30,8 @@ from lab.vault import audit_stanza
 
 AUDIT_HCL = 'audit "file" "main" { description = "lab", options { file_path = "%s/audit.log" } }'
 SECRET_KEY = "lab-secret-key"
+
+ESCROW = "vault.sandbox_operations.create_escrow"
 
 
 class Escrowed(NamedTuple):
@@ -126,7 +128,8 @@ def test_a_host_that_reaches_a_database_is_refused(lab: Lab, options: dict[str, 
     results = ansible.run(
         [
             task(
-                "vault_escrow_snapshot",
+                "_call",
+                on_host=ESCROW,
                 check=check,
                 **options,
                 must_not_reach=[f"127.0.0.1:{free_port()}", reachable_address],
@@ -153,7 +156,7 @@ def test_without_a_sandbox_no_copy_starts(origin, options, tmp_path):
 
 
 def test_a_missing_canary_creates_no_escrow_snapshot(options: dict[str, Any], ansible: Ansible) -> None:
-    result = ansible.one("vault_escrow_snapshot", **{**options, "canaries": ["secret/nowhere"]})
+    result = ansible.one("_call", on_host=ESCROW, **{**options, "canaries": ["secret/nowhere"]})
     assert "not every canary is readable: The secret secret/nowhere does not exist at" in result["msg"]
     assert_nothing_left(options)
 
@@ -162,8 +165,7 @@ def kill_the_module(options: dict[str, Any], number: signal.Signals) -> None:
     """Start the module, and send the signal to it while an ephemeral node runs."""
     arguments = Path(options["work_directory"]).with_name("arguments.json")
     write_private(arguments, json.dumps({"ANSIBLE_MODULE_ARGS": options}).encode())
-    name = "ansible_collections.custodes.security_dr.plugins.modules.internal.vault_escrow_snapshot"
-    with subprocess.Popen([sys.executable, "-m", name, arguments], stdout=subprocess.DEVNULL) as module:
+    with subprocess.Popen(build_command(ESCROW, arguments), stdout=subprocess.DEVNULL) as module:
         # Until its server runs, bubblewrap does not end with a killed parent.
         work = Path(options["work_directory"])
         wait_for("an ephemeral node has started", lambda: any(map(_read, work.glob("*/*/server.log"))), 120)
@@ -182,7 +184,7 @@ def test_a_run_with_too_few_key_shares_creates_nothing_and_removes_the_data_of_a
     kill_the_module(options, signal.SIGKILL)
     wait_for("the node has ended with the module", lambda: not find_vault_pids(options["work_directory"]))
     assert len(list(Path(options["work_directory"]).iterdir())) == 1
-    result = ansible.one("vault_escrow_snapshot", **{**options, "key_shares": list(origin.keys[:1])})
+    result = ansible.one("_call", on_host=ESCROW, **{**options, "key_shares": list(origin.keys[:1])})
     assert result["msg"].startswith("Migrate the seal to Shamir: 1 key shares were given, but 2 are needed.")
     assert_nothing_left(options)
 
@@ -230,7 +232,7 @@ def test_the_escrow_snapshot_has_the_name_and_time_of_its_source(origin: Origin,
 
 def test_a_second_run_verifies_the_escrow_snapshot_and_changes_nothing(escrowed: Escrowed, ansible: Ansible) -> None:
     options = escrowed.options
-    check_run, rerun = ansible.run([task("vault_escrow_snapshot", check=check, **options) for check in (True, False)])
+    check_run, rerun = ansible.run([task("_call", on_host=ESCROW, check=check, **options) for check in (True, False)])
     assert [check_run["changed"], rerun["changed"], rerun["name"]] == [False, False, escrowed.snapshot.name]
     assert [canary["path"] for canary in rerun["canaries"]] == options["canaries"]
 
@@ -238,7 +240,7 @@ def test_a_second_run_verifies_the_escrow_snapshot_and_changes_nothing(escrowed:
 @pytest.mark.openbao
 def test_the_audit_stanzas_are_required_and_kept(escrowed: Escrowed, ansible: Ansible) -> None:
     assert read_manifest(escrowed.snapshot)["audit_stanzas"] == ['audit "file" "main"']
-    refusal = ansible.one("vault_escrow_snapshot", **{**escrowed.options, "extra_config": ""})
+    refusal = ansible.one("_call", on_host=ESCROW, **{**escrowed.options, "extra_config": ""})
     assert "OpenBao would remove the audit devices" in refusal["msg"]
 
 

@@ -31,7 +31,8 @@ def test_transit_cluster_must_be_available_before_the_recovery(ansible: Ansible,
         }
         origin = make_origin(lab, nodes=1, database=False, seal={"transit": {**options, "token": transit.root_token}})
         escrow = ansible.one(
-            "vault_escrow_snapshot",
+            "_call",
+            on_host="vault.sandbox_operations.create_escrow",
             snapshot=str(origin.snapshot),
             key_shares=list(origin.keys),
             seal_type="transit",

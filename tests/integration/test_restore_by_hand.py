@@ -144,7 +144,8 @@ def test_an_escrow_snapshot_comes_back_without_the_seal(lab, ansible, shell, sto
     source.parent.mkdir()
     (shell.home / "vault.snap").rename(source)
     escrow = task(
-        "vault_escrow_snapshot",
+        "_call",
+        on_host="vault.sandbox_operations.create_escrow",
         snapshot=str(source),
         key_shares=lost.shares,
         seal_type=lost.seal_type,

@@ -182,11 +182,10 @@ def test_recovery_key_shares_do_not_unseal(lab: Lab, origin: Origin, tmp_path: P
         restore(origin.snapshots, **options, key_shares=origin.keys).__enter__()
 
 
-@pytest.mark.parametrize("claim", [{}, {"isolation_ensured_by": "a firewall"}], ids=["plain", "with a claim"])
 def test_without_namespaces_the_node_is_refused(
-    lab: Lab, origin: Origin, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, claim: dict[str, str]
+    lab: Lab, origin: Origin, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    options = {**node_options(lab, origin.cluster, tmp_path / "work"), "key_shares": origin.keys, **claim}
+    options = {**node_options(lab, origin.cluster, tmp_path / "work"), "key_shares": origin.keys}
     (tmp_path / "unshare").write_text("#!/bin/sh\necho 'unshare failed: Operation not permitted' >&2; exit 1\n")
     (tmp_path / "unshare").chmod(0o700)
     monkeypatch.setenv("PATH", str(tmp_path), prepend=os.pathsep)

@@ -47,6 +47,8 @@ ROLES: dict[str, dict[str, Any]] = {
     "pki/roles/web": {"allowed_domains": ["example.com"]},
     "pki/roles/bare": {"key_usage": []},
 }
+RESTORE = "vault.sandbox_operations.restore_to_cluster"
+DIFF = "vault.sandbox_operations.diff_snapshots"
 
 
 class Incident(NamedTuple):
@@ -245,10 +247,10 @@ def test_a_repeated_restore_writes_nothing(incident: Incident, ansible: Ansible)
         "confirm_grants": [APP, "sys/policies/acl/overwritten"],
         "copy_password": VALUES["password"],
     }
-    assert "is not '" in ansible.one("vault_secrets_restore", **options, confirm=f"{count + 1} single")["msg"]
-    stale = ansible.one("vault_secrets_restore", **{**options, "comparison_id": "0"}, confirm=f"{count} single")
+    assert "is not '" in ansible.one("_call", on_host=RESTORE, **options, confirm=f"{count + 1} single")["msg"]
+    stale = ansible.one("_call", on_host=RESTORE, **{**options, "comparison_id": "0"}, confirm=f"{count} single")
     assert "Another run has replaced the comparison" in stale["msg"]
-    result = ansible.one("vault_secrets_restore", **options, confirm=f"{count} single")
+    result = ansible.one("_call", on_host=RESTORE, **options, confirm=f"{count} single")
     assert [one["path"] for one in result["objects"] if one["result"] != "already restored"] == ["secret/pay/full;x"]
     assert dump(incident.origin) == incident.states[-1]
 
@@ -264,7 +266,7 @@ def test_the_login_of_the_restored_node_fails_on_the_live_cluster(incident: Inci
 def test_the_storage_diff_names_the_changes_without_a_key(incident: Incident, ansible: Ansible, tmp_path: Path) -> None:
     take_snapshot(incident.origin.cluster, tmp_path)
     stores = [{"type": "filesystem", "path": str(path)} for path in (incident.directory / "store", tmp_path)]
-    result = ansible.one("vault_snapshot_diff_info", stores=stores, work_directory=str(tmp_path / "work"))
+    result = ansible.one("_call", on_host=DIFF, stores=stores, work_directory=str(tmp_path / "work"))
     found = {(one["kind"], one["path"].rpartition(")/")[2], one["status"]) for one in result["differences"]}
     assert {one for one in found if one[0] in ("policy", "secret")} == {
         ("policy", "backdoor", "added"),
@@ -298,7 +300,7 @@ def test_two_snapshots_are_compared_in_a_namespace(incident: Incident, ansible: 
     wait_for("the next snapshot has a later name", lambda: take_snapshot(cluster, tmp_path / "new").name != old.name)
     stores = [{"type": "filesystem", "path": str(tmp_path / name)} for name in ("old", "new")]
     options = {"stores": stores, "old": old.name, "depth": "objects", "namespace": "team", "paths": ["kv1/"]}
-    result = ansible.one("vault_snapshot_diff_info", **node, **options)
+    result = ansible.one("_call", on_host=DIFF, **node, **options)
     assert [(one["path"], one["status"]) for one in result["differences"]] == [("kv1/b", "changed"), ("kv1/d", "newer")]
 
 

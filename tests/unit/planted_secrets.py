@@ -40,7 +40,6 @@ _NO_WAITING = {"wait": 0, "retries": 0, "timeout": 0.01}
 # These modules require options that their argument specs do not mark as required.
 _ALSO_REQUIRED: dict[str, dict[str, Any]] = {
     "ca_issue_probe": {"role": "name"},
-    "vault_recovery_login": {"role": "name"},
     "fluent_bit_config": {
         "inputs": [{"type": "journal"}],
         "primary": {"type": "loki", "host": "127.0.0.1"},

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 import yaml
-from ansible_collections.custodes.security_dr.plugins.action.internal._vault_sandboxed import settle_diff
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths import operator_path
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox.operations import settle_diff
 from jinja2 import Environment, nodes
 from tools.checkout import find_plugins
 from unit.test_task_paths import ROOT, load_tasks, walk

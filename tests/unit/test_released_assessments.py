@@ -53,7 +53,6 @@ def test_the_assessment_of_vault_keeps_its_fields_and_disasters(commit):
 
 @each_commit
 def test_a_saved_assessment_of_vault_gives_a_whole_report(commit):
-    """A playbook can pass a saved assessment to vault_assessment_report."""
     old = load(commit, "vault-assessment.json")
     shown = as_words(report.build_report(old))
     texts = [one[field] for one in old["disasters"] for field in ("title", "why")]

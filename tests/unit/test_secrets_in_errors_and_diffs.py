@@ -139,7 +139,9 @@ def test_hides_a_rejected_header_that_is_not_in_the_options() -> None:
 
 def test_escrow_reports_an_invalid_store(capsys: pytest.CaptureFixture[str]) -> None:
     stores = [{**STORE, "endpoint_url": "https://user:Sesame@bad_host"}]
-    result = run("vault_escrow_snapshot", capsys, snapshot="/a", key_shares=["ab" * 33], stores=stores)
+    result = Runner(capsys, "vault.sandbox_operations.create_escrow")(
+        snapshot="/a", key_shares=["ab" * 33], stores=stores
+    )
     assert result["error_type"] == "StoreError"
     assert "Sesame" not in str(result)
 

@@ -14,8 +14,6 @@ from unit.test_skeleton import COLLECTION, MODULES, ROOT, fragments, tasks
 # These tasks need a login. The operator or the role sets it with module_defaults or with a dictionary of options.
 NEEDS_LOGIN = {
     "roles/vault_server/tasks/upgrade_snapshot.yml": {"vault_raft_snapshot"},
-    "playbooks/review_lost_window.yml": {"vault_lost_window_review", "vault_lost_window_repair"},
-    "playbooks/recover_vault_secrets.yml": {"vault_secrets_compare", "vault_secrets_restore"},
     "playbooks/snapshot_vault.yml": {"vault_raft_snapshot"},
     "playbooks/verify_drill_records.yml": {"drill_signature"},
     "roles/ca_rotation/tasks/probe.yml": {"ca_issue_probe"},
@@ -53,10 +51,8 @@ def test_only_tasks_that_need_a_login_can_send_an_ambient_token() -> None:
     modules = {f"{COLLECTION}.{path.stem}": path.stem for path in MODULES if "auth" in fragments(path)}
     found: dict[str, set[str]] = {}
     for file, task in list_tasks():
-        wrapped = task.get(f"{COLLECTION}._vault_sandboxed")
-        calls = {f"{COLLECTION}.{wrapped['module']}": wrapped["options"]} if wrapped else task
-        for name in modules.keys() & calls.keys():
-            if may_send_ambient_token(modules[name], calls[name]):
+        for name in modules.keys() & task.keys():
+            if may_send_ambient_token(modules[name], task[name]):
                 found.setdefault(file, set()).add(modules[name])
     assert found == NEEDS_LOGIN
 

@@ -19,12 +19,11 @@ from unit.modules.test_empty_options import MODULES, ROOT, get_argument_spec
 
 def test_each_module_with_key_shares_has_the_action():
     routes = yaml.safe_load((ROOT / "meta/runtime.yml").read_text())["plugin_routing"]["modules"]
-    # The second action extends the first one.
-    actions = ("._piped_options", ".vault_recovery_login")
-    routed = [name for name, route in routes.items() if route.get("action_plugin", "").endswith(actions)]
-    piped = {name.removeprefix("internal.") for name in routed}
+    piped = {name for name, route in routes.items() if route.get("action_plugin", "").endswith("._call")}
     # The option of vault_operator_init is a number.
-    assert piped == {name for name in MODULES if get_argument_spec(name).get("key_shares", {}).get("type") == "list"}
+    with_shares = {name for name in MODULES if get_argument_spec(name).get("key_shares", {}).get("type") == "list"}
+    assert with_shares
+    assert with_shares <= piped
 
 
 @pytest.mark.parametrize("state", ["removed", "without a writer"])

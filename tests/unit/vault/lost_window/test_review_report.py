@@ -7,7 +7,6 @@ import json
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.filter.lost_window_page import lost_window_page
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.outcome import judge
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window import kinds
@@ -16,6 +15,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_wi
     list_lines,
     list_risks,
 )
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox.reports import render_review
 from lab.reports import as_words, check_both
 
 RELEASED = Path(__file__).parents[3] / "released/38bdca7f/lost_window/lost-window.json"
@@ -48,7 +48,7 @@ def make_result(**fields):
 
 
 def check(result, *expected):
-    check_both(build_report(result), lost_window_page(result), *expected)
+    check_both(build_report(result), render_review(result), *expected)
 
 
 def test_a_released_record_without_entries_is_bad():
@@ -72,13 +72,13 @@ def test_a_repair_names_the_crls_and_has_no_command_for_finished_work():
     result = make_result(withdrawals=[make_withdrawal("a", "withdrawn again")]) | {"rebuilt_crls": ["pki/"]}
     report = build_report(result)
     assert "The CRL numbers of pki/ may be lower" in as_words(report)
-    assert "revoke-accessor" not in as_words(report) + lost_window_page(result)
+    assert "revoke-accessor" not in as_words(report) + render_review(result)
     assert judge(report).is_success
 
 
 def test_the_page_has_every_open_withdrawal():
     rows = [make_withdrawal(f"n{number}", "open") for number in range(300)]
-    assert rows[-1]["command"] in lost_window_page(make_result(withdrawals=rows))
+    assert rows[-1]["command"] in render_review(make_result(withdrawals=rows))
 
 
 def test_planned_access_is_open_unless_a_repair_follows():

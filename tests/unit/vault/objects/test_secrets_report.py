@@ -8,7 +8,6 @@ from dataclasses import asdict
 from unittest.mock import Mock
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.filter.comparison_page import comparison_page
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.markdown import render_markdown
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix, Note, OpenPoint
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.page import render_page
@@ -18,6 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects
     build_restore,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.secrets_write_back import Outcome
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox.reports import render_comparison
 from lab.reports import as_words, check_both
 
 POLICY = secrets_compare.Difference("sys/policies/acl/<app>", "policy", "missing", "deleted", "write", True)
@@ -43,7 +43,7 @@ def make_row(path, fix, result="restored", problem=""):
 
 def test_a_comparison_without_differences_is_good():
     result = make_comparison()
-    check_both(build_comparison(result), comparison_page(result), "green", ["Compared: 1 same.", "an unknown time"])
+    check_both(build_comparison(result), render_comparison(result), "green", ["Compared: 1 same.", "an unknown time"])
 
 
 def test_a_comparison_has_its_remarks():
@@ -51,7 +51,7 @@ def test_a_comparison_has_its_remarks():
     result = make_comparison(POLICY, remarks=[remark.to_dict() for remark in remarks])
     result["snapshot"] |= {"replay": {"recovered_to": "13:59"}}
     sentences = [POLICY.path, "MAY GRANT ACCESS", "not compared", "NOT FOUND", "until 13:59"]
-    check_both(build_comparison(result), comparison_page(result), "yellow", sentences)
+    check_both(build_comparison(result), render_comparison(result), "yellow", sentences)
 
 
 def test_what_no_restore_covers_is_open_unless_a_filter_has_left_it_out():
@@ -62,7 +62,7 @@ def test_what_no_restore_covers_is_open_unless_a_filter_has_left_it_out():
 def test_the_page_has_the_differences_that_the_screen_only_counts():
     result = make_comparison(*(POLICY._replace(path=f"secret/n{number}") for number in range(300)))
     assert "And 200 more" in as_words(build_comparison(result))
-    assert "secret/n299" in comparison_page(result)
+    assert "secret/n299" in render_comparison(result)
 
 
 def test_the_advice_for_30_objects_stands_once_with_each_command():
@@ -82,7 +82,7 @@ def test_the_page_after_a_restore_has_its_result_and_the_comparison():
     command = "vault write -f role/a/secret-id"
     rows = [make_row("role/a", Fix("Issue new ones:", command))]
     restore = {"objects": rows, "unconfirmed": ["role/b"], "untried": 0, "record_file": "r.jsonl"}
-    page = comparison_page(
+    page = render_comparison(
         make_comparison(POLICY, remarks=[Note("Keys were not compared.").to_dict()], restore=restore)
     )
     sentences = ["1 restored, 1 not confirmed", "Issue new ones:", "vault_secrets_confirm_grants"]

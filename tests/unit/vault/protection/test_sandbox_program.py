@@ -4,10 +4,10 @@
 """A controller without the cluster's own program leaves the sandbox to a host. The programs are simulated."""
 
 import shutil
-from unittest.mock import Mock
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.action.internal import _vault_sandbox
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox import place
+from unit.door.controller import build_task, run_task
 
 
 @pytest.mark.parametrize(
@@ -24,8 +24,6 @@ from ansible_collections.custodes.security_dr.plugins.action.internal import _va
 )
 def test_only_the_program_of_the_cluster_counts(monkeypatch, installed, node, controller, obstacle):
     monkeypatch.setattr(shutil, "which", lambda name, **_: f"/usr/bin/{name}" if name in installed else None)
-    monkeypatch.setattr(_vault_sandbox, "find_obstacle", lambda: "")
-    task = Mock(async_val=0, args={"step": "check"})
-    action = _vault_sandbox.ActionModule(task, Mock(), Mock(), Mock(), Mock(), Mock())
+    monkeypatch.setattr(place, "find_obstacle", lambda: "")
     variables = {"groups": {"vault": ["node"]}, "hostvars": {"localhost": controller, "node": node}}
-    assert action.run(task_vars=variables) == {"changed": False, "obstacle": obstacle}
+    assert run_task(build_task(variables), "sandbox.place.check_controller") == {"changed": False, "obstacle": obstacle}

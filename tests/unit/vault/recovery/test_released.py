@@ -343,9 +343,3 @@ def test_quorum_preflight_has_its_earlier_names(vault, capsys):
     nodes = [{"name": "a", "url": fake.URL}]
     result = Runner(capsys, "vault_quorum_preflight")(nodes=nodes, lost=["b"], begun=earlier_plan, serves=True)
     assert (result["action"], result["aside"], result["rejoin"], len(result["remarks"])) == ("rejoin", [], [], 1)
-
-
-def test_escrow_has_its_earlier_key(capsys, monkeypatch, tmp_path):
-    escrow = Runner(capsys, "vault_escrow_snapshot", stores=[{"type": "filesystem", "path": str(tmp_path)}])
-    monkeypatch.setattr(escrow.module, "run", lambda *_arguments, **_options: {"isolation_warning": "No address."})
-    assert escrow(snapshot="/a", key_shares=["ab" * 33])["not_checked"] == "No address."

@@ -6,7 +6,6 @@
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.action.internal._vault_sandboxed import settle_diff
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import StoreError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import Kind
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import opening
@@ -20,6 +19,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery.opti
     ActionModule,
     read_settings,
 )
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox.operations import settle_diff
 from lab import archives
 from unit.vault_api.fake import URL
 

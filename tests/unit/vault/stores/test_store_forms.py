@@ -5,10 +5,8 @@
 
 import argparse
 import io
-import json
 
 import pytest
-from ansible.module_utils.testing import patch_module_args
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import snapshot_tools
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.cli import COMMANDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import StoreError
@@ -19,9 +17,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.
     parse_store,
     parse_stores,
 )
-from ansible_collections.custodes.security_dr.plugins.modules.internal import vault_snapshot_diff_info
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery.options import read_settings
 from lab import archives
+from unit.modules.runner import Runner
 
 S3 = {"type": "s3", "bucket": "b-1", "prefix": "prod/eu"}
 GCS = {**S3, "type": "gcs"}
@@ -192,9 +190,7 @@ def test_diff_keeps_two_urls_with_the_same_name_apart(tmp_path, program, monkeyp
     monkeypatch.setattr(snapshot_tools.diff, "compare", compare)
     if program == "module":
         options = {"stores": [], "old": old, "new": new, "work_directory": str(tmp_path / "work")}
-        with patch_module_args(options), pytest.raises(SystemExit):
-            vault_snapshot_diff_info.main()
-        assert "msg" not in json.loads(capsys.readouterr().out)
+        assert "msg" not in Runner(capsys, "vault.sandbox_operations.diff_snapshots")(**options)
     else:
         options = argparse.Namespace(names=[old, new], store=[], config="", identity=None, dest=str(tmp_path))
         snapshot_tools._diff(snapshot_tools._open_stores(options, {}), options)
