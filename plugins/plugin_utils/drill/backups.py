@@ -11,7 +11,6 @@ from pathlib import Path
 
 from ansible.errors import AnsibleError
 
-from ...action.internal.vault_recovery_step import read_settings
 from ...module_utils.base.durations import parse_duration
 from ...module_utils.base.errors import CustodesError
 from ...module_utils.door.marks import Flat, Private, on_controller
@@ -22,6 +21,7 @@ from ...module_utils.report.model import OpenPoint
 from .. import run_state
 from ..door.task import Task
 from ..inputs.stores import stores as read_stores
+from ..recovery.options import read_settings
 from ..values import hide
 from .settings import read_drill_settings
 
