@@ -20,7 +20,6 @@ from typing import Any, Literal, cast
 from ansible.errors import AnsibleError, AnsibleFilterError
 from ansible.module_utils.basic import missing_required_lib
 
-from ...filter.site_state import site_state
 from ...filter.unit_documentation import unit_documentation
 from ...module_utils.base.errors import CustodesError, ProtectionError
 from ...module_utils.base.text import escape_line
@@ -78,6 +77,7 @@ from ..values import (
 from . import wheels
 from .agent_results import Registered
 from .pod_program import install_program
+from .site_state import SiteState, read_site_state
 
 Role = Literal["vault_snapshot", "vault_restore_test"]
 
@@ -206,7 +206,7 @@ class _Installation:
             job["snapshot"] = self._renderer.build_job(
                 granted.get("role_id") or _PLACEHOLDER,
                 granted.get("secret_id") or self._facts["credentials"].get(SECRET_ID) or _PLACEHOLDER,
-                checks_login=not plan.agent.has_own_login and not self._site_state["stopped"],
+                checks_login=not plan.agent.has_own_login and not self._site_state.stopped,
                 is_requested=plan.is_requested or any(one.get("changed") for one in grants),
             )
         return job
@@ -258,7 +258,7 @@ class _Installation:
         if HVAC_IMPORT_ERROR is not None:
             raise ProtectionError(missing_required_lib("hvac"))
         renderer, hostvars = self._renderer, self._task.variables["hostvars"]
-        active = self._site_state["active_hosts"] if self._site_state["stopped"] else ()
+        active = self._site_state.active_hosts if self._site_state.stopped else ()
         urls = [url for host in active for url in read_set(hostvars[host], ("vault_api_addr",)).values()]
         environments = to_plain(self._task.templar.template(self._task.definition.environment or []))
         allow_ssh(self._task.variables)
@@ -324,9 +324,9 @@ class _Installation:
         return AgentRenderer(cast(agent.HostAgent, self._plan.agent), self._host, self._facts, is_in_site)
 
     @cached_property
-    def _site_state(self) -> Mapping[str, Any]:
+    def _site_state(self) -> SiteState:
         record = self._facts["site_record"] if self._renderer.has_sites else ""
-        return site_state(record, self._host, self._task.variables["groups"])
+        return read_site_state(record, self._host, self._task.variables["groups"])
 
     def _hide(self, message: str) -> str:
         secrets: list[Any] = [value for name, value in self._seen.items() if name.endswith("_credentials")]

@@ -13,7 +13,6 @@ from pathlib import Path
 
 import pyrage
 import pytest
-from ansible_collections.custodes.security_dr.plugins.filter.site_state import site_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.job import run_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.own_site import OwnSite
@@ -23,6 +22,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.filesystem import FilesystemStore
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites import record as sites
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.site_state import read_site_state
 from unit.vault.backup.test_job import VALID_ARCHIVE, serve
 from unit.vault_api.fake import OTHER, URL, Answer, errors, node
 
@@ -285,5 +285,5 @@ class TestNonVoter:
 def test_filter_names_the_active_hosts_for_a_stopped_one():
     groups = {"vault": ["a1"], "vault_site_b": ["b1", "b2"]}
     record = json.dumps({**sites.INITIAL, "format": 1, "site": "a", "active": "b", "outdated": ["b1"]})
-    assert site_state(record, "a1", groups) == {"stopped": True, "active_hosts": ["b2"]}
-    assert site_state("", "a1", groups) == {"stopped": False, "active_hosts": ["a1"]}
+    assert read_site_state(record, "a1", groups) == (True, ["b2"])
+    assert read_site_state("", "a1", groups) == (False, ["a1"])
