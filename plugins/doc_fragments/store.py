@@ -23,7 +23,6 @@ options:
     type: list
     elements: dict
     required: true
-    aliases: [destinations]
     suboptions:
       url:
         description:

@@ -47,9 +47,8 @@ options:
     default: []
   sites:
     description:
-      - With a second site, the result of M(custodes.security_dr.vault_active_site), and two more dictionaries by host.
-        C(addresses) has the API addresses, and C(inspections) the results of
-        M(custodes.security_dr.vault_protection_host_info) on a stopped site.
+      - With a second site, the sites as the playbook C(assess_vault) finds them, and two dictionaries by host.
+        C(addresses) has the API addresses, and C(inspections) the staged snapshots of a stopped site.
     type: dict
 """
 

@@ -198,8 +198,7 @@ def main() -> None:
         except FileError:
             exposed = True
         rejected = [{**one, "path": str(Path(one["store"], one["name"]))} for one in found.rejected]
-        # Playbooks for the first releases read `problem`, which was always null.
-        return {**found.to_dict(), "rejected": rejected, "exposed": exposed, "problem": None}
+        return {**found.to_dict(), "rejected": rejected, "exposed": exposed}
 
     module.run(action)
 

@@ -176,7 +176,6 @@ duration:
 import os
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import (
     AUTH_SPEC,
     CONNECTION_SPEC,
@@ -203,7 +202,7 @@ OPTIONS = {
 
 def main() -> None:
     """Entry point."""
-    module = SecurityDrModule({**STORES_SPEC, **OPTIONS}, earlier_keys=RESULTS["vault_snapshot_backup"])
+    module = SecurityDrModule({**STORES_SPEC, **OPTIONS})
     config = {name: module.params[name] for name in OPTIONS}
     config["vault"] = {name: module.params[name] for name in (*CONNECTION_SPEC, *AUTH_SPEC)}
     config["destinations"] = module.params["stores"]

@@ -215,7 +215,6 @@ key_counts:
   sample: {core: 24, logical: 120, sys/expire: 31, sys/policy: 8}
 """
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS, with_earlier_keys
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.download import prepare_dest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import LATEST, Request
@@ -248,8 +247,7 @@ def main() -> None:
             options["seal_type"],
         )
         module.report(*fetched.list_remarks())
-        # Ansible ends the play if the earlier key `unreachable` is not empty.
-        return with_earlier_keys(fetched.to_dict(), {} if fetched.unreachable else RESULTS["vault_snapshot_fetch"])
+        return fetched.to_dict()
 
     module.run(action)
 

@@ -109,7 +109,6 @@ stores:
 
 from datetime import datetime, timezone
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.copies import describe_ignored
@@ -125,7 +124,6 @@ def main() -> None:
     module = SecurityDrModule(
         {**STORES_SPEC, "limit": {"type": "int", "default": 20}, "events": {"type": "str"}},
         vault=False,
-        earlier_keys=RESULTS["vault_snapshot_store_info"],
     )
 
     def action() -> dict[str, object]:

@@ -95,9 +95,7 @@ def test_the_audit_devices_of_a_shamir_snapshot_reach_nothing_on_the_host(
             listener.setblocking(False)
         backup = {"url": cluster.addresses[0], "ca_cert": str(cluster.ca_file), "token": cluster.root_token}
         stores = [{"type": "filesystem", "path": str(tmp_path / "store")}]
-        assert ansible.one("vault_snapshot_backup", **backup, destinations=stores, state_directory=str(tmp_path))[
-            "changed"
-        ]
+        assert ansible.one("vault_snapshot_backup", **backup, stores=stores, state_directory=str(tmp_path))["changed"]
         before = log.read_bytes()
         with restore(
             tmp_path / "store", **node_options(lab, cluster, tmp_path / "work"), key_shares=origin.keys

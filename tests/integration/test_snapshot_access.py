@@ -13,7 +13,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import approle
 from lab.lab import Lab
 from lab.vault import VaultCluster
-from unit.modules.runner import Runner
+from unit.vault_api.granting import Granter
 
 DAY = 86400
 
@@ -26,22 +26,22 @@ def node(lab: Lab) -> VaultCluster:
 
 
 @pytest.fixture
-def access(node: VaultCluster, capsys: pytest.CaptureFixture[str], request: pytest.FixtureRequest) -> Runner:
-    """Return the module, with an AppRole mount that does not exist yet."""
-    connection = {"url": node.nodes[0].address, "ca_cert": str(node.ca_file), "token": node.root_token}
-    return Runner(capsys, "vault_snapshot_access", **connection, role="backup", approle_mount=request.node.name)
+def access(node: VaultCluster, request: pytest.FixtureRequest) -> Granter:
+    """Return the access with an AppRole mount that does not exist yet."""
+    connection = {"url": node.nodes[0].address, "ca_cert": str(node.ca_file)}
+    return Granter(connection, node.root_token, role="backup", approle_mount=request.node.name)
 
 
-def log_in(node: VaultCluster, access: Runner, result: dict[str, Any]) -> None:
+def log_in(node: VaultCluster, access: Granter, result: dict[str, Any]) -> None:
     node.client().auth.approle.login(
         result["role_id"], result["secret_id"], use_token=False, mount_point=access.options["approle_mount"]
     )
 
 
 @pytest.mark.both_products
-def test_replaces_a_secret_id_only_if_necessary(node: VaultCluster, access: Runner) -> None:
+def test_replaces_a_secret_id_only_if_necessary(node: VaultCluster, access: Granter) -> None:
     def run(current: str, ttl: int, **options: Any) -> dict[str, Any]:
-        return access(new_secret_id=True, no_log=True, current_secret_id=current, secret_id_ttl=ttl, **options)
+        return access(new_secret_id=True, current_secret_id=current, secret_id_ttl=ttl, **options)
 
     assert run("unknown", DAY, check=True)["changed"]
     permanent = run("unknown", 0)
@@ -61,7 +61,7 @@ def test_replaces_a_secret_id_only_if_necessary(node: VaultCluster, access: Runn
 
 
 @pytest.mark.both_products
-def test_rejects_a_lifetime_that_the_server_would_shorten(node: VaultCluster, access: Runner) -> None:
+def test_rejects_a_lifetime_that_the_server_would_shorten(node: VaultCluster, access: Granter) -> None:
     mount = access.options["approle_mount"]
     assert f"to {32 * DAY} seconds" in access.fails(secret_id_ttl=90 * DAY)["msg"]
     assert f"{mount}/" not in node.client().sys.list_auth_methods()
@@ -74,8 +74,8 @@ def test_rejects_a_lifetime_that_the_server_would_shorten(node: VaultCluster, ac
 
 
 @pytest.mark.both_products
-def test_bounds_are_enforced_idempotent_and_removable(node: VaultCluster, access: Runner) -> None:
-    login = access(new_secret_id=True, no_log=True)
+def test_bounds_are_enforced_idempotent_and_removable(node: VaultCluster, access: Granter) -> None:
+    login = access(new_secret_id=True)
     access.check_and_apply_twice(bound_cidrs=["192.0.2.1/32", "192.0.2.2", "198.51.100.0/24", "2001:DB8::1/128"])
     with pytest.raises(hvac.exceptions.InvalidRequest, match="CIDR"):
         log_in(node, access, login)
@@ -86,16 +86,16 @@ def test_bounds_are_enforced_idempotent_and_removable(node: VaultCluster, access
 
 
 @pytest.mark.both_products
-def test_destroys_a_replaced_secret_id_once_its_successor_is_in_use(node: VaultCluster, access: Runner) -> None:
+def test_destroys_a_replaced_secret_id_once_its_successor_is_in_use(node: VaultCluster, access: Granter) -> None:
     access.options.update(new_secret_id=True, secret_id_cidrs=["127.0.0.1"])
-    other_host, old = access(no_log=True), access(no_log=True, secret_id_cidrs=[])
-    foreign = access(no_log=True, current_secret_id=old["secret_id"], secret_id_cidrs=["192.0.2.1"])
+    other_host, old = access(), access(secret_id_cidrs=[])
+    foreign = access(current_secret_id=old["secret_id"], secret_id_cidrs=["192.0.2.1"])
     with pytest.raises(hvac.exceptions.InvalidRequest, match="CIDR"):
         log_in(node, access, foreign)
-    new = access(no_log=True, current_secret_id=old["secret_id"])
-    assert access(no_log=True, current_secret_id=new["secret_id"], check=True)["changed"]
+    new = access(current_secret_id=old["secret_id"])
+    assert access(current_secret_id=new["secret_id"], check=True)["changed"]
     log_in(node, access, old)
-    assert [access(no_log=True, current_secret_id=new["secret_id"])["changed"] for _run in range(2)] == [True, False]
+    assert [access(current_secret_id=new["secret_id"])["changed"] for _run in range(2)] == [True, False]
     log_in(node, access, new)
     log_in(node, access, other_host)
     with pytest.raises(hvac.exceptions.InvalidRequest, match="invalid"):

@@ -47,14 +47,6 @@ cp /srv/lab/vault.service /etc/systemd/system/vault.service
 systemctl daemon-reload
 systemctl start vault
 """
-RENAME_UNITS = """
-cd /etc/systemd/system
-systemctl disable --now custodes-snapshot.timer
-for kind in service timer; do mv custodes-snapshot.$kind vault-snapshot.$kind; done
-mkdir vault-snapshot.service.d
-printf '[Service]\\nNice=15\\n' > vault-snapshot.service.d/own.conf
-systemctl enable --now vault-snapshot.timer
-"""
 
 
 @dataclass
@@ -420,15 +412,6 @@ def test_stopped_standby_stages_the_snapshot_instead_of_taking_one(site: Site, t
         assert site.show("custodes-standby.timer", "ActiveState") == "active"
     finally:
         site.run("sh", "-c", "rm /etc/custodes/site.json; systemctl disable --now custodes-standby.timer || true")
-
-
-def test_replaces_the_units_of_an_earlier_release(site: Site) -> None:
-    site.run("sh", "-ec", RENAME_UNITS)
-    finished = site.converge()
-    assert finished.rc == 0, finished.output
-    assert site.run("find", "/etc/systemd", "/var/lib/systemd", "-name", "*vault-snapshot*") == ""
-    assert site.show(SERVICE, "Nice") == "15", "the override is lost"
-    assert site.show("custodes-snapshot.timer", "ActiveState") == "active"
 
 
 SIMULATE_EXPORTER = """

@@ -14,7 +14,6 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.own_objects import AUTH_MOUNT, SNAPSHOT
 from cryptography import x509
 from integration.manual_shell import AWS_CLI, Shell
-from integration.run_ansible import task
 from lab.binaries import binary
 from lab.documented import ROOT, commands, pages
 from lab.drill_records import sample_records
@@ -23,6 +22,7 @@ from lab.seed import enable_database, seed
 from lab.vault import audit_stanza
 from tools import dist, docs
 from tools.artefact import DEFINITION
+from unit.vault_api.granting import Granter
 
 MANUAL = [command.text for page in pages() for command in commands(page.read_text())]
 DIAGNOSIS = {
@@ -72,12 +72,9 @@ def test_a_diagnosis_command_answers(cluster, shell, text):
 
 @pytest.mark.extra
 @pytest.mark.both_products
-def test_a_leaked_secret_id_is_destroyed_and_replaced(node, shell, ansible):
-    def deploy(**options):
-        access = task(
-            "vault_snapshot_access", role=SNAPSHOT, approle_mount=AUTH_MOUNT, new_secret_id=True, no_log=True, **options
-        )
-        return ansible.run([access], url=node.addresses[0], ca_cert=str(node.ca_file), token=node.root_token)[0]
+def test_a_leaked_secret_id_is_destroyed_and_replaced(node, shell):
+    connection = {"url": node.addresses[0], "ca_cert": str(node.ca_file)}
+    deploy = Granter(connection, node.root_token, role=SNAPSHOT, approle_mount=AUTH_MOUNT, new_secret_id=True)
 
     def log_in(login):
         node.client().auth.approle.login(login["role_id"], login["secret_id"], mount_point=AUTH_MOUNT)

@@ -12,7 +12,15 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.net import kubectl
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.pod_locks import (
+    list_log_commands,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.statefulset import (
+    StatefulSet,
+    open_statefulset,
+)
 from integration.run_ansible import Ansible, task
 from lab.processes import free_port, wait_for
 from lab.vault import VaultCluster
@@ -59,6 +67,9 @@ class Pods:
     def forward(self, number: int, port: object, then: str = "exec sleep 600") -> None:
         (self.directory / f"vault-{number}").write_text(f"echo 'Forwarding from 127.0.0.1:{port} -> 8200'; {then}")
 
+    def open(self) -> StatefulSet:
+        return open_statefulset({"namespace": "vault", "statefulset": "vault"})
+
     def run(self, module: str, **options: Any) -> dict[str, Any]:
         options = {"kubernetes": {"namespace": "vault"}, "ca_cert": str(self._cluster.ca_file), "retries": 0, **options}
         environment = {"PATH": f"{self.directory}:{os.defpath}", "HTTPS_PROXY": "http://127.0.0.1:1"}
@@ -66,7 +77,8 @@ class Pods:
 
 
 @pytest.fixture
-def pods(tmp_path: Path, ansible: Ansible, cluster: VaultCluster) -> Pods:
+def pods(tmp_path: Path, ansible: Ansible, cluster: VaultCluster, monkeypatch: pytest.MonkeyPatch) -> Pods:
+    monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
     return Pods(tmp_path, ansible, cluster)
 
 
@@ -126,7 +138,7 @@ def test_a_refused_user_is_not_a_node_that_is_down(pods: Pods, answer: str, expe
 
 
 def test_the_content_of_a_kubeconfig_never_reaches_kubectl(pods: Pods) -> None:
-    result = pods.run("vault_pods_info", kubernetes={"namespace": "vault", "kubeconfig": "users:\n- name: sesame"})
+    result = pods.run("vault_pods_restart", kubernetes={"namespace": "vault", "kubeconfig": "users:\n- name: sesame"})
     assert result["msg"] == "The kubeconfig option is not the path of a file. Set it to a path."
     assert not (pods.directory / "calls").exists()
 
@@ -137,10 +149,11 @@ def test_reports_a_pod_in_which_vault_does_not_listen(pods: Pods) -> None:
 
 
 def test_pins_the_context_and_plans_the_restart_of_the_leader_last(pods: Pods) -> None:
-    info = pods.run("vault_pods_info", recovery=True)
-    assert info["kubernetes"] == {"namespace": "vault", "statefulset": "vault", "context": "prod"}
-    assert [pod["url"] for pod in info["pods"]] == URLS
-    assert "--container=openbao" in info["log_commands"]["vault-0"]
+    statefulset = pods.open()
+    statefulset.check_recoverable()
+    assert statefulset.options == {"namespace": "vault", "statefulset": "vault", "context": "prod"}
+    assert list(statefulset.urls.values()) == URLS
+    assert "--container=openbao" in list_log_commands(statefulset)["vault-0"]
     pods.forward(0, pods.ports[2])
     pods.forward(2, pods.ports[0])
     assert pods.run("vault_pods_restart", check=True)["pods"] == ["vault-1", "vault-2", "vault-0"]
@@ -159,4 +172,5 @@ def test_pins_the_context_and_plans_the_restart_of_the_leader_last(pods: Pods) -
 )
 def test_refuses_a_statefulset_that_cannot_be_recovered(pods: Pods, changes: dict[str, Any], expected: str) -> None:
     pods.define(**changes)
-    assert expected in pods.run("vault_pods_info", recovery=True)["msg"]
+    with pytest.raises(CustodesError, match=expected):
+        pods.open().check_recoverable()

@@ -14,7 +14,6 @@ from types import FrameType
 from typing import TYPE_CHECKING, Any, Optional, TextIO
 
 from ..base.errors import ConfigError, CustodesError
-from ..base.renamed import RESULTS, with_earlier_keys
 from ..base.text import escape_line
 from ..services.config import enable_site_packages, read_config, switch_to_directory_owner
 
@@ -130,7 +129,7 @@ class Snapshot:
         # A standby skips the run. Its ping would hide a leader that takes no snapshot.
         if report.result != "skipped":
             report.remarks += heartbeat.send(heartbeat_options, report.outcome)
-        result = with_earlier_keys(report.to_dict(), RESULTS["vault_snapshot_backup"])
+        result = report.to_dict()
         out.write(json.dumps(result, sort_keys=True) + "\n" if options.json else format_report(result))
         return report.outcome.exit_code
 

@@ -58,7 +58,7 @@ EVIDENCE = {"what": "differences"}
 DRILL_PARTS = {"watchers": "monitoring"}
 
 AGENT_UNITS = {"degraded-detection": "custodes-detection"}
-"""Services and their timers. `SnapshotService` has those of the snapshot agent."""
+"""Services and their timers."""
 
 RESULTS = {
     "agent_service": {"blind": "blind_spots"},
@@ -71,9 +71,6 @@ RESULTS = {
         "certificates.verifies": "chain_valid",
         "certificates.why": "reason",
     },
-    "vault_snapshot_backup": {"destinations.proof": "verification_method", "skipped_because": "skip_reason"},
-    "vault_snapshot_fetch": {"unreachable": "unreachable_stores"},
-    "vault_snapshot_store_info": {"stores.lacks": "warnings"},
 }
 """Result keys by module. ``LIST.KEY`` is a key of each item of a list."""
 

@@ -13,9 +13,7 @@ import zipfile
 from pathlib import Path
 from typing import Optional, Protocol
 
-from ..base.disk.files import explain, new_file
-from ..base.disk.paths import open_for_reading
-from ..base.errors import FileError
+from ..base.disk.files import new_file
 from ..base.host import receipts
 
 AGENT = "/usr/local/bin/custodes"
@@ -45,17 +43,6 @@ def describe(content: bytes) -> str:
     except zipfile.BadZipFile:
         return f"{len(content)} bytes, not an agent\n" if content else ""
     return "\n".join([content.split(b"\n", 1)[0].decode(errors="replace"), *files]) + "\n"
-
-
-def read_installed(dest: Path) -> tuple[bytes, int]:
-    """Return the file's content and mode, or (b"", 0) if it does not exist. Raises FileError."""
-    try:
-        with open_for_reading(dest) as file:
-            return file.read(), os.fstat(file.fileno()).st_mode & 0o7777
-    except FileNotFoundError:
-        return b"", 0
-    except OSError as error:
-        raise FileError(f"Cannot read {dest}: {explain(error)}. Choose a file in an existing directory.") from error
 
 
 def write(dest: Path, content: bytes) -> None:

@@ -72,16 +72,15 @@ class _Node:
         self._task = task
 
     def read_history(self, directory: str) -> History | None:
-        facts = self._run(self._task.call, "vault.protection.tasks.inspect_host", directories=[directory])["host"]
-        history: History | None = facts["directories"].get(directory)
+        result = self._run(self._task.call, "vault.protection.tasks.inspect_host", {"directories": [directory]})
+        history: History | None = result["host"]["directories"].get(directory)
         return history
 
     def fetch(self, path: str, dest: Path, *, as_root: bool) -> None:
         if as_root:
+            result = self._run(self._task.run_module, "ansible.builtin.slurp", {"src": path})
             with new_file(dest) as file:
-                file.write(
-                    base64.b64decode(self._run(self._task.run_module, "ansible.builtin.slurp", src=path)["content"])
-                )
+                file.write(base64.b64decode(result["content"]))
             return
         try:
             transfers.fetch(self._task.connection, self._task.host, path, str(dest))
@@ -89,21 +88,13 @@ class _Node:
             raise ProtectionError(f"Cannot copy {path} from the node: {error}") from error
 
     def put(self, source: Path, path: str) -> None:
-        owner = self._run(self._task.run_module, "ansible.builtin.stat", path=str(Path(path).parent), follow=True)[
-            "stat"
-        ]
+        directory = {"path": str(Path(path).parent), "follow": True}
+        owner = self._run(self._task.run_module, "ansible.builtin.stat", directory)["stat"]
         content = base64.b64encode(source.read_bytes()).decode()
-        self._run(
-            self._task.call,
-            "services.safe_files.ensure_file",
-            path=path,
-            content=content,
-            mode="0600",
-            uid=owner["uid"],
-            gid=owner["gid"],
-        )
+        file = {"path": path, "content": content, "mode": "0600", "uid": owner["uid"], "gid": owner["gid"]}
+        self._run(self._task.call, "services.safe_files.ensure_file", file)
 
-    def _run(self, run: Callable[[str, Mapping[str, Any]], Result], name: str, **options: Any) -> Result:
+    def _run(self, run: Callable[[str, Mapping[str, Any]], Result], name: str, options: Mapping[str, Any]) -> Result:
         try:
             result = run(name, options)
         except AnsibleError as error:

@@ -17,7 +17,7 @@ argument_specs:
           Snapshot stores (URLs, paths or dictionaries), in the same format as the C(destinations) option of
           M(custodes.security_dr.vault_snapshot_backup). To pass a secret, append C(_credential) to the option name, as in
           C(secret_key_credential). The role creates the directories for C(filesystem) destinations.
-          The default is C(vault_store), or else the directory C(/var/backups/vault). An agent that already uses that directory keeps it.
+          The default is C(vault_store), or else the directory C(/var/backups/vault).
         type: raw
       vault_snapshot_credentials:
         description: Secrets, keyed by name. Only root and the service can read them.

@@ -110,11 +110,6 @@ def test_exit_code_and_json_report(agent: Agent, result: str, code: int) -> None
     assert "another node leads" in out
 
 
-def test_json_report_has_the_earlier_keys(agent: Agent) -> None:
-    agent.report.destinations = [make_upload("/var/backups/vault")]
-    assert json.loads(agent("--once", "--json")[1])["destinations"][0]["proof"] == "checksum"
-
-
 def test_flagged_snapshot_is_accepted_only_on_request(agent: Agent) -> None:
     agent("--once")
     agent("--once", "--accept-flagged")

@@ -12,13 +12,11 @@ import sys
 import zipfile
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.services import program
-from unit.modules.runner import Runner
 
 Build = Callable[..., bytes]
 
@@ -178,40 +176,6 @@ def test_interpreter_that_the_kernel_would_not_start_is_rejected(interpreter: st
         zipapp.build(interpreter)
 
 
-@pytest.mark.slow
-class TestModule:
-    @pytest.fixture
-    def install(
-        self, build_once: Build, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], tmp_path: Path
-    ) -> Runner:
-        monkeypatch.setattr(zipapp, "build", build_once)
-        return Runner(capsys, "agent_install", path=str(tmp_path / "custodes"), interpreter=sys.executable)
-
-    def test_install_is_idempotent_and_supports_check_mode(
-        self, install: Runner, content: bytes, tmp_path: Path
-    ) -> None:
-        results = install.check_and_apply_twice()
-        assert (tmp_path / "custodes").read_bytes() == content
-        assert results[0]["diff"]["before"] == ""
-        assert "custodes/agent/cli.py" in results[0]["diff"]["after"]
-        assert results[3]["diff"]["before"] == results[3]["diff"]["after"]
-        assert len({result["sha256"] for result in results}) == 1
-
-    @pytest.mark.parametrize("spoilt", ["content", "mode"])
-    def test_tampered_file_is_replaced(self, install: Runner, tmp_path: Path, spoilt: str) -> None:
-        agent = tmp_path / "custodes"
-        install()
-        if spoilt == "content":
-            agent.write_bytes(b"#!/bin/sh\nexit 0\n")
-        else:
-            agent.chmod(0o777)
-        install.check_and_apply_twice()
-        assert agent.stat().st_mode & 0o7777 == 0o755
-
-    def test_interpreter_is_read_only_from_an_agent_file(self) -> None:
-        assert program.parse_interpreter(b"#!/opt/python -IS\nPK") == "/opt/python"
-        assert program.parse_interpreter(b"#!/bin/sh\nexit 0\n") is None
-
-    def test_missing_directory(self, install: Runner, tmp_path: Path) -> None:
-        result: dict[str, Any] = install.fails(path=str(tmp_path / "missing" / "custodes"))
-        assert "Create the directory" in result["msg"]
+def test_interpreter_is_read_only_from_an_agent_file() -> None:
+    assert program.parse_interpreter(b"#!/opt/python -IS\nPK") == "/opt/python"
+    assert program.parse_interpreter(b"#!/bin/sh\nexit 0\n") is None

@@ -68,8 +68,7 @@ class TestBackup:
         before, applied, _again, after = backup.check_and_apply_twice(min_interval=3600)
         assert [before["result"], applied["result"], after["result"]] == ["success", "success", "skipped"]
         assert "valid snapshot" in after["skip_reason"]
-        assert after["skipped_because"] == after["skip_reason"]
-        assert [one["proof"] for one in applied["destinations"]] == ["read back"] * 2
+        assert [one["verification_method"] for one in applied["destinations"]] == ["read back"] * 2
         name = applied["snapshot"]["name"]
         assert (tmp_path / "a" / name).read_bytes() == (tmp_path / "b" / name).read_bytes() == VALID_ARCHIVE
         assert [destination["verified"] for destination in applied["destinations"]] == [True, True]

@@ -47,7 +47,7 @@ class Host:
 
 
 def describe_host(name: str, url: str, facts: Mapping[str, Any]) -> Host:
-    """Return a host from its API address and the facts of vault_protection_host_info. Both may be empty."""
+    """Return a host from its API address and the facts of its inspection. Both may be empty."""
     aliases = [urlsplit(url).hostname, facts.get("hostname"), *facts.get("addresses", ())]
     server = facts.get("server", {})
     host = Host(

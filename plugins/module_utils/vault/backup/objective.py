@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 import math
-import re
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -14,12 +13,10 @@ from datetime import datetime
 from typing import Any
 
 from ...base.durations import SECONDS, parse_duration
-from ...base.errors import ConfigError, CustodesError
+from ...base.errors import ConfigError
 from ...base.settings import read_duration
-from ...base.untrusted import load_object_at
 from ...report.model import Note, Remark
 from ..stores.identity import identify
-from ..stores.options import parse_stores
 from .defaults import FIRST_BYTE_TIMEOUT, READ_BACK_EVERY
 from .schedule import DAY, HOUR, MIN_RPO, get_interval
 
@@ -104,17 +101,6 @@ class Deployed:
     config: Options = field(default_factory=dict)
     destinations: Sequence[Options] = ()
     timeout: str = ""
-
-    @classmethod
-    def from_text(cls, text: str) -> Deployed:
-        """Read snapshot.json followed by the service unit, or the manifest of the CronJob."""
-        limit = re.search(r"(?m)^\s*(?:TimeoutStartSec=|activeDeadlineSeconds: )(.+)", text)
-        timeout = limit[1].strip() if limit else ""
-        start = re.search(r"\A\s*(?={)|snapshot\.json: \|\s*(?={)", text)
-        if start and (config := load_object_at(text, start.end())):
-            with suppress(ValueError, CustodesError):
-                return cls(config, parse_stores(config.get("destinations"), "destinations"), timeout)
-        return cls(timeout=timeout)
 
     def find(self, destination: Options) -> Options | None:
         """Return the retention for the same store. It is empty if the agent keeps everything, and None if unknown."""

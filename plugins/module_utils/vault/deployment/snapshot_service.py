@@ -10,7 +10,7 @@ import os
 import pwd
 import re
 import stat
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -37,8 +37,6 @@ _SHARED_STATE = "/var/lib/custodes"
 
 class SnapshotService(Service):
     """The snapshot agent on this host. `stored` names the snapshot that `deploy` has stored, if any."""
-
-    earlier_units: Mapping[str, str] = {"vault-snapshot": "custodes-snapshot"}
 
     def __init__(self, job: SnapshotJob, run: CommandRunner, root: str = "/", *, check_mode: bool = False) -> None:
         files = (job["config"], job["credentials"], job["units"], job["directory"])

@@ -96,7 +96,7 @@ class Server(TypedDict, total=False):
 
 
 class Facts(TypedDict, total=False):
-    """The result of the module vault_protection_host_info.
+    """The result of `inspect_host`.
 
     Attributes:
         addresses: the IP addresses from which a connection to that same address comes.
@@ -204,7 +204,7 @@ def _ask_for_escrows(config: Mapping[str, Any], run: RunProgram) -> list[Manifes
     if not config or list_credentials(config.get("stores")):
         return []
     output = run(["timeout", "30", *RESTORE_TEST_COMMAND, "--list-escrows"])[1]
-    # An earlier agent lacks this option. Warnings can follow the answer.
+    # The agent may fail, and warnings can follow the answer.
     with suppress(ValueError):
         return list(load_json(output.partition("\n")[0], list))
     return []

@@ -110,13 +110,8 @@ def get_default_directory(basis: Basis) -> str:
     return f"/var/backups/vault{_get_suffix(basis)}"
 
 
-def keeps_default_directory(basis: Basis) -> bool:
-    """Before 1.1.0, the role ignored vault_store. Such an agent may lack the credentials for that store."""
-    return any(store.get("path") == get_default_directory(basis) for store in _get_deployed(basis).destinations)
-
-
 def _derive_destinations(basis: Basis) -> Any:
-    if basis.variables.get("vault_store") and not keeps_default_directory(basis):
+    if basis.variables.get("vault_store"):
         return basis.variables["vault_store"]
     directory: Options = {"type": "filesystem", "path": get_default_directory(basis)}
     if _to_seconds(basis.variables.get("vault_rpo")) is None:

@@ -138,7 +138,7 @@ class ControllerPlan:
 
 @dataclass(frozen=True, repr=False)
 class Work:
-    """The result of the module vault_protection.
+    """The result of the preparation.
 
     Attributes:
         continues: False if check mode ends with the plan.

@@ -30,7 +30,6 @@ STORES_SPEC: dict[str, dict[str, Any]] = {
         "type": "list",
         "elements": "dict",
         "required": True,
-        "aliases": ["destinations"],
         "context": {"normalize": parse_stores},
         "options": {
             "url": {"type": "str"},

@@ -19,7 +19,10 @@ from . import approle
 
 @dataclass(frozen=True)
 class Access:
-    """The options of the module vault_snapshot_access. For the last two, see `approle.new_secret_id`."""
+    """The objects that an agent needs. Without a `role`, that is only the policy.
+
+    For the last two fields, see `approle.new_secret_id`.
+    """
 
     policy: str
     recovery_role: str | None
@@ -35,7 +38,7 @@ class Access:
 
 
 class Grant(NamedTuple):
-    """The result of the module vault_snapshot_access. `secret_id` is set only if it is new."""
+    """The result of `grant`. `secret_id` is set only if it is new."""
 
     changed: bool
     role_id: str | None = None

@@ -25,7 +25,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.sta
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault import FaultInjector
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault_commands import Fault
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.marker import append_to_file
-from ansible_collections.custodes.security_dr.plugins.module_utils.services import program
 from ansible_collections.custodes.security_dr.plugins.module_utils.services.desired_state import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.journal import (
     JOURNAL_FILE,
@@ -106,7 +105,6 @@ ON_FILE: dict[str, Operation] = {
     "playbook lock": lambda path: lock_playbook(path.parent),
     "marker": lambda path: append_to_file("marker", str(path)),
     "agent file": lambda path: Host().read(str(path)),
-    "installed agent": program.read_installed,
     "journal": lambda path: Journal.load(path.parent),
 }
 FILE_NAMES = {"playbook lock": playbook_lock.lock_file(Path(), "run").name, "journal": JOURNAL_FILE}

@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import json
 from dataclasses import replace
 from datetime import timedelta
 
@@ -26,6 +25,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.
     get_interval,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.base import StoredSnapshot
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.options import parse_stores
 from hypothesis import given
 from hypothesis import strategies as st
 from unit.vault.backup.test_job import DAY, world  # noqa: F401 - fixture
@@ -36,8 +36,8 @@ LONG = {"max_age_days": 400, "min_count": 7}
 QUARTER = timedelta(minutes=15)
 
 
-def installed(*destinations, unit="", **options):
-    return Deployed.from_text(json.dumps({"destinations": destinations, **options}, indent=4) + "\n" + unit)
+def installed(*destinations, timeout="", **options):
+    return Deployed(options, parse_stores(list(destinations), "destinations"), timeout)
 
 
 @pytest.mark.parametrize(
@@ -67,7 +67,7 @@ def test_interval_is_even_and_at_most_half_of_the_objective(rpo):
 
 @pytest.mark.parametrize("rpo", [None, ""])
 def test_nothing_changes_without_an_objective(rpo):
-    deployed = [installed({**BUCKET, "retention": LONG}, unit="TimeoutStartSec=9h")]
+    deployed = [installed({**BUCKET, "retention": LONG}, timeout="9h")]
     assert derive_plan(rpo, NOW, [BUCKET], deployed) == Plan(destinations=[BUCKET])
 
 
@@ -119,7 +119,7 @@ def test_retention_is_explicit_or_not_shorter_and_stays_in_a_second_run(options,
     assert derive_plan("30m", NOW + DAY, [{**BUCKET, **options}], again) == first
 
 
-@pytest.mark.parametrize("deployed", [Deployed(), Deployed.from_text("{damaged"), installed({**BUCKET, "prefix": "b"})])
+@pytest.mark.parametrize("deployed", [Deployed(), installed({**BUCKET, "prefix": "b"})])
 def test_default_retention_thins_out_only_later_snapshots(deployed):
     start = NOW - 100 * DAY
     plan = derive_plan("30m", start, [BUCKET], [deployed])
@@ -135,7 +135,7 @@ def test_default_retention_thins_out_only_later_snapshots(deployed):
 
 @pytest.mark.parametrize(("limit", "expected"), [("1h", "4h"), ("9h", "9h"), ("infinity", "infinity"), ("0", "0")])
 def test_time_limits_do_not_shrink(limit, expected):
-    plan = derive_plan("30m", NOW, [], [installed(unit=f"TimeoutStartSec={limit}\n", first_byte_timeout=3600)])
+    plan = derive_plan("30m", NOW, [], [installed(timeout=limit, first_byte_timeout=3600)])
     assert (plan.timeout, plan.first_byte_timeout, plan.kubernetes_deadline) == (expected, 3600, 14400)
 
 

@@ -73,7 +73,7 @@ def test_snapshot_is_fetched_with_its_manifest(capsys, tmp_path, commit):
     fetch = Runner(capsys, "vault_snapshot_fetch", stores=[options(store)], dest=str(tmp_path))
     manifest = max(store.glob("prod-*Z.snap.json"))
     result = fetch(name=manifest.stem)
-    assert (result["verified"], result["manifest"], result["unreachable"]) == (
+    assert (result["verified"], result["manifest"], result["unreachable_stores"]) == (
         True,
         json.loads(manifest.read_text()),
         [],
@@ -91,13 +91,11 @@ def test_an_unreachable_store_does_not_end_the_play(capsys, tmp_path):
     assert (len(result["unreachable_stores"]), "unreachable" in result) == (1, False)
 
 
-def test_results_have_their_earlier_keys(capsys, tmp_path):
+def test_a_rejected_snapshot_has_its_path(capsys, tmp_path):
     store = copy("fec4a4d", "snapshot_store", tmp_path)
-    [summary] = Runner(capsys, "vault_snapshot_store_info")(stores=[options(store)])["stores"]
-    assert summary["lacks"] == summary["warnings"]
     (damaged := store / "prod-20261229T112754Z.snap").write_bytes(b"damaged")
     found = Runner(capsys, "vault_raft_snapshot_find")(path=str(store))
-    assert (found["problem"], [one["path"] for one in found["rejected"]]) == (None, [str(damaged)])
+    assert [one["path"] for one in found["rejected"]] == [str(damaged)]
 
 
 def test_a_snapshot_with_a_newer_manifest_is_not_pruned(tmp_path):

@@ -16,7 +16,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.takeover import Gap
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit import current_kit
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.files import read_kit_hosts
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.run_reader import RunReader
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.run_reader import Hosts, RunReader
 from unit.vault.kit.test_kit import CERTIFICATE, HOSTS, REQUEST, STORE, Cipher, path, plant, source, write  # noqa: F401
 
 
@@ -66,10 +66,9 @@ def test_the_server_corrects_the_inventory_but_not_the_users_command(kit, variab
 @pytest.mark.parametrize(("variable", "used"), [("vault-ca.pem", "exported.pem"), ("chosen.pem", "chosen.pem")])
 def test_the_environment_wins_only_over_the_kits_own_ca(kit, variables, monkeypatch, variable, used):
     monkeypatch.setenv("VAULT_CACERT", "exported.pem")
-    variables["hostvars"]["a"] = {"inspection": {"host": {}}, **HOSTS["vault-1"]}
+    variables["hostvars"]["a"] = {"__vault_snapshot_inspection": {"host": {}}, **HOSTS["vault-1"]}
     monkeypatch.setattr(RunReader, "_read_role_variables", lambda _self, host, _names: variables["hostvars"][host])
-    options = {"nodes": ["a"], "agents": [], "testers": [], "facts": "inspection"}
-    site = RunReader(None, variables).read_run(options, {"vault_recovery_ca_cert": variable}, Consent())
+    site = RunReader(None, variables).read_run(Hosts(["a"], [], []), {"vault_recovery_ca_cert": variable}, Consent())
     assert (site.admin["ca_cert"], site.settings.kit_directory) == (str(kit.path / used), str(kit.path))
 
 

@@ -42,15 +42,11 @@ def build_job(**variables):
     return render(**variables).build_job("role", "agent-secret", checks_login=True, is_requested=False)
 
 
-@pytest.mark.parametrize(
-    ("installed", "expected"),
-    [([], "s3"), (["/srv/backups"], "s3"), ([{"type": "filesystem", "path": "/var/backups/vault"}], "filesystem")],
-)
-def test_vault_store_is_the_default_unless_the_agent_uses_the_default_directory(installed, expected):
+@pytest.mark.parametrize("installed", [[], ["/srv/backups"], [{"type": "filesystem", "path": "/var/backups/vault"}]])
+def test_vault_store_is_the_default(installed):
     chosen = {**VARIABLES, "vault_store": "s3://b/prod"}
     agent = specify(chosen, {**FACTS, "configs": {"snapshot": {"destinations": installed}}})
-    assert [store["type"] for store in agent.settings.destinations] == [expected]
-    assert any("ignores vault_store" in note for note in agent.notes) == (expected == "filesystem")
+    assert [store["type"] for store in agent.settings.destinations] == ["s3"]
 
 
 def test_a_default_that_arrives_as_text_is_not_a_choice():

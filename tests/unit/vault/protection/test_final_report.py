@@ -7,12 +7,13 @@ from dataclasses import asdict
 from unittest.mock import Mock
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.action.internal import _vault_protection_summary as action
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix, Note, OpenPoint
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.proving.proof import Verdict
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.work import ControllerPlan
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection import summary as action
+from unit.door.controller import build_task, run_task
 from unit.vault.assessment.test_assessment import assess
 
 PROVEN = Verdict("Proven.", is_proven=True)
@@ -21,7 +22,7 @@ APPLY = Fix("Run:", "kubectl apply")
 
 @pytest.fixture
 def finish(monkeypatch, tmp_path, capsys):
-    """Return a function that runs the action, and returns its result and its screen."""
+    """Return a function that ends the job, and returns its result and its screen."""
     written = {"changed": True, "path": "/kit", "notes": ["A gap of the kit."]}
     kit = Mock(**{"write.return_value": written, "advise_on_copies.return_value": ["Copy the kit."]})
     kit.advise_on_backends.return_value = []
@@ -33,17 +34,16 @@ def finish(monkeypatch, tmp_path, capsys):
 
     def run(proof=PROVEN, agents=("a",), obstacle="", error=None, check_mode=False, expects_proof=True, **prepared):
         plan = ControllerPlan({}, "", "sesame", {}, [], [], None, expects_proof, agents=agents)
-        task = Mock(check_mode=check_mode, async_val=0, args={"hosts": list(agents), "proof": proof._asdict()})
-        module = action.ActionModule(task, Mock(), Mock(), Mock(), Mock(template=lambda value: value), Mock())
-        module._assess = Mock(return_value=assess(), side_effect=error)
-        module._write_with_namespace = kit.write
+        monkeypatch.setattr(action._Ending, "_assess", Mock(return_value=assess(), side_effect=error))
+        monkeypatch.setattr(action._Ending, "_write_with_namespace", kit.write)
         variables = {
-            "__vault_protect_controller_plan": asdict(plan),
-            "__vault_protect_prepared": {"cronjob": None, "continues": True, **prepared},
+            "__vault_protect_prepared": {"controller": asdict(plan), "cronjob": None, "continues": True, **prepared},
             "hostvars": {"localhost": {}, "a": {"__vault_snapshot_install": {"sandbox_obstacle": obstacle}}},
         }
         run_state.report(Note("An earlier note."))
-        return module.run(task_vars=variables), " ".join(capsys.readouterr().out.split())
+        task = build_task(variables, check_mode=check_mode)
+        result = run_task(task, "protection.summary.finish", hosts=list(agents), proof=proof._asdict())
+        return result, " ".join(capsys.readouterr().out.split())
 
     return run
 

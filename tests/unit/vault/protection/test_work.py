@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test that a host gets the work of its plan. The module on the host is simulated."""
+"""Test that a host gets the work of its plan. The host is simulated."""
 
 from __future__ import annotations
 
@@ -9,7 +9,6 @@ import json
 from types import SimpleNamespace
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.action.internal._vault_agent_step import ActionModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.hosts.restore_test import (
     specify_for_role,
 )
@@ -20,6 +19,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
     Packages,
 )
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.agent_results import Registered
+from unit.door.controller import build_task, run_task
 from unit.vault.protection.estate import carry
 
 TEST = specify_for_role({"vault_restore_test_stores": ["/srv/backups"]})
@@ -35,18 +35,16 @@ def run_step(step, plan, host="a", **installed):
         "hostvars": {name: {Registered.INSTALL.value: result} for name, result in results.items()},
         "__vault_protect_host_plan": carry(plan),
     }
-    task = SimpleNamespace(args={"step": step}, check_mode=False, async_val=0, no_log=False, delegate_to=None)
-    connection = SimpleNamespace(_shell=SimpleNamespace(tmpdir=None))
-    action = ActionModule(task, connection, None, None, SimpleNamespace(template=lambda value: value), None)
-    action._execute_module = lambda _name, options, **_other: options
+    task = build_task(variables, templar=SimpleNamespace(template=lambda value: value))
+    task.call = lambda _name, arguments: arguments
     fed = {}
 
     def execute(command, in_data):
         fed.update(command=command, stdin=in_data.decode())
         return {"rc": 0, "stdout": "", "stderr": ""}
 
-    action._low_level_execute_command = execute
-    return {**action.run(task_vars=variables), **fed}
+    task.run_command = execute
+    return {**run_task(task, f"protection.agent_steps.{step}"), **fed}
 
 
 def test_a_host_installs_only_the_parts_of_its_plan():

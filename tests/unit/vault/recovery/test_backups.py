@@ -6,7 +6,6 @@
 import json
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent import status as backup_agent
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common import backup_steps, lock_steps
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.progress import RestoreRun
@@ -83,11 +82,3 @@ def test_the_agent_of_the_own_cluster_needs_its_timer_and_its_login(tmp_path, mo
         (directory / "snapshot.json").write_text(json.dumps({"name": name, "only_on_leader": name == "own"}))
     problem = backup_agent.find_problem(backup_agent.find_agent(), lambda command: (failing in command, ""), True)
     assert (bool(problem), failing in problem) == (bool(failing), True)
-
-
-@pytest.mark.slow
-def test_the_present_agent_is_recognized_as_a_reader_of_the_note(tmp_path, monkeypatch):
-    monkeypatch.setattr(backup_agent, "AGENT", agent := tmp_path / "custodes")
-    assert not backup_agent.reads_restore_note()
-    agent.write_bytes(zipapp.build("/usr/bin/python3", compiled=False))
-    assert backup_agent.reads_restore_note()

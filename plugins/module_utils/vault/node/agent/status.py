@@ -5,13 +5,12 @@
 
 from __future__ import annotations
 
-import zipfile
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
 
 from ....base.disk.files import read_json
-from ....base.errors import FileError, RecoveryError
+from ....base.errors import FileError
 from ....base.text import shorten_output
 from ....services.program import AGENT
 from .units import name_raft_log_service
@@ -36,39 +35,27 @@ def name_agent(config: Path) -> str:
 
 
 def find_problem(config: Path, run: Callable[[Sequence[str]], tuple[int, str]], checks_login: bool) -> str:
-    """Return why this agent takes no snapshots, or "". Raises RecoveryError if that cannot be found out."""
+    """Return why this agent takes no snapshots, or ""."""
     name = name_agent(config)
-    # The second name is that of earlier releases.
-    if run(["systemctl", "is-active", f"custodes-{name}.timer", f"vault-{name}.timer"])[0]:
+    if run(["systemctl", "is-active", f"custodes-{name}.timer"])[0]:
         return f"custodes-{name}.timer is not active"
     check = "--check-login" if checks_login else "--check-config"
     status, output = run([AGENT, "snapshot", check, "--config", str(config)])
-    if output.startswith("usage:"):
-        raise RecoveryError(f"Cannot test the agent: the installed release has no option {check}.")
     return f"{AGENT} snapshot {check} exits with {status}: {shorten_output(output)}" if status else ""
 
 
 def find_timer_problem(name: str, run: Callable[[Sequence[str]], tuple[int, str]]) -> str:
     """Return "stopped", "disabled" or "" for the timer of an agent. `name` is ``snapshot`` or ``snapshot-NAME``."""
-    # The second name is that of earlier releases.
-    return _find_unit_problem([f"custodes-{name}.timer", f"vault-{name}.timer"], run)
+    return _find_unit_problem(f"custodes-{name}.timer", run)
 
 
 def find_archiver_problem(name: str, run: Callable[[Sequence[str]], tuple[int, str]]) -> str:
     """Return "stopped", "disabled" or "" for the service that archives the log. `name` is vault_snapshot_name."""
-    return _find_unit_problem([name_raft_log_service(name)], run)
+    return _find_unit_problem(name_raft_log_service(name), run)
 
 
-def _find_unit_problem(units: Sequence[str], run: Callable[[Sequence[str]], tuple[int, str]]) -> str:
-    for unit in units:
-        if run(["systemctl", "is-active", unit])[0] == 0:
-            state = run(["systemctl", "is-enabled", unit])[1].split()
-            return "" if "enabled" in state else "disabled"
-    return "stopped"
-
-
-def reads_restore_note() -> bool:
-    """Return False for the agent of a release that does not know the note of a recovery."""
-    with suppress(OSError, zipfile.BadZipFile), zipfile.ZipFile(AGENT) as agent:
-        return any("/backup/restore_note." in name for name in agent.namelist())
-    return False
+def _find_unit_problem(unit: str, run: Callable[[Sequence[str]], tuple[int, str]]) -> str:
+    if run(["systemctl", "is-active", unit])[0]:
+        return "stopped"
+    state = run(["systemctl", "is-enabled", unit])[1].split()
+    return "" if "enabled" in state else "disabled"

@@ -26,7 +26,7 @@ from ..destinations.storage import Attachments
 from ..host import find_log_obstacle
 from ..merge import merge
 from ..nodes import Host
-from ..settings import HostSettings, get_default_directory, keeps_default_directory
+from ..settings import HostSettings
 from .installed import InstalledAgent
 
 _OWN_ACCESS = [f"vault_snapshot_{name}" for name in ("admin", "policy", "approle", "approle_mount")]
@@ -71,15 +71,7 @@ def specify_for_role(host: Host, peers: Sequence[InstalledAgent], now: datetime)
     """Return the agent for a run of the role. What protect_vault has set stays. Raises CustodesError."""
     if host.agent.is_protected:
         return complete(host, _keep_protection(host), peers, now)
-    basis = Basis(host.variables, host.agent.deployed)
-    agent = complete(host, HostSettings.read(basis), peers, now)
-    expects_store = host.variables.get("vault_store") and "vault_snapshot_destinations" not in host.variables
-    if expects_store and keeps_default_directory(basis):
-        agent.notes.append(
-            f"The agent keeps its directory {get_default_directory(basis)}, and ignores vault_store. "
-            "To change the store, set vault_snapshot_destinations."
-        )
-    return agent
+    return complete(host, HostSettings.read(Basis(host.variables, host.agent.deployed)), peers, now)
 
 
 def _keep_protection(host: Host) -> HostSettings:

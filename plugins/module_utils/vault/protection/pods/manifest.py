@@ -111,8 +111,6 @@ class Manifest:
             is_writable = name in ("state", "tmp")
             mounts.append(_drop_empty(name=name, mountPath=path, readOnly=not is_writable))
             volumes.append({"name": name} | source)
-        # The order of the released manifests, so that an upgrade changes no list.
-        volumes.sort(key=lambda volume: volume["name"] not in ("agent", "config", "libraries"))
         environment = {"HOME": "/tmp", "CREDENTIALS_DIRECTORY": CREDENTIALS_DIRECTORY}  # noqa: S108 - the pod's own
         if libraries:
             environment["CUSTODES_LIBRARIES"] = _LIBRARIES

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test the module vault_snapshot_access."""
+"""Test the policy and the AppRole of a snapshot agent."""
 
 from __future__ import annotations
 
@@ -9,8 +9,8 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import approle
-from unit.modules.runner import Runner, for_vault
-from unit.vault_api.fake import Answer, FakeVault, RecordedRequest
+from unit.vault_api.fake import URL, Answer, FakeVault, RecordedRequest
+from unit.vault_api.granting import Granter
 
 ROLE = "auth/approle/role/vault-snapshot"
 
@@ -20,7 +20,6 @@ class Server:
 
     def __init__(self, vault: FakeVault) -> None:
         self.storage: dict[str, Any] = {"sys/auth": {"token/": {"type": "token"}}}
-        vault.on("GET", "sys/leader", {"is_self": True})
         for path in ("sys/auth", "sys/policies/acl/vault-snapshot", ROLE, f"{ROLE}/role-id"):
             vault.on("GET", path, call=self.read)
         for method, path in (("PUT", "sys/policies/acl/vault-snapshot"), ("POST", ROLE), ("POST", "sys/auth/approle")):
@@ -48,11 +47,11 @@ def server(vault: FakeVault) -> Server:
 
 
 @pytest.fixture
-def access(capsys: pytest.CaptureFixture[str], server: Server) -> Runner:
-    return for_vault(capsys, "vault_snapshot_access", token="s.root", role="vault-snapshot")
+def access(server: Server) -> Granter:
+    return Granter({"url": URL}, token="s.root", role="vault-snapshot")
 
 
-def test_creates_policy_and_role(access: Runner, server: Server) -> None:
+def test_creates_policy_and_role(access: Granter, server: Server) -> None:
     results = access.check_and_apply_twice()
     assert [result["role_id"] for result in results] == [None, "the-role-id", "the-role-id", "the-role-id"]
     assert server.storage[ROLE]["token_policies"] == ["vault-snapshot"]
@@ -69,7 +68,7 @@ def test_creates_policy_and_role(access: Runner, server: Server) -> None:
         (ROLE, {"secret_id_bound_cidrs": None, "token_bound_cidrs": ["0.0.0.0/0"]}),
     ],
 )
-def test_corrects_drift(access: Runner, server: Server, path: str, drift: dict[str, Any]) -> None:
+def test_corrects_drift(access: Granter, server: Server, path: str, drift: dict[str, Any]) -> None:
     access()
     original = dict(server.storage[path])
     server.storage[path].update(drift)
@@ -77,13 +76,13 @@ def test_corrects_drift(access: Runner, server: Server, path: str, drift: dict[s
     assert server.storage[path] == original
 
 
-def test_ignores_defaults_and_order_in_the_vault_response(access: Runner, server: Server) -> None:
+def test_ignores_defaults_and_order_in_the_vault_response(access: Granter, server: Server) -> None:
     access(bound_cidrs=["192.0.2.1/32", "192.0.2.2/32"])
     server.storage[ROLE].update(bind_secret_id=True, token_bound_cidrs=["192.0.2.2/32", "192.0.2.1/32"])
     assert not access(bound_cidrs=["192.0.2.1/32", "192.0.2.2/32"])["changed"]
 
 
-def test_hosts_can_enable_the_mount_simultaneously(access: Runner, server: Server, vault: FakeVault) -> None:
+def test_hosts_can_enable_the_mount_simultaneously(access: Granter, server: Server, vault: FakeVault) -> None:
     def enabled_by_another_host(request: RecordedRequest) -> Answer:
         server.write(request)
         return Answer(400, {"errors": ["path is already in use at approle/"]})
@@ -95,19 +94,17 @@ def test_hosts_can_enable_the_mount_simultaneously(access: Runner, server: Serve
     assert "no handler" in access.fails()["msg"]
 
 
-def test_writes_only_the_policy_without_a_role(access: Runner, server: Server) -> None:
+def test_writes_only_the_policy_without_a_role(access: Granter, server: Server) -> None:
     access.options.pop("role")
     access.check_and_apply_twice()
     assert ROLE not in server.storage
     assert "approle/" not in server.storage["sys/auth"]
 
 
-def test_returns_a_new_secret_id_only_to_a_task_with_no_log(access: Runner, vault: FakeVault) -> None:
-    result = access.fails(new_secret_id=True)
-    assert "no_log: true" in result["msg"]
-    assert access(new_secret_id=True, no_log=True, check=True)["secret_id"] is None
+def test_returns_a_new_secret_id_only_on_request(access: Granter, vault: FakeVault) -> None:
+    assert access(new_secret_id=True, check=True)["secret_id"] is None
     assert not [request for request in vault.seen if request.path.endswith("secret-id")]
-    assert access(new_secret_id=True, no_log=True)["secret_id"] == "the-secret-id"
+    assert access(new_secret_id=True)["secret_id"] == "the-secret-id"
     assert access()["secret_id"] is None
 
 
@@ -130,7 +127,7 @@ def test_policy_grants_no_write_access_to_data() -> None:
         ("POST", f"{ROLE}/secret-id/lookup", {"secret_id_ttl": 0, "expiration_time": "9999-12-31T23:59:59-23:00"}),
     ],
 )
-def test_rejects_an_invalid_response(access: Runner, vault: FakeVault, method: str, path: str, data: Any) -> None:
+def test_rejects_an_invalid_response(access: Granter, vault: FakeVault, method: str, path: str, data: Any) -> None:
     vault.on("POST", f"{ROLE}/secret-id/lookup", {"data": None})
     vault.clear(method, path).on(method, path, {"data": data})
-    assert "invalid response" in access.fails(new_secret_id=True, no_log=True, current_secret_id="s3cr3t")["msg"]
+    assert "invalid response" in access.fails(new_secret_id=True, current_secret_id="s3cr3t")["msg"]
