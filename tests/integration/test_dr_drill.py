@@ -180,7 +180,7 @@ def test_drill_runs_all_parts(site: DrillLab, full_drill: FullDrill, capsys: pyt
 @pytest.mark.extra
 def test_drill_writes_metrics_and_calls_its_hooks(site: DrillLab, full_drill: FullDrill) -> None:
     pattern = r'^custodes_drill_last_passed_timestamp_seconds{part="(\w+)"} [1-9]'
-    assert re.findall(pattern, full_drill.metrics.read_text(), re.M) == sorted([*site.parts, "watchers"])
+    assert re.findall(pattern, full_drill.metrics.read_text(), re.M) == sorted(site.parts)
     assert [len(site.lab.receiver.arrived(f"hook-{name}")) for name in ("start", "end")] == [1, 1]
 
 

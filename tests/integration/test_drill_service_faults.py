@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test faults that stop a real server under a real systemd. The host calls the core of drill_fault."""
+"""Test faults that stop a real server under a real systemd. The host calls the core of ensure_fault."""
 
 from __future__ import annotations
 

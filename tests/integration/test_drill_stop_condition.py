@@ -57,7 +57,7 @@ def fault(capsys: pytest.CaptureFixture[str], healthy: Path, alertmanager: Alert
     commands = {"inject": ["rm", path], "rollback": ["touch", path], "check": ["test", "-e", path]}
     condition = {"urls": [DEAD, alertmanager.url], "expected_alerts": [{"alertname": "LokiNotReady"}]}
     options = {"commands": commands, "directory": str(healthy.with_name("state")), "stop_condition": condition}
-    runner = Runner(capsys, "drill_fault", **options)
+    runner = Runner(capsys, "drill.fault_tasks.ensure_fault", **options)
     runner.options["name"] = "logs"
     yield runner
     runner(state="rolled_back")

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test drill_fault with real pods, as a service account that has only the Role in manifests/rbac/drill-fault.yml."""
+"""Test a fault with real pods, as a service account that has only the Role in manifests/rbac/drill-fault.yml."""
 
 from __future__ import annotations
 
@@ -94,7 +94,9 @@ def site(
     monkeypatch.setenv("HOME", str(tmp_path))
     # A test must not create units on this machine.
     monkeypatch.setattr(rollback_timer, "SYSTEMD", tmp_path / "missing")
-    fault = Runner(capsys, "drill_fault", kubernetes={"namespace": namespace}, directory=str(tmp_path / "state"))
+    fault = Runner(
+        capsys, "drill.fault_tasks.ensure_fault", kubernetes={"namespace": namespace}, directory=str(tmp_path / "state")
+    )
     fault.options.update(name="logs", wait=180)
     site = Site(kubernetes, namespace, fault)
     site.target["kubeconfig"] = site.log_in("drill", ROLE["rules"])

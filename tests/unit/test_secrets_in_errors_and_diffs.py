@@ -15,7 +15,6 @@ import pytest
 import yaml
 from ansible.errors import AnsibleFilterError
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
-from ansible_collections.custodes.security_dr.plugins.filter.resolved import resolved
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     AlertingError,
     ConfigError,
@@ -43,6 +42,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.fai
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import auth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.auth import _find_aws_credentials
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.operator import format_errors
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.drill.isolation import resolve
 from requests import Response
 from unit.closed_port import CLOSED
 from unit.modules.runner import Runner
@@ -266,7 +266,7 @@ def test_more_passwords_in_commands_are_recognized(command: str) -> None:
 
 def test_host_that_cannot_be_resolved_is_shown_without_credentials() -> None:
     with pytest.raises(AnsibleFilterError, match=r"postgres://\(hidden\)@db on"):
-        resolved([{"host": "postgres://app:a..b@db"}])
+        resolve([{"host": "postgres://app:a..b@db"}])
 
 
 def test_name_without_a_value_is_not_quoted() -> None:

@@ -46,16 +46,3 @@ tests:
               summary: 2 findings of the last drill are still open.
               description: Resolve the findings, and close them in the next drill with dr_drill_closed_findings.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/drill-findings-open.md
-
-  - name: 'DrillOverdue: fires once for a part that has a series with its earlier name'
-    interval: 1h
-    input_series:
-      - {series: 'custodes_drill_last_passed_timestamp_seconds{cluster="a",part="monitoring"}', values: 0x2500}
-      - {series: 'custodes_drill_last_passed_timestamp_seconds{cluster="a",part="watchers"}', values: 0x2500}
-      - {series: 'custodes_drill_last_passed_timestamp_seconds{cluster="b",part="watchers"}', values: 0x2500}
-    promql_expr_test:
-      - expr: count by (cluster, part) (ALERTS{alertname="DrillOverdue"})
-        eval_time: 2401h
-        exp_samples:
-          - {labels: '{cluster="a",part="monitoring"}', value: 1}
-          - {labels: '{cluster="b",part="monitoring"}', value: 1}

@@ -9,6 +9,9 @@ import re
 from pathlib import Path
 
 import yaml
+from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks.module_options import empty_options
+from ansible_collections.custodes.security_dr.plugins.module_utils.door import host, signature
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedure import Progress
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.running_part import RunningPart
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import PARTS, Settings
@@ -61,18 +64,33 @@ def settings(**changes):
     return Settings(**{**_VALID, **changes})
 
 
-def running(name, answer=None, progress=None, **changes):
-    """Return a part whose modules return `answer(module, options)`. Its `calls` lists them."""
-    now, calls = [NOW], []
+class Calls(list):
+    """The calls of a part, which return `answer(name, options)`. A function is named without its file."""
 
-    def run_module(module, options, check_mode):
-        calls.append((module, options, check_mode))
-        return answer(module, options)
+    def __init__(self, answer):
+        self._answer = answer
+
+    def run_module(self, name, options, check_mode):
+        self.append((name, options, check_mode))
+        return self._answer(name, options)
+
+    def call(self, function, arguments, check_mode):
+        spec = signature.read_spec(host.load(function))
+        given = {name: value for name, value in arguments.items() if value is not None}
+        assert ArgumentSpecValidator(spec).validate(given).error_messages == []
+        assert empty_options(spec, given) is None
+        return self.run_module(function.rpartition(".")[2], arguments, check_mode)
+
+    def search_logs(self, options):
+        return self.run_module("search_logs", options, False)
+
+
+def running(name, answer=None, progress=None, **changes):
+    """Return a part whose `calls` return `answer(name, options)`."""
+    now = [NOW]
 
     def sleep(seconds):
         now[0] += seconds
 
     state = Progress(**{"drill_id": "1", "dry_run": False, **(progress or {})})
-    part = RunningPart(name, settings(**changes), state, {}, run_module, lambda: now[0], sleep)
-    part.calls = calls
-    return part
+    return RunningPart(name, settings(**changes), state, {}, Calls(answer), lambda: now[0], sleep)

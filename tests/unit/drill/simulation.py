@@ -9,6 +9,7 @@ import jinja2
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import steps, subjects
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.hosts import tasks as host_tasks
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedure import decide
 from unit.drill.samples import ROLE, running
 
@@ -25,13 +26,13 @@ _CONDITIONS = {tasks: _compile_condition(tasks) for tasks in ("fault", "command"
 
 
 class Simulation:
-    """Healthy hosts. A subclass has a method with the name of each module, and of each step of _drill_host.
+    """Healthy hosts. A subclass has a method with the name of each module and of each function on a host.
 
     Attributes:
         host: the host of the running step.
         blocked: the hosts on which the fault is in effect.
         touched: the hosts that have got a fault or a forced command.
-        fault_outcomes: the results of drill_fault that replace the healthy ones, by host and state.
+        fault_outcomes: the results of ensure_fault that replace the healthy ones, by host and state.
     """
 
     def __init__(self, name, **changes):
@@ -106,7 +107,6 @@ class Simulation:
         self.part.sleep(1)
         return {"fault": {**self._faults[self.host], "rolled_back_at": self.part.clock(), "rolled_back_by": "drill"}}
 
-    def _answer(self, module, options):
-        if module == "_drill_host":
-            return {"answer": getattr(self, options["step"])(**options["request"])}
-        return getattr(self, module)(**options)
+    def _answer(self, name, options):
+        result = getattr(self, name)(**options)
+        return {"answer": result} if hasattr(host_tasks, name) else result

@@ -6,9 +6,9 @@
 from datetime import datetime
 from functools import partial
 from types import SimpleNamespace
+from unittest.mock import patch
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.action.internal.drill_record import SPEC, ActionModule, _verify
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import backups, chain, part
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.coverage import PART_LABELS
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.data_loss import judge_loss
@@ -31,6 +31,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
     sum_by_quarter,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.drill import records as record_tasks
+from unit.door.controller import build_task
 from unit.drill.test_report import VALIDATOR, Page, collapse_whitespace
 from unit.vault.assessment.test_log_archive import NOW, Shipped
 from unit.vault.catalog.test_proven import STAGING, snapshot
@@ -88,7 +90,7 @@ def test_the_report_the_audit_and_the_metrics_agree(tmp_path, second, status, no
     run(tmp_path, OTHERS, "2026-10-01")
     records = run(tmp_path, VAULT, **second)
     assert ["2026 Q4", status, "none recorded"] in list_statuses(records, "2027-01-02")
-    assert f"2026 Q4: {status}" in _verify(tmp_path, None, at("2027-01-02"))["coverage"]
+    assert f"2026 Q4: {status}" in read_coverage(tmp_path, "2027-01-02")
     assert f"custodes_drill_parts_not_drilled {not_drilled}" in render_metrics(records).splitlines()
 
 
@@ -172,11 +174,19 @@ def abort(directory, reason, scope=("alerting", "monitoring"), skipped=("alertin
     for name in skipped:
         drill.start_part(name, "Title", {"description": "time", "unit": "s", "maximum": 300}, now)
         drill.finish_part(name, {"skip_reason": reason}, now)
-    options = dict.fromkeys(SPEC) | {"directory": directory, "state": "aborted", "abort_reason": reason} | options
-    action = SimpleNamespace(_task=SimpleNamespace(check_mode=False))
-    record = ActionModule._run(action, options, now)["record"]
+    with set_clock(now):
+        record = record_tasks.finish(build_task(), directory, reason, **options)["record"]
     VALIDATOR.validate(record)
     return record
+
+
+def set_clock(now):
+    return patch.object(record_tasks, "datetime", SimpleNamespace(now=lambda _zone: now))
+
+
+def read_coverage(directory, day):
+    with set_clock(at(day)):
+        return record_tasks.verify(directory)["coverage"]
 
 
 def get_status(directory):
@@ -194,8 +204,8 @@ def get_cells(directory):
     [
         (REAL_ALERT, ["alerting"]),
         (part.describe_real_alerts({"msg": "Cannot reach Alertmanager."}), ["alerting"]),
-        (part.outcome(FAILED_LOGS, {"stop_reason": "an alert"}, True)["abort_reason"], []),
-        (part.outcome(FAILED_LOGS, {"rollback_failure": "Down."}, True)["abort_reason"], []),
+        (part.judge(FAILED_LOGS, {"stop_reason": "an alert"}, True)["abort_reason"], []),
+        (part.judge(FAILED_LOGS, {"rollback_failure": "Down."}, True)["abort_reason"], []),
     ],
 )
 def test_a_prevented_part_gets_a_finding_and_loses_its_pass(tmp_path, reason, skipped):
@@ -214,7 +224,7 @@ def test_a_prevented_part_gets_a_finding_and_loses_its_pass(tmp_path, reason, sk
     [
         (part.skip_reason("2026-11-01T10:00Z", {}, at("2026-11-02")), ["alerting"]),
         ("the maintenance window is over since 2026-11-01T10:00Z", ["alerting"]),
-        (part.outcome(FAILED_LOGS, {}, True)["abort_reason"], []),
+        (part.judge(FAILED_LOGS, {}, True)["abort_reason"], []),
         ("The drill was killed, or its controller was lost.", []),
     ],
 )
@@ -235,7 +245,7 @@ def test_a_record_without_an_environment_belongs_to_the_only_one(tmp_path):
     run(tmp_path, VAULT, "2026-10-01", {"restore_tests": {"2026 Q4": {"passed": 1, "failed": 0}}})
     records = run(tmp_path, OTHERS, environment="prod")
     assert list_statuses(records, TODAY)[1:] == [["2026 Q4 prod", "Complete.", "1 passed, 0 failed, as of 2026-10-01"]]
-    assert _verify(tmp_path, None, at(TODAY))["coverage"] == ["2026 Q4 prod: Complete."]
+    assert read_coverage(tmp_path, TODAY) == ["2026 Q4 prod: Complete."]
     assert "custodes_drill_parts_not_drilled 0" in render_metrics(records)
 
     records = run(tmp_path, VAULT, "2026-11-02", environment="staging")

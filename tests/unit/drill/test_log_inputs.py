@@ -20,7 +20,9 @@ def test_a_wrong_path_fails_the_host_and_another_problem_is_a_finding():
         {"problem": "No file.", "is_wrong": False},
         {"problem": "", "is_wrong": False},
     ]
-    part = RunningPart("logs", SimpleNamespace(logs_marker_file=""), None, {}, lambda *_call: {"inputs": rows})
+    part = RunningPart(
+        "logs", SimpleNamespace(logs_marker_file=""), None, {}, SimpleNamespace(call=lambda *_call: {"inputs": rows})
+    )
     with pytest.raises(DrillError, match=r"^Too high\.$"):
         log_steps.STEPS[Code.LOG_LINE](part, Step(Code.LOG_LINE, host="app-1"), {})
     assert part.result["findings"] == ["Fluent Bit on app-1 may miss lines. No file."]

@@ -11,7 +11,7 @@ from datetime import datetime, timezone
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import steps
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.part import outcome
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.part import judge
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.preflight import check
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedure import Code, Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host.takeover import Service
@@ -53,5 +53,5 @@ def test_a_rehearsal_finds_an_output_with_few_retries(tmp_path, option, count):
     lossy = Service(lambda *_call: (0, "MainPID=7"), str(tmp_path)).list_lossy_outputs()
     part = running("logs", lambda *_call: {"marker": "m", "time": NOW, "lossy_outputs": lossy}, {"dry_run": True})
     steps.run(part, Step(Code.LOG_LINE, host="app-1"), {})
-    shown = outcome({"name": "logs", "verdict": "passed", "measured": None}, part.result, True)
+    shown = judge({"name": "logs", "verdict": "passed", "measured": None}, part.result, True)
     assert shown["summary"].count("loki (loki)") == count

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.part import outcome
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.part import judge
 from unit.drill.samples import NOW
 from unit.drill.simulation import UNREACHABLE, Simulation
 
@@ -33,11 +33,11 @@ class Pipelines(Simulation):
         self.startup_seconds = 0
         self.clock_error = 0
 
-    def log_marker(self, **_options):
+    def write_marker(self, **_options):
         self.part.sleep(self.startup_seconds)
         return {"marker": self.host, "time": self.part.clock() + self.clock_error}
 
-    def log_marker_info(self, marker, since, backends, wait, required=True):
+    def search_logs(self, marker, since, backends, wait, required=True):
         name = backends[0]["name"]
         is_blocked = name == "primary" and marker in self.blocked - self.bypassing
         is_found = not is_blocked and (marker, name) not in self.refused
@@ -105,18 +105,18 @@ def test_the_faults_of_all_hosts_become_one_record():
 @pytest.mark.parametrize("host", ["app-1", "app-3"])
 def test_a_failed_rollback_is_not_erased_by_the_success_of_another_host(host):
     pipelines = Pipelines()
-    log_line = pipelines.log_marker
+    log_line = pipelines.write_marker
 
     def log_and_break_the_rollback(**options):
         pipelines.fault_outcomes[host, "rolled_back"] = STUCK
         return log_line(**options)
 
-    pipelines.log_marker = log_and_break_the_rollback
+    pipelines.write_marker = log_and_break_the_rollback
     result = pipelines.play()
     assert pipelines.blocked == {host}
     assert result["fault"]["rolled_back_at"] is None
     assert pipelines.list_subjects("passed") == []
-    judged = outcome({"name": "logs", "verdict": "failed", "measured": None}, result, stop_on_failure=False)
+    judged = judge({"name": "logs", "verdict": "failed", "measured": None}, result, stop_on_failure=False)
     assert STUCK["msg"] in judged["abort_reason"]
 
 

@@ -70,10 +70,10 @@ def test_part_fails_unless_the_drill_performs_the_rollback(task: dict[str, Any],
 
 def test_failed_part_aborts_the_drill_only_on_request() -> None:
     failed = {"name": "logs", "verdict": "failed", "measured": 31.04, "objective": {"maximum": 30.0}}
-    assert part.outcome(failed, {"failure_reason": "Down."}, False)["summary"] == "logs: failed, 31.0 s of 30. Down."
-    assert part.outcome(failed, {}, False) == {"summary": "logs: failed, 31.0 s of 30", "abort_reason": ""}
-    assert "logs" in part.outcome(failed, {}, True)["abort_reason"]
-    assert part.outcome({**failed, "verdict": "passed"}, {}, True)["abort_reason"] == ""
+    assert part.judge(failed, {"failure_reason": "Down."}, False)["summary"] == "logs: failed, 31.0 s of 30. Down."
+    assert part.judge(failed, {}, False) == {"summary": "logs: failed, 31.0 s of 30", "abort_reason": ""}
+    assert "logs" in part.judge(failed, {}, True)["abort_reason"]
+    assert part.judge({**failed, "verdict": "passed"}, {}, True)["abort_reason"] == ""
 
 
 @pytest.mark.parametrize(("length", "count"), [(100_000, 1), (10, 10_000)])

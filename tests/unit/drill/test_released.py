@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Open the drill files that released commits have written, and use their names.
+"""Open the drill files that released commits have written.
 
 The code of each commit wrote its samples in tests/released/. Drill.begin, begin_phase, end_phase and end (38bdca7f:
 start, start_part, finish_part and finish) and signature.sign wrote drill-records, where the third drill never ended.
@@ -21,15 +21,15 @@ from unittest.mock import Mock
 
 import jsonschema
 import pytest
-from ansible_collections.custodes.security_dr.plugins.action.internal import drill_record
-from ansible_collections.custodes.security_dr.plugins.filter.drill_cluster_state import drill_cluster_state
-from ansible_collections.custodes.security_dr.plugins.filter.drill_told import drill_told
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain, report, signature
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.dr_cluster import read_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault import FaultInjector
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault_commands import systemd_fault
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.kubernetes_fault import kubernetes_fault
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import Drill, render_metrics
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.drill import records as record_tasks
+from unit.door.controller import build_task
 from unit.drill.test_kubernetes_fault import READY, Kubectl
 from unit.modules.runner import Runner
 
@@ -87,8 +87,8 @@ def test_both_layouts_give_the_same_report_and_metrics(render):
         assert records[-1][1]["sha256"] in page
         results.append((page.replace(records[-1][1]["sha256"], ""), render_metrics(records)))
     assert results[0] == results[1]
-    for part in ("monitoring", "watchers"):
-        assert f'{{part="{part}"}} 1772355642' in results[0][1]
+    assert '{part="monitoring"} 1772355642' in results[0][1]
+    assert "watchers" not in results[0][1]
 
 
 def test_record_with_findings_in_the_other_layout(tmp_path):
@@ -113,10 +113,8 @@ def test_newer_record_or_journal_is_refused(name, tmp_path):
 
 def test_crash_in_the_metrics_leaves_the_record_to_be_signed(tmp_path, monkeypatch):
     Drill(tmp_path / "records").start(DETAILS, [], NOW)
-    monkeypatch.setattr(drill_record, "render_metrics", Mock(side_effect=KeyError("parts")))
-    options = {"directory": tmp_path / "records", "state": "finished", "metrics_file": tmp_path / "drill.prom"}
-    options |= {"finding_owner": None, "finding_days": None}
-    result = drill_record.ActionModule._run(Mock(_task=Mock(check_mode=False)), options, NOW)
+    monkeypatch.setattr(record_tasks, "render_metrics", Mock(side_effect=KeyError("parts")))
+    result = record_tasks.finish(build_task(), tmp_path / "records", metrics_file=tmp_path / "drill.prom")
     assert result["record"]["sha256"]
     assert "parts" in result["metrics_problem"]
 
@@ -148,15 +146,17 @@ def test_workload_gets_its_replicas_back(tmp_path):
     assert scale in commands
 
 
-def test_earlier_options_collect_a_fault_that_its_timer_rolled_back(tmp_path, capsys, monkeypatch):
+def test_fault_that_its_timer_rolled_back_is_collected(tmp_path, capsys, monkeypatch):
     directory = copy("fec4a4d", "drill-faults", tmp_path)
     monkeypatch.chdir(tmp_path)
-    commands = {"inject": ["rm", "healthy"], "undo": ["touch", "healthy"], "check": ["test", "-e", "healthy"]}
-    run = Runner(capsys, "drill_fault", commands=commands, folder=str(directory), seconds=5, state="undone")
+    commands = {"inject": ["rm", "healthy"], "rollback": ["touch", "healthy"], "check": ["test", "-e", "healthy"]}
+    run = Runner(
+        capsys, "drill.fault_tasks.ensure_fault", commands=commands, directory=str(directory), state="rolled_back"
+    )
     undone = (directory / "expired.undone").read_text().strip()
     run.options["name"] = "expired"
     fault = run()["fault"]
-    assert (fault["undone"], fault["undone_by"], fault["rolled_back_by"]) == (undone, "dead-man", "timer")
+    assert (fault["rolled_back_at"], fault["rolled_back_by"]) == (undone, "timer")
     assert not list(directory.glob("expired.*"))
 
 
@@ -167,25 +167,16 @@ def test_unknown_state_is_refused(content, error, tmp_path):
     with pytest.raises(CustodesError, match=error):
         FaultInjector(file.parent).state("monitoring")
     with pytest.raises(CustodesError, match=error):
-        drill_cluster_state(str(file), {})
+        read_state(file)
 
 
 def test_state_of_the_dr_cluster_in_each_layout(tmp_path):
     file, state = tmp_path / "dr-cluster.restored", {"hosts": "dr-1 dr-2", "cluster_id": "", "recovery": "recovery-1"}
-    assert drill_cluster_state(str(file), {"hosts": "new"}) == {"hosts": "new"}
+    assert read_state(file) is None
     (tmp_path / "recovery-1").mkdir()
     (tmp_path / "recovery-1/init.json").touch()
     for content in ("dr-1 dr-2\n", json.dumps(state)):
         file.write_text(content)
-        assert drill_cluster_state(str(file), {}) == state
+        assert read_state(file) == state
     shutil.copy(ROOT / "tests/released/06d71445/dr-cluster.restored", file)
-    assert drill_cluster_state(str(file), {}) == {**state, "schema_version": 1}
-
-
-def test_earlier_filter_takes_its_earlier_arguments():
-    assert drill_told("alert", since=1, arrived={"arrived_at": 3, "alert_id": "Q1"}, what="page")["measured"] == 2
-    markers, seen = [{"item": "host", "marker": "m"}], [{"backends": {"second": {"age": 4}}}]
-    assert drill_told("logs", markers=markers, seen=seen, name="second")["measured"] == 4
-    before, after = [{"serial": "01"}], [{"serial": "01"}, {"serial": "02"}]
-    result = drill_told("certificates", before=before, refused={"rc": 1}, after=after, seconds=5)
-    assert (result["measured"], result["evidence"][-1]) == (5, "new serial 02")
+    assert read_state(file) == {**state, "schema_version": 1}

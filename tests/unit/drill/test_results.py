@@ -5,11 +5,12 @@
 
 from __future__ import annotations
 
+from unittest.mock import Mock
+
 import pytest
 from ansible.errors import AnsibleFilterError
-from ansible_collections.custodes.security_dr.plugins.filter.resolved import resolved
-from ansible_collections.custodes.security_dr.plugins.filter.vault_ports import vault_ports
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import results
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.drill.isolation import list_vault_ports, resolve
 
 RECOVERY = {
     "rto_seconds": 14.2,
@@ -75,7 +76,7 @@ def test_alert_result() -> None:
 
 
 def test_vault_ports() -> None:
-    endpoints = vault_ports(["https://a:8200", "https://[::1]:9", "https://b"])
+    endpoints = list_vault_ports(["https://a:8200", "https://[::1]:9", "https://b"])
     assert [(endpoint["host"], endpoint["port"]) for endpoint in endpoints] == [
         ("a", 8200),
         ("a", 8201),
@@ -86,13 +87,14 @@ def test_vault_ports() -> None:
         ("b", 8201),
     ]
     with pytest.raises(AnsibleFilterError, match="is not a valid address of a Vault node"):
-        vault_ports(["a"])
+        list_vault_ports(["a"])
 
 
-def test_names_are_resolved_to_addresses() -> None:
-    endpoints = resolved([{"host": "localhost", "port": 1}, {"host": "192.0.2.7", "port": 2}])
+def test_names_are_resolved_to_addresses(monkeypatch: pytest.MonkeyPatch) -> None:
+    endpoints = resolve([{"host": "localhost", "port": 1}, {"host": "192.0.2.7", "port": 2}])
     assert {"host": "localhost", "port": 1, "address": "localhost"} in endpoints
     assert {"host": "localhost", "port": 1, "address": "127.0.0.1"} in endpoints
     assert [endpoint["address"] for endpoint in endpoints if endpoint["port"] == 2] == ["192.0.2.7"]
+    monkeypatch.setattr("socket.getaddrinfo", Mock(side_effect=OSError("unknown name")))
     with pytest.raises(AnsibleFilterError, match=r"Cannot resolve no-such-host\.invalid on the controller"):
-        resolved([{"host": "no-such-host.invalid", "port": 1}])
+        resolve([{"host": "no-such-host.invalid", "port": 1}])

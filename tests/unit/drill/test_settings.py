@@ -48,6 +48,8 @@ def test_valid_settings(changes, scope, has_window):
         ({"environment": ""}, "dr_drill_environment"),
         ({"tags": ["failover"]}, "vault_site_b"),
         ({"tags": ["nothing"]}, "dr_drill_parts"),
+        ({"skip_tags": ["watchers"]}, "tag watchers does not exist. Use monitoring"),
+        ({"tags": ["logs", "watchers"]}, "tag watchers does not exist. Use monitoring"),
         ({"parts": ["logs", "nothing"]}, "dr_drill_parts"),
         ({"window": {}}, "outside"),
         ({"window": {"end": "2027-01-15T09:00Z"}}, "outside"),
@@ -113,7 +115,7 @@ def test_failing_requests_are_expected_only_if_the_ca_is_vault(fault, expected):
 
 def test_fault_passes_its_own_settings_on(tmp_path):
     (tmp_path / "ca.pem").write_text("PEM")
-    fault = {"host": "a", "commands": {}, "folder": "/f", "cluster": "c", "expected_alerts": [{"team": "shop"}]}
+    fault = {"host": "a", "commands": {}, "directory": "/f", "cluster": "c", "expected_alerts": [{"team": "shop"}]}
     login = {"alertmanager_options": {"url_password": "p"}, "alertmanager_ca_cert": str(tmp_path / "ca.pem")}
     options = fault_options("host_detection", settings(host_detection_fault=fault, **login))
     assert (options["name"], options["directory"]) == ("host-detection", "/f")

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test the module drill_fault with a fault that deletes a file. The file exists while the service is healthy."""
+"""Test `ensure_fault` with a fault that deletes a file. The file exists while the service is healthy."""
 
 from __future__ import annotations
 
@@ -26,7 +26,9 @@ def fault(capsys: pytest.CaptureFixture[str], tmp_path: Path, healthy: Path) -> 
         "rollback": ["touch", str(healthy)],
         "check": ["test", "-e", str(healthy)],
     }
-    runner = Runner(capsys, "drill_fault", commands=commands, directory=str(tmp_path / "state"), wait=5)
+    runner = Runner(
+        capsys, "drill.fault_tasks.ensure_fault", commands=commands, directory=str(tmp_path / "state"), wait=5
+    )
     runner.options["name"] = "healthy"
     return runner
 
@@ -51,7 +53,7 @@ def test_inject_and_roll_back_with_check_mode(fault: Runner, healthy: Path) -> N
     ("options", "expected"),
     [
         ({"name": "../x"}, "is not a valid fault name"),
-        ({"systemd_unit": "loki.service"}, "mutually exclusive"),
+        ({"systemd_unit": "loki.service"}, "exactly one of"),
         ({"commands": {"inject": [], "rollback": ["true"], "check": ["true"]}}, "must not be empty"),
         (
             {"commands": {"inject": ["true"], "rollback": ["true"], "check": ["false"]}},
