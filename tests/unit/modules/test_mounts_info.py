@@ -19,7 +19,9 @@ def run(vault, capsys):
     vault.on("GET", "sys/mounts", {"data": {"staff/": {"type": "ldap"}}})
     vault.on("GET", "sys/auth", {"data": {}})
     vault.on("GET", "staff", {"data": {}})
-    return Runner(capsys, "_vault_mounts_info", nodes=[URL], token="hvs.theToken", retries=0)
+    return Runner(
+        capsys, "vault.node.api_tasks.check_mounts", nodes=[URL], product="OpenBao", token="hvs.theToken", retries=0
+    )
 
 
 def deny(vault):

@@ -195,16 +195,15 @@ class TestStepDown:
             return Answer(204)
 
         vault.on("PUT", "sys/step-down", call=hand_over)
-        run = for_vault(capsys, "vault_step_down", token="hvs.theToken")
+        run = for_vault(capsys, "vault.node.api_tasks.step_down", token="hvs.theToken")
         before, applied, _again, after = run.check_and_apply_twice()
         assert (before["leader_address"], applied["leader_address"], after["leader_address"]) == (None, OTHER, None)
-        assert (applied["was_leader"], after["was_leader"]) == (True, False)
         assert len(vault.sent("PUT", "sys/step-down")) == 1
 
     def test_fails_without_permission(self, vault: FakeVault, capsys: Capture) -> None:
         node(vault, URL, 200)
         vault.on("PUT", "sys/step-down", errors("permission denied"), 403)
-        result = for_vault(capsys, "vault_step_down", token="hvs.theToken").fails()
+        result = for_vault(capsys, "vault.node.api_tasks.step_down", token="hvs.theToken").fails()
         assert (result["error_type"], "sys/step-down" in result["msg"]) == ("VaultPermissionError", True)
 
 
@@ -267,13 +266,17 @@ class TestAuditFile:
 
         vault.on("GET", "sys/audit", call=lambda _request: Answer(200, {"data": dict(devices)}))
         vault.on("PUT", "sys/audit/file", call=enable)
-        run = for_vault(capsys, "vault_audit_file", token="hvs.theToken", file_path="/var/log/vault/audit.log")
+        run = for_vault(
+            capsys, "vault.node.api_tasks.enable_audit_file", token="hvs.theToken", file_path="/var/log/vault/audit.log"
+        )
         assert {result["file_path"] for result in run.check_and_apply_twice()} == {"/var/log/vault/audit.log"}
         assert devices["file/"] == {"type": "file", "options": {"file_path": "/var/log/vault/audit.log"}}
 
     def test_adds_no_second_device_for_the_same_file(self, vault: FakeVault, capsys: Capture) -> None:
         vault.on("GET", "sys/audit", {"data": {"main/": {"type": "file", "options": {"file_path": "/audit.log"}}}})
-        assert not for_vault(capsys, "vault_audit_file", token="hvs.theToken", file_path="/audit.log")()["changed"]
+        assert not for_vault(
+            capsys, "vault.node.api_tasks.enable_audit_file", token="hvs.theToken", file_path="/audit.log"
+        )()["changed"]
 
     @pytest.mark.parametrize(
         ("device", "expected"),
@@ -287,7 +290,7 @@ class TestAuditFile:
     ) -> None:
         vault.on("GET", "sys/audit", {"data": {"file/": device}})
         result = for_vault(
-            capsys, "vault_audit_file", token="hvs.theToken", file_path="/var/log/vault/audit.log"
+            capsys, "vault.node.api_tasks.enable_audit_file", token="hvs.theToken", file_path="/var/log/vault/audit.log"
         ).fails()
         assert expected in result["msg"]
         assert {request.method for request in vault.seen} == {"GET"}

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test the module vault_server_config on a simulated host."""
+"""Write the configuration of a server on a simulated host."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def run(
     diagnosed: list[tuple[int, str, str]],
 ) -> Runner:
     monkeypatch.setattr(
-        AnsibleModule, "run_command", lambda _module, command: "</dev/null" in command[2] and diagnosed[-1]
+        AnsibleModule, "run_command", lambda _module, command, **_options: "</dev/null" in command[2] and diagnosed[-1]
     )
     owner = (os.geteuid(), os.getegid())
     monkeypatch.setattr(server_files.ServerFiles.__init__, "__defaults__", (owner,))
@@ -42,7 +42,7 @@ def run(
     (tmp_path / "vault").touch()
     return Runner(
         capsys,
-        "vault_server_config",
+        "vault.node.role_tasks.configure",
         program=str(tmp_path / "vault"),
         user=pwd.getpwuid(owner[0]).pw_name,
         config_file=str(tmp_path / "etc/vault.hcl"),

@@ -34,7 +34,7 @@ class Run:
         variables: those of the whole cluster that are set.
         admin: the options with which the controller logs in.
         ask: takes a question and whether its answer is secret. Returns None without a terminal.
-        read_kit: takes a password or None, and the ID of the cluster. Returns the result of vault_recovery_kit_info.
+        read_kit: takes a password or None, and the ID of the cluster. Returns ``exists`` and ``variables``.
         write_kit: takes the password, and the other options of vault_recovery_kit without the path.
         nodes: the hosts with a running server, of both sites.
         agents, testers: the hosts that take the snapshots, and those of the group vault_restore_test.

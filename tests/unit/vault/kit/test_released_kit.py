@@ -5,7 +5,7 @@
 
 `kit.write_kit` of each commit wrote its sample, with invented credentials and the password "password". That of e9f57ceb
 is from protect_vault on a cluster of the lab. A sample lacks the copy of the collection. Each file has the added suffix
-.txt, which hides it from the linters.
+.txt, which hides it from the linters. That of 7d3df535 is for Kubernetes.
 """
 
 from pathlib import Path
@@ -27,6 +27,10 @@ VARIABLES = {
     "vault_recovery_rpo": 3600,
 }
 REAL_PASSWORD = "correct horse battery staple"
+
+
+def get_password(commit):
+    return "password" if commit in ("736b05f8", "06d71445", "61c9e4dd", "7d3df535") else REAL_PASSWORD
 
 
 def plant_sample(directory, commit):

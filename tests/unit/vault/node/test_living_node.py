@@ -36,9 +36,8 @@ def check(tmp_path, monkeypatch):
         files = {"config_file": f"{tmp_path}/vault.hcl", "environment_file": f"{tmp_path}/vault.env"}
         defaults = {"service": "vault", "port": 8200, "node_id": "a", "seal_types": ["shamir"], "protects_seal": True}
         try:
-            living_node.check(
-                lambda _: (0, "0"), {**files, **defaults, "data_path": f"{tmp_path}/{data_path}", **wanted}
-            )
+            fields = {**files, **defaults, "data_path": f"{tmp_path}/{data_path}", **wanted}
+            living_node.check(lambda _: (0, "0"), living_node.Deployment(**fields))
         except VaultConfigError as error:
             return str(error)
         return ""
