@@ -7,7 +7,7 @@ from types import SimpleNamespace
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.conclusion import conclude
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.part import outcome as judge_part
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.part import judge
 
 FAILURES = [f"app-{number}: its line was refused." for number in range(12)]
 
@@ -16,7 +16,7 @@ def conclude_logs(failure_reason="Down.", not_drilled=None, stop_on_failure=Fals
     part = {"name": "logs", "title": "Logs work", "verdict": "failed", "measured": None}
     part["measurements"] = {"subjects": "hosts", "covered": 13, "found": 14}
     part["evidence"] = ["passed: web", *(f"failed: {text}" for text in FAILURES)]
-    judged = judge_part(part, {"failure_reason": failure_reason}, stop_on_failure)
+    judged = judge(part, {"failure_reason": failure_reason}, stop_on_failure)
     record = {"mode": "drill", "verdict": "failed", "sha256": "", "abort_reason": judged["abort_reason"]}
     record["parts"] = [part]
     outcome = {"record": {"record": record, "record_file": "r"}, "signatures": {}, "report": {}}

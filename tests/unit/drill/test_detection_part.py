@@ -43,7 +43,7 @@ class Scanners(Simulation):
         self.miners.add(self.host)
         self.started.add(self.host)
         self.events.append("miner")
-        return {"started_at": self.part.clock(), "directory": "/miner"}
+        return {"started_at": self.part.clock(), "directory": "/miner", "pid": 7, "pid_started": None}
 
     def run_command(self):
         self.events.append("forced scan")

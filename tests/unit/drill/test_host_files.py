@@ -11,7 +11,7 @@ def test_the_search_lists_the_faults_that_no_timer_has_rolled_back(tmp_path, mon
     monkeypatch.setattr(fault, "DIRECTORY", tmp_path)
     for name in ("logs.json", "logs.rolled-back", "certificates.json"):
         (tmp_path / name).touch()
-    answer = survey.survey(lambda _command: (1, "", ""), {"is_whole": False})
+    answer = survey.survey(lambda _command: (1, "", ""), False, [], [])
     assert answer["faults"] == [str(tmp_path / "certificates.json")]
 
 

@@ -11,7 +11,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import steps
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.conclusion import conclude
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.part import outcome as judge_part
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.part import judge
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedure import Code, Progress, Step, decide
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import Drill
 from unit.drill.samples import NOW, ROLE, running, settings
@@ -184,7 +184,7 @@ def test_a_failed_rollback_aborts_the_drill_and_is_reported_first(report):
     part.record({"failure_reason": "No renewal."})
     steps.run(part, Step(Code.ENSURE_ROLLED_BACK, state="rolled_back"), {"msg": "Sealed.", "rollback_failed": True})
     assert part.result["failure_reason"] == "Sealed. No renewal."
-    judged = judge_part(FAILED_PART, part.result, stop_on_failure=False)
+    judged = judge(FAILED_PART, part.result, stop_on_failure=False)
     record = {"mode": "drill", "verdict": "failed", "sha256": "", "abort_reason": judged["abort_reason"]}
     record["parts"] = [{**FAILED_PART, "name": "logs"}, FAILED_PART]
     outcome = {"record": {"record": record, "record_file": ""}, "signatures": {}, "report": report}
@@ -199,7 +199,7 @@ def test_the_drill_continues_if_the_cleanup_completes_the_rollback():
     done = {"fault": {**INJECTED, "rolled_back_at": "now", "rolled_back_by": "drill"}}
     steps.run(part, Step(Code.ENSURE_ROLLED_BACK, state="rolled_back"), done)
     assert part.result["failure_reason"] == "Slow."
-    assert judge_part(FAILED_PART, part.result, stop_on_failure=False)["abort_reason"] == ""
+    assert judge(FAILED_PART, part.result, stop_on_failure=False)["abort_reason"] == ""
 
 
 def test_failed_command_does_not_show_its_secret():

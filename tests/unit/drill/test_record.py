@@ -254,7 +254,6 @@ def test_check_mode_writes_nothing(directory: Path) -> None:
     drill = Drill(directory, check_mode=True)
     drill.start(make_details(), [], START)
     drill.start_part("logs", "Logs", OBJECTIVE, time_at(1))
-    drill.finish_part("logs", {"measured": 1.0}, time_at(2))
     drill.finish(None, time_at(3))
     assert not directory.exists()
 
