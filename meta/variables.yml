@@ -50,8 +50,9 @@ removed:
   dr_drill_watchers_objective: dr_drill_monitoring_objective
   fluent_bit_bound_bytes: fluent_bit_queue_max_bytes
   fluent_bit_buffer_directory: fluent_bit_local_directory
-  fluent_bit_buffer_keep: fluent_bit_local_keep
+  fluent_bit_buffer_keep: fluent_bit_local_max_bytes
   fluent_bit_buffer_max_bytes: fluent_bit_local_max_bytes
+  fluent_bit_local_keep: fluent_bit_local_max_bytes
   log_pipeline_ask_from: log_pipeline_query_host
   trust_store_census: trust_store_endpoint_scan
   trust_store_census_max_age: trust_store_endpoint_scan_max_age
@@ -233,7 +234,7 @@ playbooks:
       log_pipeline_retention: "The time for which each backend keeps lines: {primary: 30d}. Default: that in fluent_bit_indices."
       log_pipeline_collect: A new file on the controller. The playbook then only collects the lines of the period from the hosts.
       log_pipeline_search: "Options that differ from the output's, such as a login for reading: {primary: {token: …}}. false leaves a backend out."
-      log_pipeline_backends: At least two backends to search instead, in the format of the `backends` option of log_marker_info.
+      log_pipeline_backends: At least two backends to search instead, each with the [options of a search](log-limits.md#the-options-of-a-search).
       log_pipeline_hosts: "The hosts to check. Default: all."
       log_pipeline_marker_file: "A file on the host that Fluent Bit reads. Default: the journal, or else another input."
       log_pipeline_marker_format: "plain, or cri for a file in /var/log/containers. Default: plain."

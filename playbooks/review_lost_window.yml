@@ -28,7 +28,8 @@
 
     # A node that is lost counts with its name in the inventory.
     - name: Read the host names and the audit files of the nodes
-      custodes.security_dr._log_sources_info:
+      custodes.security_dr._call:
+        on_host: vault.node.log_sources.list_sources
         config_directory: "{{ fluent_bit_config_directory | default(omit) }}"
       become: true
       register: __vault_lost_window_node
@@ -55,7 +56,7 @@
       {{ not ansible_check_mode and vault_lost_window_until is defined and __vault_lost_window_review.counts.planned > 0
       and __vault_lost_window_review.record.has_entries }}
     __vault_lost_window_sources: >-
-      {{ vault_lost_window_sources if vault_lost_window_sources is defined else lookup('custodes.security_dr._audit_sources', 'sources') }}
+      {{ vault_lost_window_sources if vault_lost_window_sources is defined else lookup('custodes.security_dr._call', 'logs.audit_sources.list_sources') }}
     __vault_lost_window_page: "{{ __vault_lost_window_directory }}/lost-window.html"
     __vault_lost_window_vault: >-
       {{ vault_lost_window_vault | default({}) | combine(__vault_pod_route | default({})) | custodes.security_dr._call('inputs.paths.controller_connection')
@@ -90,7 +91,7 @@
 
     - name: Show the derived sources
       ansible.builtin.debug:
-        msg: "{{ lookup('custodes.security_dr._audit_sources', 'summary') or 'No source was derived, because no Vault node has a log backend.' }}"
+        msg: "{{ lookup('custodes.security_dr._call', 'logs.audit_sources.summarize') or 'No source was derived, because no Vault node has a log backend.' }}"
       when: vault_lost_window_sources is not defined
 
     - name: Show where to follow the progress

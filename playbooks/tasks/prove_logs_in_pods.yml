@@ -1,7 +1,7 @@
 ---
 - name: Log a marker line on each node, and search for it in every backend
-  custodes.security_dr._log_pods:
-    step: prove
+  custodes.security_dr._call:
+    on_controller: logs.pods.prove
     namespace: "{{ fluent_bit_kubernetes | string }}"
     nodes: "{{ log_pipeline_nodes | default('') }}"
     wait: "{{ log_pipeline_wait | default(30) }}"

@@ -1,30 +1,30 @@
 ---
 # A task has one connection, so the steps alternate between the host and log_pipeline_query_host.
 - name: Log a marker line
-  custodes.security_dr._log_proof:
-    step: mark
+  custodes.security_dr._call:
+    on_controller: logs.proof.mark
   register: __log_proof
 
 - name: Search for the marker line in every backend
-  custodes.security_dr._log_proof:
-    step: find
+  custodes.security_dr._call:
+    on_controller: logs.proof.find
   delegate_to: "{{ __log_pipeline_query_host }}"
   become: false
   register: __log_proof
 
 - name: Count the lines in the queue and in the local copy
-  custodes.security_dr._log_proof:
-    step: count
+  custodes.security_dr._call:
+    on_controller: logs.proof.count
   register: __log_proof
 
 - name: Count the lines of the period in every backend
-  custodes.security_dr._log_proof:
-    step: search
+  custodes.security_dr._call:
+    on_controller: logs.proof.search
   delegate_to: "{{ __log_pipeline_query_host }}"
   become: false
   register: __log_proof
 
 - name: Compare the lines where the counts differ
-  custodes.security_dr._log_proof:
-    step: compare
+  custodes.security_dr._call:
+    on_controller: logs.proof.compare
   register: __log_proof

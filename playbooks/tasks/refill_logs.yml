@@ -5,8 +5,8 @@
   when: inventory_hostname in __log_proof_decision.ends
 
 - name: Show how many lines each backend has accepted
-  custodes.security_dr._log_proof:
-    step: show_refills
+  custodes.security_dr._call:
+    on_controller: logs.proof.show_refills
   run_once: true # noqa: run-once[task]
 
 - name: Account for the period again
@@ -15,6 +15,6 @@
   when: inventory_hostname in __log_proof_decision.ends
 
 - name: Show the result after the refill
-  custodes.security_dr._log_proof:
-    step: conclude
+  custodes.security_dr._call:
+    on_controller: logs.proof.show_result_after_refill
   run_once: true # noqa: run-once[task]

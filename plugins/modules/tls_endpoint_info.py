@@ -144,7 +144,6 @@ from ansible.module_utils.basic import missing_required_lib
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import read_regular
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import DAYS, SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import TlsError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import format_now
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import MAX_BYTES
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
@@ -165,7 +164,6 @@ def main() -> None:
             "required": {"type": "bool", "default": False},
         },
         vault=False,
-        earlier_keys=RESULTS["tls_endpoint_info"],
     )
     if IMPORT_ERROR is not None:
         module.fail_json(msg=missing_required_lib("cryptography and pyOpenSSL"), exception=str(IMPORT_ERROR))

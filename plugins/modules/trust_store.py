@@ -60,20 +60,12 @@ options:
     type: list
     elements: dict
     default: []
-    aliases: [census]
   endpoint_scan_max_age:
     description:
       - Maximum age of the endpoint scan in seconds.
       - Also accepts a duration, such as V(15m).
     type: raw
     default: 3600.0
-    aliases: [census_max_age]
-  elsewhere:
-    description:
-      - Deprecated. For a ConfigMap, use M(custodes.security_dr.trust_store_configmap).
-      - Certificates in PEM format that RV(bundle) replaces in another place. The same checks apply as to a bundle file.
-    type: str
-    default: ""
   reload_marker:
     description:
       - Empty file that the module creates before the first change. Remove the file after you reload the services.
@@ -153,7 +145,6 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import NEVER, deprecated_aliases
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.keystore import Keystore
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.registries import find_registry_bundle
@@ -201,14 +192,8 @@ def main() -> None:
             "bundles": {**_LIST, "options": _FILE},
             "environment_services": {**_LIST, "elements": "str"},
             "registries": {**_LIST, "options": _REGISTRY},
-            "endpoint_scan": {**_LIST, **deprecated_aliases("census")},
-            "endpoint_scan_max_age": {"type": SECONDS, "default": 3600.0, **deprecated_aliases("census_max_age")},
-            "elsewhere": {
-                "type": "str",
-                "default": "",
-                "removed_at_date": NEVER,
-                "removed_from_collection": "custodes.security_dr",
-            },
+            "endpoint_scan": _LIST,
+            "endpoint_scan_max_age": {"type": SECONDS, "default": 3600.0},
             "reload_marker": {"type": "path"},
         },
         vault=False,
@@ -227,7 +212,7 @@ def _update_trust_stores(module: SecurityDrModule) -> dict[str, Any]:
     bundles += [find_registry_bundle(entry, bool(store.bundle()), run, ROOT) for entry in options["registries"]]
     services = [find_service(name, run, ROOT) for name in options["environment_services"]]
     keystores = [Keystore(run=run, keytool=options["keytool"], **entry) for entry in options["java_keystores"]]
-    plan = store.plan(bundles, keystores, services, options["elsewhere"])
+    plan = store.plan(bundles, keystores, services)
     check_endpoint_scan(plan.roots_to_remove, options["endpoint_scan"], options["endpoint_scan_max_age"], now, roots)
     if plan.changed and not module.check_mode:
         plan = store.apply(plan, marker)

@@ -18,7 +18,7 @@ ADVISE = """
 - hosts: localhost
   gather_facts: false
   tasks:
-    - set_fact: {lacks: "{{ lookup('custodes.security_dr._audit_sources', 'kit_advice') }}"}
+    - set_fact: {lacks: "{{ lookup('custodes.security_dr._call', 'logs.audit_sources.advise_on_kit') }}"}
     - custodes.security_dr._call: {on_controller: terminal.remarks.end_job}
 """
 

@@ -14,7 +14,8 @@
       run_once: true
 
     - name: Log a line
-      custodes.security_dr.log_marker:
+      custodes.security_dr._call:
+        on_host: logs.tasks.write_marker
       register: __marker
 
     - name: Wait until the line is a dead letter
@@ -46,7 +47,8 @@
       changed_when: true
 
     - name: Search for the line in the secondary
-      custodes.security_dr.log_marker_info:
+      custodes.security_dr._call:
+        on_host: logs.tasks.find_marker
         marker: "{{ __marker.marker }}"
         since: "{{ __marker.time }}"
         backends: "{{ lab_backends[1:] }}"

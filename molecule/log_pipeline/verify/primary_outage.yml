@@ -14,11 +14,13 @@
   become: true
   tasks:
     - name: Log a line
-      custodes.security_dr.log_marker:
+      custodes.security_dr._call:
+        on_host: logs.tasks.write_marker
       register: __marker
 
     - name: Search for the line in the secondary
-      custodes.security_dr.log_marker_info:
+      custodes.security_dr._call:
+        on_host: logs.tasks.find_marker
         marker: "{{ __marker.marker }}"
         since: "{{ __marker.time }}"
         backends: "{{ lab_backends[1:] }}"
@@ -28,7 +30,8 @@
       register: __secondary
 
     - name: Check that the primary does not have the line
-      custodes.security_dr.log_marker_info:
+      custodes.security_dr._call:
+        on_host: logs.tasks.find_marker
         marker: "{{ __marker.marker }}"
         backends: "{{ lab_backends[:1] }}"
         wait: 0
@@ -58,7 +61,8 @@
   become: true
   tasks:
     - name: Search for the line in the primary
-      custodes.security_dr.log_marker_info:
+      custodes.security_dr._call:
+        on_host: logs.tasks.find_marker
         marker: "{{ __marker.marker }}"
         since: "{{ __marker.time }}"
         backends: "{{ lab_backends[:1] }}"

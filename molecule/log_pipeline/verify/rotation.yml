@@ -30,7 +30,8 @@
         mode: "0644"
 
     - name: Log a line
-      custodes.security_dr.log_marker:
+      custodes.security_dr._call:
+        on_host: logs.tasks.write_marker
         file: /var/log/app/rotated.log
       register: __marker
 
@@ -44,7 +45,8 @@
         state: started
 
     - name: Search for the line in both backends
-      custodes.security_dr.log_marker_info:
+      custodes.security_dr._call:
+        on_host: logs.tasks.find_marker
         marker: "{{ __marker.marker }}"
         since: "{{ __marker.time }}"
         backends: "{{ lab_backends }}"

@@ -23,13 +23,6 @@ VARIABLES = {
     "dr_drill_watchers_fault": "dr_drill_monitoring_fault",
     "dr_drill_watchers_labels": "dr_drill_monitoring_labels",
     "dr_drill_watchers_objective": "dr_drill_monitoring_objective",
-    "fluent_bit_bound_bytes": "fluent_bit_queue_max_bytes",
-    "fluent_bit_buffer_directory": "fluent_bit_local_directory",
-    "fluent_bit_buffer_keep": "fluent_bit_local_keep",
-    "fluent_bit_buffer_max_bytes": "fluent_bit_local_max_bytes",
-    "log_pipeline_ask_from": "log_pipeline_query_host",
-    "trust_store_census": "trust_store_endpoint_scan",
-    "trust_store_census_max_age": "trust_store_endpoint_scan_max_age",
     "watchdog_patience": "watchdog_grace_period",
 }
 
@@ -63,14 +56,7 @@ AGENT_UNITS = {"degraded-detection": "custodes-detection"}
 RESULTS = {
     "agent_service": {"blind": "blind_spots"},
     "drill_record": {"head": "newest_sha256", "killed": "killed_record"},
-    "fluent_bit_config": {"judged": "validated"},
     "host_detection_info": {"blind": "blind_spots"},
-    "tls_endpoint_info": {
-        "certificates.good": "valid",
-        "certificates.looked_at": "checked_at",
-        "certificates.verifies": "chain_valid",
-        "certificates.why": "reason",
-    },
 }
 """Result keys by module. ``LIST.KEY`` is a key of each item of a list."""
 

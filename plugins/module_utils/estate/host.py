@@ -22,7 +22,7 @@ from ..base.untrusted import MAX_BYTES
 from ..detection.scanners import infrastructure
 from ..door.marks import on_host
 from ..door.tasks import HostTask
-from ..logs.host.defaults import read_installed
+from ..logs.host.installed import read_config_text
 
 CA_DIRECTORY = "/etc/custodes/ca"
 
@@ -72,7 +72,7 @@ def set_up_checks(
     """Choose the checks of host detection, and write their CA files. Raises CustodesError."""
     proposed = dict(checks)
     notes = []
-    pipeline = read_installed({"config_directory": pipeline_directory, "manifest": ""}, "/")
+    pipeline = read_config_text(pipeline_directory)
     ships_findings = log_directory in pipeline if pipeline else will_ship_findings
     if "log_store" in proposed and not ships_findings:
         del proposed["log_store"]

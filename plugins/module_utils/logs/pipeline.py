@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Turn the fluent_bit_config module's options into files, on a host or as a Kubernetes manifest."""
+"""Turn the options of pipeline_tasks.py into files, on a host or as a Kubernetes manifest."""
 
 from __future__ import annotations
 
@@ -18,11 +18,13 @@ from .config import fluent_bit, listeners, option_types, origin, s3, snippet, va
 from .config.formats import PARSERS_FILE
 from .config.inputs import UNIT
 from .config.outputs import PRIMARY, SECONDARY
-from .host import ca_files, defaults, disk, dry_run, preflight, rotation, takeover
+from .host import ca_files, disk, dry_run, preflight, rotation, stored_lines, takeover
 from .host.earlier_service import EarlierService
 from .host.install import CommandRunner, File, Installation, environment_file, metrics_ready
+from .host.installed import read_config_text
 from .pods import chart, kubernetes
 
+_LOCAL_DIRECTORY = "/var/lib/fluent-bit/local"
 _PASSTHROUGH_OPTIONS = (
     "queue_max_bytes",
     "outage_seconds",
@@ -44,10 +46,10 @@ class _Prepared(NamedTuple):
 def configure(
     params: Mapping[str, Any], run: CommandRunner, consent: Consent, *, check_mode: bool, root: str = "/"
 ) -> dict[str, Any]:
-    """Run the fluent_bit_config module's logic and return its result, in which ``remarks`` has `Remark` objects.
+    """Install or remove the pipeline, and return a task's result, in which ``remarks`` has `Remark` objects.
 
     Args:
-        params: the module's options.
+        params: the task's arguments.
         run: runs a program.
         check_mode: whether this is check mode.
         root: the directory that is used as "/".
@@ -65,7 +67,7 @@ def configure(
     has_unit = params["unit"] is not None
     # A caller's own unit may start the configuration in a way that cannot be recognized.
     starts_config = has_unit and config_path in params["unit"]
-    is_first_run = has_unit and not defaults.read_installed(params, root)
+    is_first_run = has_unit and not read_config_text(params["config_directory"], root)
     may_replace_service = (starts_config or is_first_run) and not params.get("is_new_service")
     if may_replace_service and service.has_other_unit():
         files = [*EarlierService(service, params["config_directory"]).plan_copies(), *files]
@@ -148,7 +150,7 @@ def _owns_service(params: Mapping[str, Any], service: takeover.Service) -> bool:
     """Return whether fluent-bit.service is that of this pipeline. The operator may have replaced it since."""
     if not service.has_other_unit():
         return True
-    if not defaults.read_installed(params, service.root):
+    if not read_config_text(params["config_directory"], service.root):
         return False
     is_recognizable = takeover.names_our_config(params["unit"])
     return not is_recognizable or service.starts_our_config()
@@ -168,17 +170,18 @@ def _prepare_options(params: Mapping[str, Any], secrets: Mapping[str, str], root
         params = ca_files.use_copies(params, root)
     elif is_for_chart:
         params = ca_files.use_copies({**params, "config_directory": chart.CONFIG_DIRECTORY}, None)
-    options, type_risks = _build_options(_fill_in(params, defaults.choose(params, root)))
+    options, type_risks = _build_options(params)
     options, disk_notes = disk.fit_local_copy(options, host_root)
     preflight.validate_options(options, secrets if is_on_host else None, host_root)
     options, rotation_notes = rotation.exclude_rotated(options, host_root)
-    installed = defaults.read_installed(params, root) if is_on_host else ""
+    installed = read_config_text(params["config_directory"], root) if is_on_host else ""
     options, position_risks = rotation.keep_positions(options, installed)
     own = options["snippet"] or {}
     sections = fluent_bit.build_sections(options)
     risks = [
         *preflight.list_output_risks(options["outputs"]),
         *position_risks,
+        *stored_lines.list_risks(sections, installed, root),
         *type_risks,
         *origin.list_risks(own),
         *preflight.list_proxy_risks(secrets),
@@ -186,6 +189,7 @@ def _prepare_options(params: Mapping[str, Any], secrets: Mapping[str, str], root
     notes = [
         *disk_notes,
         *rotation_notes,
+        *stored_lines.list_notes(sections, installed),
         *listeners.list_notes(options["inputs"]),
         *s3.list_notes(options["s3"]),
         *snippet.list_notes(own, sections["inputs"]),
@@ -204,23 +208,11 @@ def _build_placeholders(options: Mapping[str, Any]) -> dict[str, str]:
     return dict.fromkeys(names, "x")
 
 
-def _fill_in(params: Mapping[str, Any], default: defaults.Defaults) -> dict[str, Any]:
-    """Return the options with this installation's defaults, and with today's name of an output's queue size."""
-    filled = {**params, "local_file": {"path": default.local_directory, **params["local_file"]}}
-    if params["queue_max_bytes"] is None:
-        filled["queue_max_bytes"] = default.queue_max_bytes
-    for alias in (PRIMARY, SECONDARY):
-        output = filled[alias] = dict(params[alias])
-        if "bound_bytes" in output:
-            output.setdefault("queue_max_bytes", output.pop("bound_bytes"))
-    return filled
-
-
 def _build_options(params: Mapping[str, Any]) -> option_types.Converted:
     inputs = [option_types.convert_input(number, spec) for number, spec in enumerate(params["inputs"])]
     outputs = {alias: option_types.convert_backend(alias, params[alias]) for alias in (PRIMARY, SECONDARY)}
     s3_copy = option_types.convert_s3(params.get("s3") or {})
-    local_file = option_types.convert_local_file(params["local_file"])
+    local_file = option_types.convert_local_file({"path": _LOCAL_DIRECTORY, **params["local_file"]})
     _reject_secrets(params)
     options = {
         "inputs": [converted.options for converted in inputs],

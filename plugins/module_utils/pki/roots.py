@@ -20,9 +20,10 @@ from datetime import datetime, timezone
 from typing import Any, NamedTuple, Optional
 
 from ..base.errors import TlsError
-from ..base.renamed import RESULTS
 from ..base.text_files import UTF_16_ADVICE
 
+_STORED_KEYS = {"looked_at": "checked_at", "why": "reason"}
+"""The keys in a scan that an earlier release has made, and their present names."""
 _PEM = re.compile(rb"-----BEGIN CERTIFICATE-----\s(.*?)-----END CERTIFICATE-----", re.DOTALL)
 _END = b"-----END CERTIFICATE-----"
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,99}")
@@ -222,10 +223,9 @@ def check_endpoint_scan(
             f"Cannot remove {root_names} without an endpoint scan showing that no server certificate chains "
             f"to it. {advice}"
         )
-    earlier_keys = RESULTS["tls_endpoint_info"]
     for entry in endpoint_scan:
         try:
-            result = {earlier_keys.get(f"certificates.{key}", key): entry[key] for key in entry} | dict(entry)
+            result = {_STORED_KEYS.get(key, key): entry[key] for key in entry} | dict(entry)
             name, anchor, checked_at = (
                 str(result["name"]),
                 result.get("anchor"),

@@ -121,17 +121,9 @@ class TrustStore:
         bundles: Sequence[BundleFile] = (),
         keystores: Sequence[Keystore] = (),
         services: Sequence[Service] = (),
-        elsewhere: str = "",
     ) -> Plan:
-        """Return the pending changes without applying them.
-
-        Args:
-            elsewhere: PEM certificates that the caller replaces with `bundle()`. They count as trusted.
-        """
-        trusted = set(split_bundle(elsewhere.encode(), "The option 'elsewhere'"))
-        if trusted:
-            reject_unlisted("The option 'elsewhere'", sorted(trusted), self._listed_fingerprints)
-            reject_expired(self._roots, trusted, "the bundle in 'elsewhere'")
+        """Return the pending changes without applying them."""
+        trusted: set[str] = set()
         files = [*bundles, *(service.bundle for service in services)]
         keystores = list({identify(keystore.path): keystore for keystore in keystores}.values())
         self._check_paths(files, keystores)

@@ -24,7 +24,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths 
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.agent_results import Registered
 
 _OBSERVATION = "__vault_lost_window_node"
-"""The variable in which review_lost_window has a node's result of _log_sources_info."""
+"""The variable in which review_lost_window has a node's result of `vault.node.log_sources.list_sources`."""
 
 
 def read_shipping(task_vars: Mapping[str, Any], audit_files: Sequence[str] = ()) -> tuple[Shipping, list[str]]:

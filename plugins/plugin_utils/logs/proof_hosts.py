@@ -31,12 +31,12 @@ class TaskHosts:
     """The host of the task, or the one that it is delegated to.
 
     Attributes:
-        execute: runs a module of the collection there.
+        call: runs a function there, as `Task.call` does.
         name: the host of the pipeline, for messages.
         searches_here: whether the controller searches the backends itself.
     """
 
-    execute: Callable[[str, Json], Mapping[str, Any]]
+    call: Callable[[str, Json], Mapping[str, Any]]
     connection: Any
     name: str
     marker_options: Json
@@ -44,19 +44,23 @@ class TaskHosts:
 
     def log_marker(self) -> Json:
         """See `Hosts`."""
-        result = self._call("log_marker", self.marker_options)
+        result = self._call("logs.tasks.write_marker", self.marker_options)
         return {name: result[name] for name in ("marker", "time", "lossy_outputs", "inputs") if name in result}
 
     def find_marker(self, options: Json) -> Json:
         """See `Hosts`."""
         given = {name: value for name, value in options.items() if value is not None}
-        return search_marker_here(given) if self.searches_here else self._attempt("log_marker_info", given)
+        return search_marker_here(given) if self.searches_here else self._attempt("logs.tasks.find_marker", given)
 
-    def ask_pipeline(self, step: str, request: Json, files: Mapping[str, str]) -> Json:
+    def count(self, request: Json) -> Json:
+        """See `Hosts`."""
+        return self._call("logs.proof.host.count", request)
+
+    def compare(self, request: Json, files: Mapping[str, str]) -> Json:
         """See `Hosts`. The files are deleted."""
         try:
             with uploaded(self.connection, self.name, files) as paths:
-                return dict(self._call("_log_proof", {"step": step, "request": {**request, "files": paths}})["answer"])
+                return dict(self._call("logs.proof.host.compare", {**request, "files": paths})["accounts"])
         except AnsibleError as error:
             raise LogsError(f"Cannot copy the list of a backend's lines to the host: {error}") from error
         finally:
@@ -72,33 +76,31 @@ class TaskHosts:
         os.close(handle)
         try:
             if self.searches_here:
-                return {**proof_host.search(checked, {**request, "files": {"result": keys}}), "keys": keys}
-            return {**self.fetch_result({"step": "search", "backend": checked, "request": request}, keys), "keys": keys}
+                return {**proof_host.write_keys(checked, request, keys), "keys": keys}
+            return {**self.fetch_result("search", {"backend": checked, "request": request}, keys), "keys": keys}
         except LogsError as error:
             # Not through base/: this is the temporary file of this run.
             Path(keys).unlink()
             raise LogsError(Redactor(checked).text(str(error))) from None
 
-    def fetch_result(self, options: Json, dest: str) -> Json:
-        """Return the answer of _log_proof, and fill the empty file `dest` with its result. Raises LogsError."""
+    def fetch_result(self, function: str, arguments: Json, dest: str) -> Json:
+        """Return the answer of a function in proof/host.py, and fill the empty file `dest`. Raises LogsError."""
         try:
             with uploaded(self.connection, self.name, {"result": dest}) as paths:
-                answer = self._call("_log_proof", {**options, "request": {**options["request"], "files": paths}})[
-                    "answer"
-                ]
+                result = self._call(f"logs.proof.host.{function}", {**arguments, "result_file": paths["result"]})
                 transfers.fetch(self.connection, self.name, paths["result"], dest)
         except AnsibleError as error:
             raise LogsError(f"Cannot get the result from the host: {error}") from error
-        return dict(answer)
+        return dict(result["answer"])
 
-    def _attempt(self, module: str, options: Json) -> Json:
+    def _attempt(self, function: str, arguments: Json) -> Json:
         try:
-            return dict(to_plain(self.execute(f"custodes.security_dr.{module}", options)))
+            return dict(to_plain(self.call(function, arguments)))
         except AnsibleError as error:
             return {"failed": True, "msg": f"Cannot run a module on the host: {error}"}
 
-    def _call(self, module: str, options: Json) -> Json:
-        result = self._attempt(module, options)
+    def _call(self, function: str, arguments: Json) -> Json:
+        result = self._attempt(function, arguments)
         if result.get("failed"):
             output = str(result.get("module_stderr") or result.get("module_stdout") or "").strip()[-1000:]
             raise LogsError(f"{result.get('msg')} {output}".strip())

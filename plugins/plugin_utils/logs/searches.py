@@ -59,8 +59,8 @@ def explain_missing_search(aliases: Sequence[str], hosts: Sequence[str], plan: J
 
 
 def search_marker_here(options: dict[str, Any]) -> dict[str, Any]:
-    """Return the result that the module log_marker_info would have on the controller, even if it fails."""
-    secrets = [backend.get(name) for backend in options["backends"] for name in ("password", "token")]
+    """Return the result that `logs.tasks.find_marker` would have on the controller, even if it fails."""
+    secrets = marker_search.list_secrets(options["backends"])
     try:
         result = marker_search.search_marker(validate_options("the search", marker_search.SPEC, options))
     except CustodesError as error:

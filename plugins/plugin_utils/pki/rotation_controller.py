@@ -168,7 +168,7 @@ class ControllerSteps:
         findings = signing.check_verifiers(run, Stage.REISSUED)
         cas = run.read_cas()
         users = run.find_users(cas)[0]
-        finishing.require_moved(run, users)
+        finishing.require_moved(users)
         if not rotation.retires:
             return {**_conclude(run, users, findings), "is_retired": False, "plays": {}}
         finishing.require_unneeded(run, users)

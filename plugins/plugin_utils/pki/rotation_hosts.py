@@ -26,6 +26,8 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core 
 
 Result = dict[str, Any]
 
+_SEARCH, _UPDATE = "pki.users.tasks.search_host", "pki.users.tasks.update_ca_files"
+
 
 def load_host(name: str, registered: Mapping[str, Any]) -> Host:
     """Return a host from the registered result of its search."""
@@ -33,14 +35,14 @@ def load_host(name: str, registered: Mapping[str, Any]) -> Host:
 
 
 class HostSteps:
-    """`call` runs the module on the host with a step and its request. Each method raises CustodesError."""
+    """`call` runs a function on the host with its arguments. Each method raises CustodesError."""
 
     def __init__(self, rotation: Rotation, name: str, call: Callable[[str, Mapping[str, Any]], Result]) -> None:
         self._rotation, self._name, self._call = rotation, name, call
 
     def search(self, settings: HostSettings, directories: Sequence[str]) -> Result:
         """Find the files and the listeners."""
-        answer = self._call("search", hosts.build_search(self._rotation, self._name, settings, directories))
+        answer = self._call(_SEARCH, hosts.build_search(self._rotation, self._name, settings, directories))
         try:
             found = Found.from_dict(answer["found"])
         except (ValueError, LookupError, TypeError) as error:
@@ -51,7 +53,7 @@ class HostSteps:
     def follow(self, host: Host, *, removes_old: bool, check_mode: bool) -> Result:
         """Update the host's other CA files, reload their services, and verify its trust store."""
         rotation = self._rotation
-        answer = self._call("follow", CaFiles(rotation, host).build_request(removes_old=removes_old))
+        answer = self._call(_UPDATE, CaFiles(rotation, host).build_request(removes_old=removes_old))
         if check_mode:
             return {"changed": bool(answer.get("changed"))}
         old = rotation.old_roots if hosts.needs_old_root(rotation) and not removes_old else []
@@ -62,7 +64,7 @@ class HostSteps:
         """After the renewal, repair the CA files that it has replaced, and wait until the listeners serve again."""
         rotation = self._rotation
         request = CaFiles(rotation, host).build_request(removes_old=False)
-        answer = self._call("follow", request) if request["edits"] else {}
+        answer = self._call(_UPDATE, request) if request["edits"] else {}
         if answer.get("edited"):
             paths = ", ".join(map(str, answer["edited"]))
             note = Note(f"The renewal has dropped CAs from {paths}. The run has put them back.")

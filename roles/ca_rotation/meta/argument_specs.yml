@@ -119,7 +119,7 @@ argument_specs:
       ca_rotation_probes:
         description: >-
           Test certificates that must verify with the new root alone, before any certificate is reissued. With Vault, the run also tests
-          one role of each issuer, unless both C(ca_rotation_old) and C(ca_rotation_endpoints) are set.
+          one role of each issuer.
         type: list
         elements: dict
         default: []
@@ -173,7 +173,7 @@ argument_specs:
       ca_rotation_configmaps:
         description: >-
           ConfigMaps that give the roots to pods. Each entry takes C(name), C(key), C(trust_manager), and C(namespace) or C(namespace_selector), as
-          M(custodes.security_dr.trust_store_configmap) does. The CA signs with the new root only after every ConfigMap has that root.
+          C(trust_store_configmap) of the role C(trust_store) does. The CA signs with the new root only after every ConfigMap has that root.
         type: list
         elements: dict
         default: []

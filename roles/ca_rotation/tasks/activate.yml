@@ -6,8 +6,8 @@
   when: ca_rotation_configmaps | length > 0
 
 - name: Test the servers that verify clients, and activate the new CAs
-  custodes.security_dr._ca_rotation:
-    step: sign
+  custodes.security_dr._call:
+    on_controller: pki.rotation.sign
   register: __ca_rotation_signed
 
 - name: Let the operator's tasks activate the new root

@@ -4,5 +4,5 @@
   when: ca_rotation_probes | length > 0
 
 - name: Check that the CA signs with the new root
-  custodes.security_dr._ca_rotation:
-    step: check_signing
+  custodes.security_dr._call:
+    on_controller: pki.rotation.check_signing

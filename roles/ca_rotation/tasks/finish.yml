@@ -1,4 +1,4 @@
 ---
 - name: Check every server again
-  custodes.security_dr._ca_rotation:
-    step: finish
+  custodes.security_dr._call:
+    on_controller: pki.rotation.finish

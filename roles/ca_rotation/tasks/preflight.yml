@@ -1,5 +1,5 @@
 ---
 - name: Check the settings, and read the roots
-  custodes.security_dr._ca_rotation:
-    step: begin
+  custodes.security_dr._call:
+    on_controller: pki.rotation.begin
   register: __ca_rotation

@@ -1,7 +1,7 @@
 ---
 - name: List the users of the old root, and prepare the new CAs
-  custodes.security_dr._ca_rotation:
-    step: plan
+  custodes.security_dr._call:
+    on_controller: pki.rotation.plan
   register: __ca_rotation
 
 - name: Publish the roots in Kubernetes

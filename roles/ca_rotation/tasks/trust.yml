@@ -7,6 +7,6 @@
   when: __ca_rotation_host.is_needed
 
 - name: Update the other CA files, and verify the trust store
-  custodes.security_dr._ca_rotation:
-    step: trust
+  custodes.security_dr._call:
+    on_controller: pki.rotation.trust
   register: __ca_rotation_trusted

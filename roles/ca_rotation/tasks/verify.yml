@@ -4,8 +4,8 @@
   when: __ca_rotation_has_pods
 
 - name: Check every server, and retire the old root if that is confirmed
-  custodes.security_dr._ca_rotation:
-    step: verify
+  custodes.security_dr._call:
+    on_controller: pki.rotation.verify
   register: __ca_rotation_verified
 
 - name: Remove the old root from the ConfigMaps

@@ -46,9 +46,9 @@ __dr_drill_settings: >-
     'logs_fault': dr_drill_logs_fault,
     'logs_hosts': dr_drill_logs_hosts,
     'logs_primary': dr_drill_logs_primary | custodes.security_dr._call('inputs.paths.operator_path')
-    or lookup('custodes.security_dr._log_backends', 'primary', hosts=dr_drill_logs_hosts, plan=dr_drill_plan).value,
+    or lookup('custodes.security_dr._call', 'logs.backends.find_search', 'primary', hosts=dr_drill_logs_hosts, plan=dr_drill_plan).value,
     'logs_secondary': dr_drill_logs_secondary | custodes.security_dr._call('inputs.paths.operator_path')
-    or lookup('custodes.security_dr._log_backends', 'secondary', hosts=dr_drill_logs_hosts, plan=dr_drill_plan).value,
+    or lookup('custodes.security_dr._call', 'logs.backends.find_search', 'secondary', hosts=dr_drill_logs_hosts, plan=dr_drill_plan).value,
     'logs_marker_file': dr_drill_logs_marker_file,
     'logs_objective': dr_drill_logs_objective | custodes.security_dr._call('inputs.texts.duration', 'dr_drill_logs_objective', whole=true),
     'logs_outage': dr_drill_logs_outage | custodes.security_dr._call('inputs.texts.duration', 'dr_drill_logs_outage', whole=true),

@@ -3,7 +3,7 @@
 fluent_bit_state: present
 
 # Log sources: [{type: journal, read_from_tail: false}, {type: files, path: "/var/log/nginx/*.log,/var/log/app/*.log"}, {type: containers}]
-# The default is the journal. A new installation on a host also reads the alerts of host detection, and on a Vault node the audit log.
+# The default is the journal. A host also reads the alerts of host detection, and on a Vault node the audit log.
 fluent_bit_inputs: "{{ __fluent_bit_default_inputs }}"
 
 # Two backends on separate infrastructure: {type: loki, host: …, port: …, token_env: LOKI_TOKEN}. docs/guides/logs.md has examples.
@@ -32,14 +32,13 @@ fluent_bit_metrics_directory: /var/lib/prometheus/node-exporter
 # queue on disk. The disk needs room for three queues, because the local file has one too.
 fluent_bit_outage_hours: 4
 fluent_bit_bytes_per_second: 100000
-fluent_bit_queue_max_bytes: "{{ __fluent_bit_defaults.queue_max_bytes | default(3000000000) }}"
+fluent_bit_queue_max_bytes: 3000000000
 fluent_bit_storage_directory: /var/lib/fluent-bit/storage
 
-# The file all.log is a local copy of all log lines. These options set its directory, its maximum size, and the number of rotated files to keep.
-# With the default number, a host compresses the rotated files instead, and keeps enough of them to outlast a full queue.
-fluent_bit_local_directory: "{{ __fluent_bit_defaults.local_directory | default('/var/lib/fluent-bit/local') }}"
+# The file all.log is a local copy of all log lines. These options set its directory and its maximum size.
+# A host compresses the rotated files, and keeps enough of them to outlast a full queue.
+fluent_bit_local_directory: /var/lib/fluent-bit/local
 fluent_bit_local_max_bytes: 100000000
-fluent_bit_local_keep: 10
 
 # Metrics listen address. If empty, Fluent Bit listens on 127.0.0.1 on hosts and 0.0.0.0 in pods.
 # If monitoring_rules_install derives its targets, a host listens on all addresses by default.

@@ -6,7 +6,7 @@ argument_specs:
       - Configures Fluent Bit on hosts with systemd, or writes its configuration as a ConfigMap for Kubernetes.
       - Copies the C(ca_file) of an output from the controller, unless it is an absolute path that exists on the host.
       - Rejects settings that would silently drop log lines. In that case, the running configuration stays unchanged.
-      - M(custodes.security_dr.fluent_bit_config) lists the keys of the dictionary options, and C(docs/guides/logs.md) has examples. Unknown keys are rejected.
+      - Unknown keys in a dictionary are rejected. C(docs/guides/logs.md) has examples.
     options:
       fluent_bit_state:
         description: If V(absent), the role stops Fluent Bit and removes its configuration. The queues and the local log file are kept.
@@ -15,19 +15,37 @@ argument_specs:
         default: present
       fluent_bit_inputs:
         description:
-          - Log sources, in the same format as O(custodes.security_dr.fluent_bit_config#module:inputs).
-          - If this is not set, a new installation on a host also reads the alerts of host detection, and on a Vault node the audit log.
-            An installation that has only the journal stays as it is.
+          - Log sources, as a list of dictionaries. C(type) is V(containers), V(journal), V(files), V(syslog) or
+            V(opentelemetry).
+          - For V(files) and V(containers), C(path) names the files to read, and C(exclude) the paths, directories or file
+            names to ignore. Each is a list of patterns, or a string with commas between the patterns.
+            The role also excludes the names that the host's logrotate configuration gives to rotated files.
+          - For V(files), C(content) is V(vault_audit) or V(detection_alerts). Such a file may appear later, and Fluent Bit
+            catches up after its rotation. With V(vault_audit), the redaction rule V(key_value) keeps Vault's HMACs.
+          - For V(journal), C(read_from_tail) skips existing journal entries on the first start.
+          - V(syslog) and V(opentelemetry) take C(listen) (default V(127.0.0.1)), C(port), C(tls), C(cert_file), C(key_file)
+            and C(client_ca_file). V(syslog) requires C(framing), which is V(newline) or V(octet_counting).
+          - If this is not set, a host also reads the alerts of host detection, and a Vault node its audit log.
         type: list
         elements: dict
         default:
           - type: journal
       fluent_bit_primary:
-        description: Primary backend, in the same format as O(custodes.security_dr.fluent_bit_config#module:primary).
+        description:
+          - The first backend. Set either C(preset) or C(type), plus the connection settings.
+          - C(preset) is V(grafana_cloud), V(axiom) or V(better_stack). C(type) is V(loki), V(http), V(es), V(opensearch) or
+            V(opentelemetry). V(http) sends a JSON array.
+          - The connection settings are C(host), C(port), C(tls) (default V(true)), C(ca_file), C(user), C(token_env) (the
+            name of an entry in O(fluent_bit_secrets)), C(uri), C(compress) and C(queue_max_bytes).
+          - C(uri) is the whole path of a request. For V(es) and V(opensearch), you can omit the final C(/_bulk).
+          - V(loki) also takes C(labels), C(hour_label) and C(tenant), which sets the header C(X-Scope-OrgID).
+            V(es) and V(opensearch) take C(index), which can contain a date such as C(%Y.%m.%d). V(http) takes C(time_key),
+            and V(axiom) takes C(dataset). An option of another type is a risk.
         type: dict
         default: {}
       fluent_bit_secondary:
-        description: Secondary backend. It should run on separate infrastructure.
+        description:
+          - The second backend, which should run on separate infrastructure. Takes the same options as O(fluent_bit_primary).
         type: dict
         default: {}
       fluent_bit_secrets:
@@ -36,16 +54,26 @@ argument_specs:
         no_log: true
         default: {}
       fluent_bit_redact:
-        description: Rules that remove secrets from every line, in the same format as O(custodes.security_dr.fluent_bit_config#module:redact).
+        description:
+          - Rules that remove secrets from every line before it is queued. The built-in rules are V(vault_token),
+            V(aws_key), V(authorization), V(jwt), V(url_password), V(key_value) and V(private_key). V(all) selects them all.
+          - Your own rule is a dictionary with C(name) and C(pattern). C(docs/reference/log-limits.md) describes
+            the supported regular expressions.
         type: list
         elements: raw
         default: []
       fluent_bit_snippet:
-        description: Your own parsers, filters and outputs, in the same format as O(custodes.security_dr.fluent_bit_config#module:snippet).
+        description:
+          - Your own C(parsers), C(filters) and C(outputs), each a list of dictionaries with Fluent Bit's option names.
+          - An output gets the queue and retry options of O(fluent_bit_primary), unless it sets them. Write a secret as C(${NAME}),
+            and add it to O(fluent_bit_secrets).
         type: dict
         default: {}
       fluent_bit_s3:
-        description: Bucket for a third copy, in the same format as O(custodes.security_dr.fluent_bit_config#module:s3).
+        description:
+          - Bucket for a third copy of every line. C(bucket) and C(region) are required. The other options are C(endpoint),
+            C(ca_file), C(prefix) (default V(logs)), C(storage_class) and C(upload_seconds) (default 300).
+          - Fluent Bit uses C(AWS_ACCESS_KEY_ID) and C(AWS_SECRET_ACCESS_KEY) from O(fluent_bit_secrets), or the host's role.
         type: dict
         default: {}
       fluent_bit_dead_letter_max_bytes:
@@ -61,10 +89,20 @@ argument_specs:
         type: str
         default: /var/lib/prometheus/node-exporter
       fluent_bit_indices:
-        description: >-
-          Indices to set up in Elasticsearch or OpenSearch, from the controller and before Fluent Bit is configured. Each item has the options of
-          M(custodes.security_dr.log_index). With C(output) set to V(primary) or V(secondary),
-          the URL, index, CA file and login default to those of that output.
+        description:
+          - Indices to set up in Elasticsearch or OpenSearch, from the controller and before Fluent Bit is configured. The role installs the template
+            C(custodes-INDEX), with which the first value of a field does not set its type. It changes no template, policy or index that it did not create.
+          - An item has C(url), C(index) (default V(logs)), C(ca_cert), C(timeout) (default 60 seconds), and C(user) with C(password), or C(token).
+            The account must be allowed to manage templates, policies and the index. With C(output) set to V(primary) or V(secondary),
+            the URL, index, CA file and login default to those of that output.
+          - If C(data_stream) is V(true), the role creates a data stream. It rolls that over when C(fields) or C(retention) changes.
+          - C(retention) is V(none) (the default), V(7d) or V(30d), and requires a data stream. The server deletes a line up to one day later, with ISM
+            or ILM. A data stream with a retention cannot return to V(none).
+          - C(fields) lists further fields to make searchable as text, such as C(resource.service_name). The message and the common fields of each input
+            are always searchable. Other fields are only stored.
+          - C(priority) (default 500) must be higher than that of every other template that matches the index.
+          - Templates and indices were tested with OpenSearch 2.19 and Elasticsearch 7.17, and data streams with OpenSearch.
+            ISM, ILM and the data streams of Elasticsearch follow the documentation, and were not tested with a real server.
         type: list
         elements: dict
         default: []
@@ -79,7 +117,7 @@ argument_specs:
         default: 100000
       fluent_bit_queue_max_bytes:
         description:
-          Maximum size of each backend's queue on disk, in bytes. When a queue is full, the oldest lines are dropped. An upgraded host keeps its size.
+          Maximum size of each backend's queue on disk, in bytes. When a queue is full, the oldest lines are dropped.
         type: int
         default: 3000000000
       fluent_bit_storage_directory:
@@ -87,19 +125,16 @@ argument_specs:
         type: path
         default: /var/lib/fluent-bit/storage
       fluent_bit_local_directory:
-        description: Directory for C(all.log), the local copy of all log lines. An upgraded host keeps its directory.
+        description: Directory for C(all.log), the local copy of all log lines.
         type: path
         default: /var/lib/fluent-bit/local
       fluent_bit_local_max_bytes:
-        description: Size at which the local file is rotated, in bytes.
+        description:
+          - Size at which the local file is rotated, in bytes.
+          - A host compresses the rotated files, and keeps enough of them to outlast a full queue. Pods, and hosts without a dead-letter queue,
+            keep ten files without compression.
         type: int
         default: 100000000
-      fluent_bit_local_keep:
-        description:
-          - Number of rotated local files to keep, without compression.
-          - With the default, a host that has a dead-letter queue compresses the files instead, and keeps enough of them to outlast a full queue.
-        type: int
-        default: 10
       fluent_bit_metrics_listen:
         description: >-
           Metrics listen address. If empty, Fluent Bit listens on C(127.0.0.1) on hosts and C(0.0.0.0) in pods.

@@ -1,9 +1,4 @@
 ---
-- name: Read the defaults of this installation
-  custodes.security_dr.fluent_bit_defaults_info:
-    config_directory: "{{ fluent_bit_config_directory }}"
-  register: __fluent_bit_defaults
-
 - name: Derive the address of the metrics
   custodes.security_dr._call:
     on_controller: inputs.derivation.derive_metrics_address
@@ -23,14 +18,15 @@
   loop: "{{ [fluent_bit_storage_directory, fluent_bit_local_directory] }}"
   when: fluent_bit_state == 'present'
 
-# The module rejects settings that would lose log lines, validates the configuration, and rolls back if Fluent Bit does not start.
+# This task rejects settings that would lose log lines, validates the configuration, and rolls back if Fluent Bit does not start.
 - name: Configure and restart Fluent Bit, and verify that it runs
-  custodes.security_dr.fluent_bit_config:
+  custodes.security_dr._call:
+    on_host: logs.pipeline_tasks.configure_host
     inputs: "{{ fluent_bit_inputs }}"
     primary: "{{ fluent_bit_primary }}"
     secondary: "{{ fluent_bit_secondary }}"
     secrets: "{{ fluent_bit_secrets }}"
-    ca_certificates: "{{ lookup('custodes.security_dr._log_backends', 'certificates').value }}"
+    ca_certificates: "{{ lookup('custodes.security_dr._call', 'logs.backends.read_certificates').value }}"
     redact: "{{ fluent_bit_redact }}"
     snippet: "{{ fluent_bit_snippet }}"
     s3: "{{ fluent_bit_s3 }}"

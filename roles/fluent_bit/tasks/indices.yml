@@ -11,7 +11,8 @@
 
 # Loop over numbers, because Ansible would print an item with its password.
 - name: Set up and verify the index templates and indices
-  custodes.security_dr.log_index:
+  custodes.security_dr._call:
+    on_host: logs.backends.tasks.ensure_index
     url: "{{ __fluent_bit_index.url }}"
     index: "{{ __fluent_bit_index.get('index', omit) }}"
     data_stream: "{{ __fluent_bit_index.data_stream | default(omit) }}"

@@ -1,4 +1,8 @@
 ---
+- name: Fail if a removed variable is set
+  custodes.security_dr._call:
+    on_controller: inputs.selection.check_role
+
 # The includes are dynamic, so that Ansible prints no task that a host does not need. Also, indices.yml and manifest.yml
 # use run_once. If a `when` condition on the role skipped the first host, Ansible would skip imported tasks for all hosts.
 

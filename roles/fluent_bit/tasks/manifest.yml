@@ -1,19 +1,12 @@
 ---
-- name: Read the defaults of the existing ConfigMap
-  custodes.security_dr.fluent_bit_defaults_info:
-    manifest: "{{ __fluent_bit_manifest }}"
-  register: __fluent_bit_defaults
-  delegate_to: localhost
-  become: false
-  run_once: true
-
 - name: Write the ConfigMap and the values of the chart
-  custodes.security_dr.fluent_bit_config:
+  custodes.security_dr._call:
+    on_host: logs.pipeline_tasks.write_manifest
     inputs: "{{ fluent_bit_inputs }}"
     primary: "{{ fluent_bit_primary }}"
     secondary: "{{ fluent_bit_secondary }}"
     secrets: "{{ fluent_bit_secrets if __fluent_bit_for_chart else {} }}"
-    ca_certificates: "{{ lookup('custodes.security_dr._log_backends', 'certificates').value }}"
+    ca_certificates: "{{ lookup('custodes.security_dr._call', 'logs.backends.read_certificates').value }}"
     redact: "{{ fluent_bit_redact }}"
     snippet: "{{ fluent_bit_snippet }}"
     s3: "{{ fluent_bit_s3 }}"
@@ -35,8 +28,9 @@
   run_once: true
 
 - name: Apply or remove the objects, and restart outdated pods
-  custodes.security_dr._log_pods:
-    step: "{{ fluent_bit_state }}"
+  custodes.security_dr._call:
+    on_controller: logs.pods.ensure_objects
+    state: "{{ fluent_bit_state }}"
     namespace: "{{ fluent_bit_kubernetes | string }}"
     manifest: "{{ __fluent_bit_manifest }}"
     apply: "{{ fluent_bit_manifest_apply | bool }}"

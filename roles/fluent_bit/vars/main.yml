@@ -23,15 +23,10 @@ __fluent_bit_default_inputs: "{{ __fluent_bit_choice.inputs | default([{'type': 
 __fluent_bit_vault_nodes: "{{ groups['vault'] | default([]) + groups['vault_site_b'] | default([]) }}"
 __fluent_bit_low_ports: "{{ fluent_bit_inputs | selectattr('port', 'defined') | map(attribute='port') | map('int', 1024) | select('lt', 1024) | list }}"
 __fluent_bit_needs_timer: "{{ fluent_bit_state == 'present' and fluent_bit_dead_letter_max_bytes | int > 0 }}"
-__fluent_bit_local_file: >-
-  {{ {
-    'path': fluent_bit_local_directory,
-    'max_bytes': fluent_bit_local_max_bytes | int,
-    'keep': fluent_bit_local_keep | int,
-  } }}
+__fluent_bit_local_file: "{{ {'path': fluent_bit_local_directory, 'max_bytes': fluent_bit_local_max_bytes | int} }}"
 # Relative to the directory where you run ansible-playbook.
 __fluent_bit_manifest: "{{ fluent_bit_manifest | default('fluent-bit.yaml', true) | custodes.security_dr.controller_path }}"
-__fluent_bit_derived_indices: "{{ lookup('custodes.security_dr._log_backends', 'indices') }}"
+__fluent_bit_derived_indices: "{{ lookup('custodes.security_dr._call', 'logs.backends.list_indices') }}"
 # A task with run_once only has the variables of the first host, but groups may use different indices.
 __fluent_bit_indices: >-
   {{ ansible_play_batch | map('extract', hostvars) | map(attribute='__fluent_bit_host_indices', default=[]) | flatten | unique }}

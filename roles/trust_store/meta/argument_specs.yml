@@ -70,7 +70,7 @@ argument_specs:
         default: {}
       trust_store_kubernetes:
         description: >-
-          Kubernetes connection options, as accepted by M(custodes.security_dr.trust_store_configmap). If empty, the role uses the environment and the
+          Kubernetes connection options, as accepted by M(custodes.security_dr.cert_manager_certificate). If empty, the role uses the environment and the
           default kubeconfig.
         type: dict
         default: {}

@@ -1,4 +1,8 @@
 ---
+- name: Fail if a removed variable is set
+  custodes.security_dr._call:
+    on_controller: inputs.selection.check_role
+
 - name: Check the services and the ConfigMap
   ansible.builtin.import_tasks: preflight.yml
 

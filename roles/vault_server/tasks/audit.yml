@@ -46,7 +46,8 @@
 
     # Without a login, only the open file of the leader shows the device.
     - name: Find the audit files that the nodes write
-      custodes.security_dr._log_sources_info:
+      custodes.security_dr._call:
+        on_host: vault.node.log_sources.list_sources
       delegate_to: "{{ __vault_server_node }}"
       loop: "{{ __vault_server_live_hosts }}"
       loop_control:

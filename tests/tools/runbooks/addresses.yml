@@ -15,7 +15,7 @@
     __stores: >-
       {{ [vault_recovery_store] + vault_recovery_other_stores | default([]) if vault_recovery_store | default({})
       else __vault_variables.vault_snapshot_destinations | default([]) }}
-    __backends: "{{ log_pipeline_backends | default([]) or lookup('custodes.security_dr._log_backends', 'addresses').value }}"
+    __backends: "{{ log_pipeline_backends | default([]) or lookup('custodes.security_dr._call', 'logs.backends.list_addresses').value }}"
     __groups: [vault, vault_dr, prometheus, alertmanager, watchdog]
   tasks:
     - name: Write the addresses to a temporary file

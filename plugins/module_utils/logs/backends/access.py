@@ -69,7 +69,7 @@ class Access:
     from_controller: bool = True
 
     def list_searches(self) -> list[Options]:
-        """Return the option `backends` of log_marker_info."""
+        """Return the option ``backends`` of `marker_search`."""
         listed = self.read("log_pipeline_backends")
         if not listed:
             return [self.find_search(alias) for alias in ALIASES]
@@ -132,7 +132,7 @@ class Access:
         return [search for search in searches if "url" in search]
 
     def list_indices(self) -> list[Options]:
-        """Return the options of log_index for each item of fluent_bit_indices."""
+        """Return the arguments of `tasks.ensure_index` for each item of fluent_bit_indices."""
         return [self._complete_index(item) for item in self.read("fluent_bit_indices") or []]
 
     def _complete_index(self, item: Options) -> Options:
@@ -157,9 +157,7 @@ class Access:
                 f"Set fluent_bit_{alias} to the options of a backend (docs/guides/logs.md). For another shipper, set "
                 "log_pipeline_backends."
             )
-        # The earlier name of queue_max_bytes is still valid.
-        current = {name: value for name, value in spec.items() if name != "bound_bytes"}
-        output = apply_preset(alias, convert_backend(alias, current).options)
+        output = apply_preset(alias, convert_backend(alias, spec).options)
         build_output(alias, output)  # This rejects an incomplete output.
         return output
 

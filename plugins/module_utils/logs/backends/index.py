@@ -37,7 +37,7 @@ _STRING_TYPES = ("text", "match_only_text", "wildcard")
 
 
 class Wanted(NamedTuple):
-    """The options of the log_index module. `retention` is a key of retention.PRESETS, or none."""
+    """The options of an index. `retention` is a key of retention.PRESETS, or none."""
 
     name: str
     data_stream: bool = False

@@ -1,12 +1,12 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The options and the work of log_marker_info. The drill runs it without a module, whose start would count as delay."""
+"""Search the backends for a marker line. The drill runs this without a module, whose start would count as delay."""
 
 from __future__ import annotations
 
 import time
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ...base.durations import SECONDS
@@ -25,8 +25,17 @@ SPEC: dict[str, Any] = {
 }
 
 
+def list_secrets(backends: Sequence[Mapping[str, Any]]) -> list[str]:
+    """Return the passwords and the tokens in options of BACKEND_SPEC."""
+    return [backend[name] for backend in backends for name in ("password", "token") if backend.get(name)]
+
+
 def search_marker(options: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the result of the module. Raises LogsError."""
+    """Return the result for each of the ``backends``, and a ``summary``. Raises LogsError.
+
+    A line that only mentions the marker, such as a logged query, does not count. Without a marker, this only checks
+    that each backend can be searched. ``since`` is the Unix time at which the line was logged.
+    """
     marker = options["marker"]
     targets = [search.Backend(**entry) for entry in options["backends"]]
     if marker is None:

@@ -16,12 +16,12 @@ from typing import Any
 from .formats import Section
 
 FILE_BYTES = 100_000_000
-DEFAULT_KEEP = 10
-"""With this value of `keep`, compressed archives take the place of the plain ones."""
+PLAIN_ARCHIVES = 10
+"""The number of archives where no timer limits their bytes."""
 ARCHIVES_PER_FILE = 10
 """This many compressed archives get the disk space of one plain file."""
 MIN_ARCHIVES = 90
-"""With the working files, these need the same disk space as DEFAULT_KEEP plain archives."""
+"""With the working files, these need the same disk space as PLAIN_ARCHIVES."""
 MAX_ARCHIVES = 500
 """A reader opens all archives simultaneously."""
 WORKING_FILES = 2
@@ -35,11 +35,10 @@ def build_rotation(options: Mapping[str, Any]) -> Section:
     spec = options["local_file"]
     size = int(spec.get("max_bytes") or FILE_BYTES)
     has_timer = bool(options.get("dead_letter_max_bytes"))
-    keep = int(spec.get("keep") or DEFAULT_KEEP)
-    if keep == DEFAULT_KEEP and has_timer and not spec.get("is_plain"):
+    if has_timer and not spec.get("is_plain"):
         count, gzip = spec.get("archives") or _count_archives(options, size), "on"
     else:
-        count, gzip = keep, "off"
+        count, gzip = PLAIN_ARCHIVES, "off"
     return {"rotate": "on", "rotate_max_size": str(size), "rotate_max_files": int(count), "rotate_gzip": gzip}
 
 

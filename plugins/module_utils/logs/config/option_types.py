@@ -114,7 +114,7 @@ BACKEND_TYPES: dict[str, dict[str, Convert]] = {
     "opensearch": {**_CONNECTION, "uri": _uri, "index": _text},
     "opentelemetry": {**_CONNECTION, "uri": _uri},
 }
-_LOCAL_FILE: dict[str, Convert] = {"path": _text, "max_bytes": _number, "keep": _number}
+_LOCAL_FILE: dict[str, Convert] = {"path": _text, "max_bytes": _number}
 
 INPUT_OPTIONS = {"type"}.union(*INPUT_TYPES.values())
 BACKEND_OPTIONS = {"type", "preset", "dataset"}.union(*BACKEND_TYPES.values())
@@ -174,8 +174,8 @@ def convert_local_file(spec: Mapping[str, Any]) -> Converted:
     """Return the options of the local file. Raises LogsError."""
     _reject_unknown("local_file", spec, _LOCAL_FILE)
     options = _convert("local_file", spec, _LOCAL_FILE)
-    zeros = [name for name in ("max_bytes", "keep") if options.get(name) == 0]
-    return Converted(options, [_no_effect("local_file", name, "0 selects the default") for name in zeros])
+    is_zero = options.get("max_bytes") == 0
+    return Converted(options, [_no_effect("local_file", "max_bytes", "0 selects the default")] if is_zero else [])
 
 
 def convert_s3(spec: Mapping[str, Any]) -> Converted:

@@ -21,7 +21,9 @@ SUFFIX = r"\.\d{8}_\d{6}(_[0-9a-f]{8})?(\.gz)?"
 """The pattern for what Fluent Bit appends to the name of a file that it rotates."""
 
 
-class _Archive(NamedTuple):
+class Archive(NamedTuple):
+    """A rotated file. `modified` is in nanoseconds, and `size` in bytes."""
+
     modified: int
     name: str
     size: int
@@ -33,7 +35,7 @@ def prune(output: Section) -> None:
         return
     try:
         with open_private_directory(str(output["path"]), create=True) as directory:
-            archives = _list_archives(directory, str(output["file"]))
+            archives = list_archives(directory, str(output["file"]))
             excess = sum(archive.size for archive in archives) - local_file.get_archive_limit(output)
             for archive in archives:
                 if excess <= 0:
@@ -52,7 +54,7 @@ def is_full(output: Section, root: str) -> bool:
     """Return whether the archives are so close to a limit that earlier ones may have been deleted."""
     try:
         with open_path(f"{root}{output['path']}") as directory:
-            archives = _list_archives(directory, str(output["file"]))
+            archives = list_archives(directory, str(output["file"]))
     except OSError:
         return True
     if len(archives) >= int(output["rotate_max_files"]):
@@ -62,14 +64,14 @@ def is_full(output: Section, root: str) -> bool:
     return local_file.is_limited_by_timer(output) and room < int(output["rotate_max_size"])
 
 
-def _list_archives(directory: Directory, file: str) -> list[_Archive]:
+def list_archives(directory: Directory, file: str) -> list[Archive]:
     """Return the archives, oldest first. Their names have the local time, which can go back."""
     archives = []
     for name in directory.names():
         if re.fullmatch(re.escape(file) + SUFFIX, name):
             with suppress(FileNotFoundError):
                 status = os.stat(name, dir_fd=directory.handle, follow_symlinks=False)
-                archives.append(_Archive(status.st_mtime_ns, name, status.st_size))
+                archives.append(Archive(status.st_mtime_ns, name, status.st_size))
     archives.sort()
     # While Fluent Bit compresses the newest archive, its plain file has the disk space of the current file.
     return [archive for archive in archives if f"{archive.name}.gz" != archives[-1].name]

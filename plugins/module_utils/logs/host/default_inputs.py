@@ -18,7 +18,7 @@ from typing import Any, NamedTuple
 
 from ...report.model import Note
 from ..config.formats import Section, parse_sections
-from ..config.inputs import DETECTION_ALERTS, INPUT, VAULT_AUDIT, get_content
+from ..config.inputs import DETECTION_ALERTS, VAULT_AUDIT, get_content
 from .read_files import is_read
 from .tailed_files import Tail
 
@@ -37,14 +37,13 @@ _PLAIN_PATH = re.compile(r"(/[\w.@+=:~-]+( [\w.@+=:~-]+)*)+")
 
 @dataclass(frozen=True)
 class Observation:
-    """What one host shows. The module _log_sources_info returns these fields.
+    """What one host shows. `vault.node.log_sources.list_sources` returns these fields.
 
     Attributes:
         product: that of the running server, or "" without one.
         audit_files: the files that the running server writes, or that its configuration declares.
         shipped_audit_files: the audit files of the installed pipeline.
         existing_audit_files: those of `shipped_audit_files` that exist.
-        has_only_journal: whether the installed pipeline has only the journal, the default of earlier releases.
         tails: the inputs of the inventory, for `read_files.is_read`.
     """
 
@@ -53,7 +52,6 @@ class Observation:
     audit_files: Sequence[str] = ()
     shipped_audit_files: Sequence[str] = ()
     existing_audit_files: Sequence[str] = ()
-    has_only_journal: bool = False
     tails: Sequence[Section] = ()
 
 
@@ -83,14 +81,12 @@ class Choice(NamedTuple):
 
 def describe_installed(config: str) -> dict[str, Any]:
     """Return the fields of an `Observation` for the text of this host's configuration, which is empty without one."""
-    sections = [section for section in parse_sections(config, "inputs") if section["name"] != INPUT["name"]]
+    sections = parse_sections(config, "inputs")
     of_audit_log = [section for section in sections if get_content(section) == VAULT_AUDIT]
     paths = [path for section in of_audit_log for path in Tail(section).patterns]
-    kinds = [(section["name"], section.get("read_from_tail", "off")) for section in sections]
     return {
         "shipped_audit_files": paths,
         "existing_audit_files": list(filter(os.path.exists, paths)),
-        "has_only_journal": kinds == [("systemd", "off")],
     }
 
 
@@ -112,11 +108,8 @@ def find_audit_log(variables: Mapping[str, Any], cluster: Sequence[Observation])
     return AuditLog(_list_usual_paths(variables, cluster), Origin.USUAL)
 
 
-def choose(variables: Mapping[str, Any], host: Observation, cluster: Sequence[Observation]) -> Choice:
+def choose(variables: Mapping[str, Any], cluster: Sequence[Observation]) -> Choice:
     """Return the inputs of a host without fluent_bit_inputs. `cluster` is empty unless the host is a Vault node."""
-    if host.has_only_journal:
-        cause = "This pipeline was installed with only the journal, and an upgrade does not change its inputs."
-        return Choice([_JOURNAL], [], _note_unread(cause, variables, [], cluster))
     directory = variables.get("host_detection_log_directory") or DETECTION_DIRECTORY
     alerts = posixpath.join(str(directory), "alerts.log")
     inputs = [_JOURNAL, {"type": "files", "path": alerts, "content": DETECTION_ALERTS}]
@@ -130,13 +123,10 @@ def choose(variables: Mapping[str, Any], host: Observation, cluster: Sequence[Ob
 
 def check_given(variables: Mapping[str, Any], host: Observation, cluster: Sequence[Observation]) -> Choice:
     """Return the note for a host whose fluent_bit_inputs lacks the audit log. See `choose` for `cluster`."""
-    cause = "No input in fluent_bit_inputs reads it."
-    return Choice([_JOURNAL], [], _note_unread(cause, variables, host.tails, cluster))
+    return Choice([_JOURNAL], [], _note_unread(variables, host.tails, cluster))
 
 
-def _note_unread(
-    cause: str, variables: Mapping[str, Any], tails: Sequence[Section], cluster: Sequence[Observation]
-) -> list[Note]:
+def _note_unread(variables: Mapping[str, Any], tails: Sequence[Section], cluster: Sequence[Observation]) -> list[Note]:
     if not cluster:
         return []
     audit_log = find_audit_log(variables, cluster)
@@ -144,8 +134,9 @@ def _note_unread(
         return []
     return [
         Note(
-            f"Fluent Bit does not ship Vault's audit log {path}. {cause} On the Vault nodes, list "
-            f"{{type: files, path: {path}, content: {VAULT_AUDIT}}} with the other inputs in fluent_bit_inputs."
+            f"Fluent Bit does not ship Vault's audit log {path}. No input in fluent_bit_inputs reads it. On the Vault "
+            f"nodes, list {{type: files, path: {path}, content: {VAULT_AUDIT}}} with the other inputs in "
+            "fluent_bit_inputs."
         )
         for path in audit_log.paths
         if not is_read(path, tails)

@@ -123,7 +123,7 @@ def _check(device: int, claims: Sequence[Claim]) -> Iterator[str]:
             f"Fluent Bit may write {needed} bytes ({parts}), but the file system of {directory} has room for "
             f"{max(free + sum(used) - reserve, 0)} ({free} free, plus {sum(used)} that Fluent Bit already uses, minus "
             f"a reserve of {reserve}). On a full disk, Fluent Bit loses lines. Free some space, use another file "
-            "system, or lower queue_max_bytes, dead_letter_max_bytes, or max_bytes and keep of the local file."
+            "system, or lower queue_max_bytes, dead_letter_max_bytes, or max_bytes of the local file."
         )
     needed = sum(claim.inodes for claim in claims) + RESERVE_INODES
     # A file system without an inode limit, such as Btrfs, reports 0 inodes.

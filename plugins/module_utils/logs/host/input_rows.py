@@ -25,7 +25,14 @@ RECENT_BYTES = 16_000_000
 
 
 class Row(NamedTuple):
-    """One input. The return value `inputs` of the module log_marker describes the fields."""
+    """One input.
+
+    Attributes:
+        files: the number of regular files that it reads, without the marker's own. None if it reads no files.
+        newest: the Unix time of its newest line in the end of the local file. Markers do not count.
+        problem: a sentence for each path that matches no file.
+        is_wrong: whether the files of such a path exist one or two directories deeper, unread.
+    """
 
     name: str
     files: Optional[int]

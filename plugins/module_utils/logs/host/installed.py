@@ -97,6 +97,15 @@ def read_installed(config: str, binary: str, root: str = "") -> Installed:
     return Installed(config, parse_sections(text, "inputs"), outputs, root, service, binary)
 
 
+def read_config_text(directory: str, root: str = "") -> str:
+    """Return the configuration in a directory, in either format, or "" if there is none. `root` is used as "/"."""
+    for name in ("custodes.yaml", "custodes.conf"):
+        with suppress(OSError):
+            path = root.rstrip("/") + os.path.abspath(f"{directory}/{name}")
+            return read_regular(path, MAX_BYTES).decode(errors="replace")
+    return ""
+
+
 def read_secrets(config: str) -> dict[str, str]:
     """Return the variables that install.environment_file() wrote beside a configuration. Raises OSError."""
     text = read_regular(os.path.join(os.path.dirname(config), _ENVIRONMENT_FILE), MAX_BYTES).decode()

@@ -1,68 +1,92 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Answer prove_log_pipeline on a host. Each function raises CustodesError."""
+"""Answer prove_log_pipeline on a host. Each function raises CustodesError.
+
+A ``period`` is a start and an end in nanoseconds, and ``run`` is the ID of the account's temporary files.
+"""
 
 from __future__ import annotations
 
 import os
 import re
 import time
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import IO, Any, Optional
 
 from ...base.disk.files import explain
 from ...base.errors import LogsError
+from ...door.marks import Private, on_host
+from ...door.tasks import HostTask
 from ..account.backlog import Backlog
 from ..account.host import HostAccount
 from ..account.period import CLOCK_TOLERANCE, SECOND, Period
 from ..account.search import search_backend
+from ..backends.marker_search import list_secrets
 from ..backends.search import Backend
-from ..host.installed import Installed
+from ..host.installed import Installed, find_installed
+from ..host.takeover import Service
 
 Json = dict[str, Any]
 
 _LOOPBACK = re.compile(r"127\.[\d.]+|::1|localhost")
 
 
-def count(installed: Optional[Installed], request: Mapping[str, Any]) -> Json:
+@on_host
+def count(task: HostTask, period: Sequence[int], run: str, logged_at: float) -> Json:
     """Return the state of the ``pipeline``, and with a period the ``local`` lines."""
+    installed = _find_pipeline(task)
     if installed is None:
         return {"pipeline": {}}
-    answer = {"local": _open_account(installed, request).count()} if request["period"] else {}
+    answer = {"local": _open_account(installed, period, run).count()} if period else {}
     backends = {alias: _describe_backend(alias, one, installed) for alias, one in installed.describe_backends().items()}
     pipeline = {
         "backends": backends,
-        "backlog": Backlog(installed).describe(request["logged_at"]),
+        "backlog": Backlog(installed).describe(logged_at),
         "has_private_metrics": bool(_LOOPBACK.fullmatch(installed.service["http_listen"])),
     }
     return {**answer, "pipeline": pipeline}
 
 
-def compare(installed: Optional[Installed], request: Mapping[str, Any]) -> Json:
-    """Return the account of each backend. ``files`` has the path of its keys on this host."""
-    searches = {alias: {**search, "keys": request["files"][alias]} for alias, search in request["searches"].items()}
-    return _open_account(installed, request).compare(searches)
+@on_host
+def compare(task: HostTask, period: Sequence[int], run: str, searches: Private[Json], files: Mapping[str, str]) -> Json:
+    """Return the ``accounts`` of the backends. `files` has the keys of each one's lines."""
+    # The searches are private only because Ansible would log the counts of the whole period.
+    task.mask_only(())
+    with_keys = {alias: {**search, "keys": files[alias]} for alias, search in searches.items()}
+    return {"accounts": _open_account(_find_pipeline(task), period, run).compare(with_keys)}
 
 
-def export(installed: Optional[Installed], request: Mapping[str, Any]) -> Json:
-    """Write the lines of the period to the empty file ``files.result``."""
+@on_host
+def export(task: HostTask, period: Sequence[int], result_file: str) -> Json:
+    """Write the lines of the period to the empty `result_file`."""
     # The controller has ended the period now. This host's clock can be behind or ahead.
-    (start, end), now = request["period"], time.time_ns()
+    (start, end), now = period, time.time_ns()
     if end - now > CLOCK_TOLERANCE * SECOND:
         start -= end - now
-    account = _open_account(installed, {**request, "period": [start, max(end, now)]})
-    with _open_result(request) as file:
-        return account.export(file)
+    account = _open_account(_find_pipeline(task), [start, max(end, now)], "")
+    with _open_result(result_file) as file:
+        return {"answer": account.export(file)}
 
 
-def search(backend: Mapping[str, Any], request: Mapping[str, Any]) -> Json:
-    """Write the keys of a backend's lines to the empty file ``files.result``."""
+@on_host
+def search(task: HostTask, backend: Private[Json], request: Private[Json], result_file: str) -> Json:
+    """Run `write_keys` on the host that can reach the backend."""
+    task.mask_only(list_secrets([backend]))
+    return {"answer": write_keys(backend, request, result_file)}
+
+
+def write_keys(backend: Mapping[str, Any], request: Mapping[str, Any], result_file: str) -> Json:
+    """Write the keys of a backend's lines to the empty `result_file`."""
     try:
-        with _open_result(request) as file:
+        with _open_result(result_file) as file:
             return search_backend(Backend(**backend), request, file)
     except OSError as error:
-        raise LogsError(f"Cannot write {request['files']['result']}: {explain(error)}.") from error
+        raise LogsError(f"Cannot write {result_file}: {explain(error)}.") from error
+
+
+def _find_pipeline(task: HostTask) -> Optional[Installed]:
+    return find_installed(Service(lambda command, _environment: task.run_program(command), "/"))
 
 
 def _describe_backend(alias: str, backend: Json, installed: Installed) -> Json:
@@ -70,15 +94,14 @@ def _describe_backend(alias: str, backend: Json, installed: Installed) -> Json:
     return {**{name: backend[name] for name in ("type", "host", "port")}, "host_label": label[1] if label else ""}
 
 
-def _open_account(installed: Optional[Installed], request: Mapping[str, Any]) -> HostAccount:
+def _open_account(installed: Optional[Installed], period: Sequence[int], run: str) -> HostAccount:
     if installed is None:
         raise LogsError("The host has no pipeline of this collection, and so no local copy.")
-    return HostAccount(installed, Period(*request["period"]), request["run"])
+    return HostAccount(installed, Period(*period), run)
 
 
-def _open_result(request: Mapping[str, Any]) -> IO[bytes]:
+def _open_result(path: str) -> IO[bytes]:
     """The user of the connection has created the file in a private directory, and fetches it from there."""
-    path = request["files"]["result"]
     try:
         # Not through base/: this creates no file, and follows no link.
         return os.fdopen(os.open(path, os.O_WRONLY | os.O_NOFOLLOW | os.O_TRUNC), "wb")

@@ -18,7 +18,7 @@ class HostProof:
 
     Attributes:
         problem: why the proof has ended early.
-        logged: the result of the module log_marker.
+        logged: the result of `tasks.write_marker`.
         clock_offset: the seconds by which the host's clock is ahead, or 0 if that is within the tolerance.
         unsearched: by output, why its backend cannot be searched.
         delays, search_problem: the summary and the error of the search for the marker.

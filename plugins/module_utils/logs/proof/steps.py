@@ -30,13 +30,16 @@ class Hosts(Protocol):
     """The work on the host of the pipeline, and on the host that searches."""
 
     def log_marker(self) -> Json:
-        """Return the result of the module log_marker. Raises CustodesError."""
+        """Return the result of `logs.tasks.write_marker`. Raises CustodesError."""
 
     def find_marker(self, options: Json) -> Json:
-        """Return the result of the module log_marker_info, even if it fails."""
+        """Return the result of `logs.tasks.find_marker`, even if it fails."""
 
-    def ask_pipeline(self, step: str, request: Json, files: Mapping[str, str]) -> Json:
-        """Return the answer of the module _log_proof, which gets the controller's `files`. Raises CustodesError."""
+    def count(self, request: Json) -> Json:
+        """Return the result of `host.count`. Raises CustodesError."""
+
+    def compare(self, request: Json, files: Mapping[str, str]) -> Json:
+        """Return the accounts of `host.compare`, which gets the controller's `files`. Raises CustodesError."""
 
     def search(self, backend: Json, request: Json) -> Json:
         """Return the result of `search_backend`, with the path of its ``keys`` on the controller.
@@ -114,7 +117,7 @@ class Prover:
             # The lines have the times of the host's clock, which may have been right at the start of the period.
             start = int(request.start) + min(0, proof.clock_offset)
             proof.period = [start * SECOND, max(start + 1, end) * SECOND]
-        answer = self._hosts.ask_pipeline("count", {**self._identify(), "logged_at": logged_at}, {})
+        answer = self._hosts.count({**self._identify(), "logged_at": logged_at})
         proof.pipeline, proof.local = answer["pipeline"], answer.get("local", {})
 
     def _search(self) -> None:
@@ -164,7 +167,7 @@ class Prover:
             return
         searches, proof.searches = proof.searches, {}
         files = {alias: search["keys"] for alias, search in searches.items()}
-        accounts = self._hosts.ask_pipeline("compare", {**self._identify(), "searches": searches}, files)
+        accounts = self._hosts.compare({**self._identify(), "searches": searches}, files)
         for alias, search in searches.items():
             retention = {name: search[name] for name in ("expired_before", "knows_retention")}
             proof.accounts[alias] = {**accounts[alias], **retention}

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 import re
+from dataclasses import asdict, replace
 from enum import Enum, auto
 from typing import Any
 
@@ -75,17 +76,17 @@ class CaFiles:
         return [file for file in followed if self._list_old_cas(file) and not self._list_new_cas(file)]
 
     def build_request(self, *, removes_old: bool) -> dict[str, Any]:
-        """Return the request of the step ``follow`` on the host."""
+        """Return the arguments of `users.tasks.update_ca_files`."""
         edits, directories = [], []
         for file in self.select(Keeper.THIS_RUN):
             edit = self.build_edit(file, removes_old=removes_old)
             if file.is_hashed_copy:
-                directories.append(edit._replace(path=os.path.dirname(file.path))._asdict())
+                directories.append(replace(edit, path=os.path.dirname(file.path)))
                 continue
-            edits.append(edit._asdict())
+            edits.append(edit)
             # A later rehash would skip the file with several entries, so each of them needs a copy.
             entries = [pem for pem in (*file.certificates, *file.crls, *edit.present) if pem not in edit.absent]
-            directories += [edit._replace(path=path, present=entries)._asdict() for path in file.hashed_in]
+            directories += [replace(edit, path=path, present=entries) for path in file.hashed_in]
         services = [service for service in self._host.found.services if service.is_unit]
         files_by_unit = {}
         for service in services:
@@ -93,7 +94,7 @@ class CaFiles:
             if paths and (service.can_reload or self.is_restarted(service)):
                 files_by_unit[service.name] = paths
         restarted = [service.name for service in services if self.is_restarted(service)]
-        changes = {"edits": edits, "directories": directories}
+        changes = {"edits": list(map(asdict, edits)), "directories": list(map(asdict, directories))}
         return {**changes, "files_by_unit": files_by_unit, "restarted": restarted, "bundle": self._host.bundle}
 
     def list_changing(self, service: Service) -> list[str]:
@@ -123,7 +124,7 @@ class CaFiles:
         if keeper is not Keeper.TRUST_ROLE:
             return keeper is Keeper.THIS_RUN
         is_left_to_role = bool({unit, unit.removesuffix(".service")} & set(self._host.settings.reload_services))
-        return self.is_selected(file) or not (is_left_to_role or self._rotation.is_listed_call)
+        return self.is_selected(file) or not is_left_to_role
 
     def _is_listed(self, file: File, patterns: list[str]) -> bool:
         links = [link for link, target in self._host.found.real_paths.items() if target == file.path]
@@ -186,7 +187,7 @@ def name_old_root(rotation: Rotation, host: Host) -> str:
         return host.settings.root_names[root]
     names = [os.path.basename(file.path) for file in list_anchors(rotation, host) if file.certificates == [root]]
     is_adoptable = len(names) == 1 and re.fullmatch(r"(?a)[^\W_][\w.-]{0,99}\.crt", names[0])
-    return names[0].removesuffix(".crt") if is_adoptable and not rotation.is_listed_call else rotation.old_name
+    return names[0].removesuffix(".crt") if is_adoptable else rotation.old_name
 
 
 def list_anchors(rotation: Rotation, host: Host) -> list[File]:

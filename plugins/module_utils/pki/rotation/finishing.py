@@ -10,7 +10,6 @@ from collections.abc import Sequence
 from ...base.errors import CaError
 from ...base.text import count, join_names
 from ...report.model import Fix, Level, Report, Section, Verdict
-from ...report.risks import Risk
 from ..dependents import Dependents
 from ..vault_pki import VaultPki
 from . import intermediates
@@ -18,7 +17,7 @@ from .ca_files import list_anchors, name_old_root
 from .run import Run
 from .servers import list_broken
 from .state import Host
-from .user_report import describe_users, format_setting, name_users, tabulate
+from .user_report import format_setting, name_users, tabulate
 from .users import Handling, Kind, User, list_retirement_blockers
 from .vault_cas import Ca
 
@@ -35,10 +34,10 @@ def require_unbroken(run: Run, first_search: Sequence[Host]) -> None:
         )
 
 
-def require_moved(run: Run, users: Sequence[User]) -> None:
+def require_moved(users: Sequence[User]) -> None:
     """Raise CaError if a listener that the run should have renewed still serves a certificate of the old root."""
     old = [user for user in users if user.kind is Kind.LISTENER and user.handling is not Handling.LEFT_OUT]
-    if old and not run.rotation.is_listed_call:
+    if old:
         names = [f"{user.place}:{user.subject} ({', '.join(user.services) or 'unknown service'})" for user in old]
         raise CaError(
             f"These listeners still serve a certificate of the old root: {join_names(names, 10)}. The CA signs with "
@@ -60,15 +59,10 @@ def require_unneeded(run: Run, users: Sequence[User]) -> None:
         headline = Verdict(f"{rotation.old_name} still has {count(len(blockers), 'user')}", Level.DOUBTFUL)
         sections = [Section("Certificates of the old root", table=tabulate(blockers))]
         run.terminal.show(Report(headline.text, headline, sections=sections, next_steps=steps))
-        # Only a certificate that a running service has is shown to be in use.
-        is_in_use = any(user.kind is Kind.LISTENER or user.services for user in blockers)
-        if is_in_use or not rotation.is_listed_call:
-            raise CaError(
-                f"{rotation.old_name} was not retired, because certificates still need it. The hosts trust "
-                "both roots. Follow the next steps above, and run the playbook again."
-            )
-        text = f"The retirement makes these certificates invalid: {describe_users(blockers)}."
-        run.consent.require(Risk("invalid_certificates", text, Fix("Follow the next steps above.")))
+        raise CaError(
+            f"{rotation.old_name} was not retired, because certificates still need it. The hosts trust both roots. "
+            "Follow the next steps above, and run the playbook again."
+        )
     if copies := _list_other_anchors(run):
         raise CaError(
             f"{rotation.old_name} was not retired, because the system trust store would keep it from these files: "

@@ -22,7 +22,7 @@ from .users import Handling, Kind, list_host_users
 
 
 def build_search(rotation: Rotation, name: str, settings: HostSettings, directories: Sequence[str]) -> dict[str, Any]:
-    """Return the request of the step ``search`` on a host."""
+    """Return the arguments of `users.tasks.search_host`."""
     subjects = [parse(root).subject.public_bytes() for root in (*rotation.old_roots, rotation.new_root) if root]
     patterns = [*rotation.settings.files, *settings.files]
     listed_paths = [pattern[pattern.index("/") :] for pattern in patterns if "/" in pattern]
@@ -93,7 +93,7 @@ def needs_reissue(rotation: Rotation, host: Host) -> bool:
     is_recorded = read_text(rotation.locate(f"{host.name}.reissued")).strip() == _identify_new_root(rotation)
     if rotation.has_old_endpoints or not is_recorded or list_broken(rotation, host, host.found.listeners):
         return True
-    users = [] if rotation.is_listed_call else list_host_users(rotation, host)
+    users = list_host_users(rotation, host)
     return any(user.kind in (Kind.CERTIFICATE, Kind.LISTENER) and user.handling is Handling.HANDLED for user in users)
 
 
@@ -113,4 +113,4 @@ def list_pending_ports(rotation: Rotation, before: Host, listeners: Sequence[Lis
     ports = {one.port for one in served if family.needs_old_root(one.chain) or family.is_new(one.chain[0])}
     unchanged = {listener.port for listener in listeners if family.needs_old_root(listener.chain)}
     silent = ports.difference(listener.port for listener in listeners)
-    return sorted(silent if rotation.is_listed_call else silent | (ports & unchanged))
+    return sorted(silent | (ports & unchanged))

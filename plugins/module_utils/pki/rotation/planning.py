@@ -113,20 +113,14 @@ def _identify_lost_root(run: Run, chains: Sequence[Sequence[str]]) -> None:
         in_vault = run.vault.list_issuers(rotation.settings.mount) if run.vault else []
         known = {*run.shown, *listed, *(pem for issuer in in_vault for pem in split_pems("\n".join(issuer.chain)))}
         rotation.old_roots = roots.find_lost(rotation, known, chains)
-        if len(rotation.old_roots) != 1 and not rotation.is_listed_call:
+        if len(rotation.old_roots) != 1:
             found = join_names([parse(root).subject.rfc4514_string() for root in rotation.old_roots]) or "none"
             raise CaError(
                 f"Cannot tell the lost root. The listeners lead to these other roots: {found}. {roots.UNCHANGED} Set "
                 "ca_rotation_old_file to the lost root, which any host's trust store has."
             )
         roots.check_roots(rotation)
-    if not rotation.old_roots:
-        text = (
-            "No endpoint leads to a known root. The run cannot search the users of the lost root, or check that the "
-            "new root keeps its limits, such as name constraints."
-        )
-        run.consent.require(Risk("unknown_lost_root", text, Fix("Set ca_rotation_old_file to the lost root.")))
-    rotation.old_name = join_names([parse(root).subject.rfc4514_string() for root in rotation.old_roots])
+    rotation.old_name = parse(rotation.old_roots[0]).subject.rfc4514_string()
 
 
 def _forecast(run: Run, cas: Sequence[Ca]) -> None:
@@ -155,8 +149,7 @@ def _note_progress(run: Run, users: Sequence[User]) -> None:
     rotation.has_old_endpoints = not all(entry["valid"] for entry in scan)
     # An unreachable server does not count as a user, so that the old root is not added again.
     is_served = any("serial" in entry and not entry["valid"] for entry in scan)
-    if not rotation.is_listed_call:
-        is_served |= any(user.kind is Kind.LISTENER for user in users)
+    is_served |= any(user.kind is Kind.LISTENER for user in users)
     rotation.is_retiring = rotation.retires and (rotation.is_old_retired or not is_served)
 
 
@@ -198,9 +191,9 @@ def prepare_files(run: Run, *, is_final: bool) -> bool:
     if run.vault and needs_crls:
         rotation.crls = {ca.certificate: run.vault.read_crl(ca) for ca in cas if ca.certificate in rotation.crls}
     if lacking and is_final:
-        problem = f"These files trust an old intermediate whose successor is not known: {join_names(lacking)}."
-        fix = Fix("Add the new intermediate or the new root to them yourself, or name them in ca_rotation_leave_out.")
-        if not rotation.is_listed_call:
-            raise CaError(f"{problem} {fix} No certificate was reissued.")
-        run.consent.require(Risk("unknown_successor", problem, fix))
+        raise CaError(
+            f"These files trust an old intermediate whose successor is not known: {join_names(lacking)}. Add the new "
+            "intermediate or the new root to them yourself, or name them in ca_rotation_leave_out. No certificate was "
+            "reissued."
+        )
     return run.update_controller(removes_old=False)

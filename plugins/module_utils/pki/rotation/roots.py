@@ -62,8 +62,7 @@ def read_from_vault(rotation: Rotation, vault: VaultCas) -> None:
         # A list of the users needs no rebuilt CA.
         rotation.old_roots = [read_root_file(settings.old_file)]
         return
-    if not rotation.is_listed_call:
-        settings.mount = _choose_mount(vault, settings.mount)
+    settings.mount = _choose_mount(vault, settings.mount)
     pki = VaultPki(vault.client.request, settings.mount)
     rows = pki.describe_issuers()
     names = ", ".join(row["name"] or row["id"] for row in rows) or "none"
@@ -94,7 +93,7 @@ def read_from_vault(rotation: Rotation, vault: VaultCas) -> None:
     if old["error"]:
         raise CaError(f"Cannot read the old root {rotation.old_name}: {old['error']} Nothing was changed.")
     rotation.old_roots, rotation.is_old_retired = split_pems(old["certificate"]), old["state"] == "retired"
-    if active and not rotation.is_listed_call and _is_third_root(rotation, active["certificate"] or ""):
+    if active and _is_third_root(rotation, active["certificate"] or ""):
         raise CaError(
             f"{settings.mount} signs with {active['name'] or active['id']}, which is neither the old root "
             f"{rotation.old_name} nor the new one. Nothing was changed. Correct ca_rotation_old and ca_rotation_retire."

@@ -108,7 +108,7 @@ def list_broken(rotation: Rotation, before: Host, after: Sequence[Listener]) -> 
     labels_by_cause: dict[str, list[str]] = {}
     for listener in (one for one in after if one.chain and one.chain not in unchanged and one.port not in excused):
         # An earlier run may have installed the certificate.
-        is_checked = listener.port in valid or (family.is_new(listener.chain[0]) and not rotation.is_listed_call)
+        is_checked = listener.port in valid or family.is_new(listener.chain[0])
         for verdict in _verify_chains([listener.chain] if is_checked else [], both):
             if not verdict.chain_valid:
                 labels_by_cause.setdefault(verdict.cause, []).append(label_listener(before.name, listener))

@@ -118,7 +118,7 @@ def activate(run: Run) -> bool:
 def check_signing(run: Run) -> None:
     """Raise CaError unless the CA signs with the new root, in a way that the servers accept."""
     rotation = run.rotation
-    if run.vault and not rotation.is_listed_call:
+    if run.vault:
         cas = run.read_cas()
         check_roles(run.vault, rotation, [ca for ca in cas if not intermediates.is_left_out(rotation, ca)])
     if rotation.has_activate_tasks:

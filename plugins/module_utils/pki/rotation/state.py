@@ -54,7 +54,7 @@ class Rotation:
     """A rotation or a recovery. Certificates and CRLs are in PEM, as `found.to_pem` writes it.
 
     Attributes:
-        old_roots: one root. A recovery may know none, or several that its endpoints lead to.
+        old_roots: one root. A recovery may know none until it has searched the hosts.
         new_root: empty until it exists.
         cas: the intermediates that Vault or a host has shown.
         successors: the new intermediate that takes the place of an old one.
@@ -79,14 +79,6 @@ class Rotation:
     is_retiring: bool = False
     scanned: list[str] = field(default_factory=list)
     has_old_endpoints: bool = False
-
-    @property
-    def is_listed_call(self) -> bool:
-        """Whether the operator has typed the old root and the endpoints, as every release before 1.5.0 required.
-
-        Such a run judges only the listed servers, and the operator may accept what stops another run.
-        """
-        return bool(self.settings.endpoints) and (self.is_recovery or bool(self.settings.old))
 
     @property
     def has_activate_tasks(self) -> bool:

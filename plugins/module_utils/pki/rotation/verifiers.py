@@ -74,12 +74,10 @@ class Strictness(NamedTuple):
 
     Attributes:
         needs_old: it rejects a client of the old root.
-        needs_new: it rejects a client of the new root, and neither its names nor an old certificate show its CAs.
         needs_comparison: an acceptance proves nothing without the answer to the old root, which is still in use.
     """
 
     needs_old: bool = False
-    needs_new: bool = False
     needs_comparison: bool = True
 
 
@@ -144,7 +142,6 @@ class Proof:
             return _describe_unreachable(server, error)
         strictness = Strictness(
             needs_old=server.label in self.accepted_old,
-            needs_new=not self.rotation.is_listed_call,
             needs_comparison=not self.rotation.retires,
         )
         return judge(server, naming, answers, pairs.problem, strictness)
@@ -171,7 +168,7 @@ def judge(server: Server, naming: Naming, answers: Sequence[Answers], problem: s
     if naming is Naming.ONLY_OLD:
         return Finding(server, Verdict.REJECTS, "names a client CA of the old root, but none of the new root")
     refused = seen.get(Comparison.REFUSES_ALL)
-    is_concerned = naming is Naming.NEW or (naming is Naming.UNCLEAR and strictness.needs_new)
+    is_concerned = naming in (Naming.NEW, Naming.UNCLEAR)
     if refused and refused.old is None and is_concerned:
         return Finding(server, Verdict.REJECTS, f"answers a client of the new root with {refused.new}")
     if naming is Naming.OTHERS and refused:

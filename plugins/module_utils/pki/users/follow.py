@@ -9,8 +9,7 @@ import hashlib
 import os
 import re
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
-from typing import NamedTuple
+from dataclasses import dataclass, replace
 
 from ...base.disk.owned_files import Content
 from ...base.disk.service_paths import Permissions, ensure_directory, put, read, resolve
@@ -23,7 +22,8 @@ MARKERS = "/run/custodes-ca-rotation"
 """Has the digest of the files that each unit has loaded, so that a reload is neither lost nor repeated."""
 
 
-class Edit(NamedTuple):
+@dataclass(frozen=True)
+class Edit:
     """The certificates and CRLs that a file or a directory must have, and those that it must not have."""
 
     path: str

@@ -1,0 +1,84 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Find the stored lines that a new configuration would delete or leave behind.
+
+`sections` is the result of fluent_bit.build_sections(), and `installed` is the text of the host's configuration.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+from ...base.disk.directories import open_path
+from ...report.model import Fix, Note
+from ...report.risks import Risk
+from ..config import local_file
+from ..config.formats import Section, parse_sections
+from ..config.queues import parse_size
+from .archives import list_archives
+
+_RISK = "stored_lines_deleted"
+_QUEUE_LIMIT = "storage.total_limit_size"
+_ARCHIVE_LIMITS = ("rotate_max_size", "rotate_max_files", "rotate_gzip")
+
+
+def list_risks(sections: Mapping[str, Any], installed: str, root: str) -> Iterator[Risk]:
+    """Return a risk for each changed limit that the stored lines exceed. `root` is used as "/"."""
+    root = root.rstrip("/")
+    for old, new in _pair_outputs(sections, installed):
+        old_limit, limit = (parse_size(output.get(_QUEUE_LIMIT)) or 0 for output in (old, new))
+        if 0 < limit < old_limit and _measure_queues(sections["service"], root) > limit:
+            text = (
+                f"The queues hold more than {limit} bytes, which is the new size of the {new['alias']} queue. "
+                "Fluent Bit may drop its oldest lines."
+            )
+            advice = f"Wait until the backends have caught up, or set fluent_bit_queue_max_bytes to {old_limit}."
+            yield Risk(_RISK, text, Fix(advice))
+        has_other_limits = any(str(old.get(name)) != str(new.get(name)) for name in _ARCHIVE_LIMITS)
+        if new["alias"] == "local" and has_other_limits and _has_excess_archives(new, root):
+            text = f"The local copy in {new['path']} exceeds its new limits, so its oldest archives would be deleted."
+            advice = "Move the oldest archives to another directory, or raise fluent_bit_local_max_bytes."
+            yield Risk(_RISK, text, Fix(advice))
+
+
+def list_notes(sections: Mapping[str, Any], installed: str) -> Iterator[Note]:
+    """Return a note if the local copy continues in another directory."""
+    for old, new in _pair_outputs(sections, installed):
+        if new["alias"] == "local" and old.get("path") != new["path"]:
+            text = (
+                f"The local copy continues in {new['path']}. Its older lines stay in {old.get('path')}, where "
+                "prove_log_pipeline does not read them."
+            )
+            yield Note(text, Fix("Delete that directory when you no longer need those lines."))
+
+
+def _pair_outputs(sections: Mapping[str, Any], installed: str) -> list[tuple[Section, Section]]:
+    by_alias = {output["alias"]: output for output in parse_sections(installed, "outputs") if "alias" in output}
+    return [(by_alias[output["alias"]], output) for output in sections["outputs"] if output.get("alias") in by_alias]
+
+
+def _measure_queues(service: Section, root: str) -> int:
+    """The outputs share their chunks, so this is the most that one queue can hold."""
+    total = 0
+    for chunk in Path(f"{root}{service['storage.path']}").glob("*/*.flb"):
+        is_dead_letter = chunk.parent.name == service.get("storage.rejected.path")
+        # Fluent Bit removes chunks while this runs.
+        with suppress(FileNotFoundError):
+            total += 0 if is_dead_letter else chunk.lstat().st_size
+    return total
+
+
+def _has_excess_archives(output: Section, root: str) -> bool:
+    try:
+        with open_path(f"{root}{output['path']}") as directory:
+            archives = list_archives(directory, str(output["file"]))
+    except OSError:
+        return False
+    if len(archives) > int(output["rotate_max_files"]):
+        return True
+    size = sum(archive.size for archive in archives)
+    return local_file.is_limited_by_timer(output) and size > local_file.get_archive_limit(output)
