@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any, TextIO
 
 from ..base.errors import ConfigError, CustodesError, FileError
 from ..base.text import escape_line
+from ..base.waiting import poll
 from ..services.config import enable_site_packages, read_config, switch_to_directory_owner
 from .snapshot import CONFIG
 
@@ -98,7 +99,7 @@ def _prove(mailbox: Mailbox, out: TextIO) -> int:
     from ..report.outcome import Outcome  # noqa: PLC0415
     from ..vault.raft_log import proof  # noqa: PLC0415
 
-    proof.wait_until(lambda: not mailbox.find_silence(time.time()), START_SECONDS)
+    poll(lambda: not mailbox.find_silence(time.time()), START_SECONDS, 0.05)
     try:
         answer = mailbox.request_proof()
     except FileError as error:

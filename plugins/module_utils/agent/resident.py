@@ -15,11 +15,11 @@ import os
 import signal
 import socket
 import sys
-import time
 from collections.abc import Callable
 from contextlib import suppress
 
 from ..base.disk.paths import remove_file
+from ..base.waiting import poll
 
 MAX_SCANS = 288
 """A new process takes over after a day, so that it uses updated libraries."""
@@ -60,12 +60,7 @@ def serve(path: str, config: str, scan: Callable[[], tuple[int, str]]) -> None:
 
 
 def _has_other_threads() -> bool:
-    deadline = time.monotonic() + _THREAD_EXIT_SECONDS
-    while len(os.listdir("/proc/self/task")) > 1:
-        if time.monotonic() > deadline:
-            return True
-        time.sleep(0.001)
-    return False
+    return not poll(lambda: len(os.listdir("/proc/self/task")) == 1, _THREAD_EXIT_SECONDS, 0.001)
 
 
 def _identify_agent() -> list[tuple[int, int]]:

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, TextIO
 
 from ..base.errors import BusyError, ConfigError, CustodesError
 from ..base.text import escape_line
+from ..base.waiting import attempts
 from ..services.config import enable_site_packages, read_config, switch_to_directory_owner
 from .snapshot import CONFIG, Snapshot
 
@@ -32,12 +33,11 @@ class HostSnapshot(Snapshot):
         from ..vault.backup import job  # noqa: PLC0415 - detection must run without hvac
         from ..vault.backup.own_site import OwnSite  # noqa: PLC0415
 
-        deadline = time.monotonic() + (_ARCHIVE_START_SECONDS if config.get("raft_log") else 0)
-        while True:
+        for _ in attempts(_ARCHIVE_START_SECONDS if config.get("raft_log") else 0, 2):
             report = job.run_job(config, environ, site=OwnSite(config))
-            if report.error_type != BusyError.__name__ or time.monotonic() >= deadline:
-                return report
-            time.sleep(2)
+            if report.error_type != BusyError.__name__:
+                break
+        return report
 
     @staticmethod
     def check_archive(config: Mapping[str, Any], path: str) -> str | None:

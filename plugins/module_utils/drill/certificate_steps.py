@@ -9,6 +9,7 @@ from collections.abc import Mapping, Sequence
 from datetime import datetime, timezone
 
 from ..base.errors import DrillError
+from ..base.waiting import attempts
 from ..pki.renewals.renewal import AGENT, Renewal
 from . import results
 from .fault_options import read_ca
@@ -169,14 +170,12 @@ def _await_certificate(part: RunningPart, step: Step, _outcome: Json) -> None:
     # A certificate that was issued before the drill, and only installed now, proves nothing about the CA.
     issued_after = datetime.fromtimestamp(returned_at - settings.certificates_backdate, timezone.utc)
     earliest = f"{issued_after:%Y-%m-%dT%H:%M:%S}"
-    deadline = part.clock() + settings.certificates_objective
-    while True:
+    for _ in attempts(settings.certificates_objective, _POLL_SECONDS, part.sleep, part.clock):
         served = _read_endpoints(part)
         new = [name for name in _list_changed(part, step, served) if served[name]["not_before"] >= earliest]
         problems = _find_problems(part, step, served, new)
-        if (new and not problems) or part.clock() >= deadline:
+        if new and not problems:
             break
-        part.sleep(_POLL_SECONDS)
     for name, problem in problems.items():
         part.fail(name, problem)
     if not new:

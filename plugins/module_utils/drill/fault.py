@@ -27,6 +27,7 @@ from ..base.disk.paths import open_private_directory, remove_file
 from ..base.errors import DrillError, FileError, StoppedError
 from ..base.times import format_exact_time
 from ..base.untrusted import MAX_BYTES
+from ..base.waiting import attempts
 from . import answers, earlier, watcher
 from .affected import Affected, find_affected
 from .fault_commands import Fault, Run, run_command
@@ -273,15 +274,14 @@ class FaultInjector:
 
     def _wait(self, find_problem: Callable[[Run], str], seconds: float, pause: float = _POLL_SECONDS) -> str:
         """Return an empty string as soon as there is no problem, or the last problem after `seconds`."""
-        started = self._now()
-        while True:
+        for _ in attempts(seconds, pause, self._sleep, lambda: self._now().timestamp()):
             try:
                 problem = find_problem(self._run)
             except DrillError as error:
                 problem = str(error)
-            if not problem or (self._now() - started).total_seconds() >= seconds:
-                return problem
-            self._sleep(pause)
+            if not problem:
+                break
+        return problem
 
     def _state_file(self, name: str) -> Path:
         return self._directory / f"{name}.json"

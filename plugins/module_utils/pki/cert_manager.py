@@ -19,6 +19,7 @@ from typing import Any, Optional
 
 from ..base.errors import CaError, CustodesError, KubernetesError
 from ..base.times import format_utc, parse_timestamp
+from ..base.waiting import poll
 from ..net.kubernetes_api import KubernetesApi, build_path
 from ..net.kubernetes_objects import get_condition, get_field
 from .chain import Bundle, parse_certificates, verify_chain
@@ -188,10 +189,7 @@ class CertManager:
         return certificate
 
     def _poll(self, read: Callable[[], Any], is_done: Callable[[Any], bool]) -> Any:
-        deadline = self._clock() + self._timeout
-        while not is_done(value := read()) and self._clock() < deadline:
-            self._sleep(_POLL_SECONDS)
-        return value
+        return poll(read, self._timeout, _POLL_SECONDS, self._sleep, self._clock, until=is_done)
 
     def _read(self, outcome: Outcome) -> Any:
         certificate = self._api.find(_path(outcome, "certificates", outcome.name), _SCHEMA)

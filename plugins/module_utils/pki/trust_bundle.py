@@ -16,6 +16,7 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple, Optional
 
 from ..base.errors import CaError, KubernetesError, TlsError
+from ..base.waiting import is_empty, poll
 from ..net.kubernetes_api import InvalidResponseError, KubernetesApi, build_path
 from ..net.kubernetes_objects import get_condition, get_field
 from .roots import Root, reject_expired
@@ -173,9 +174,8 @@ class TrustBundle:
 
     def verify(self, plan: Plan, timeout: float) -> None:
         """Raise CaError unless every ConfigMap has the right roots. Wait `timeout` seconds for trust-manager."""
-        deadline = self._clock() + timeout
-        while (drift := self.find_drift(plan)) and plan.uses_bundle and self._clock() < deadline:
-            self._sleep(_POLL_SECONDS)
+        seconds = timeout if plan.uses_bundle else 0
+        drift = poll(lambda: self.find_drift(plan), seconds, _POLL_SECONDS, self._sleep, self._clock, until=is_empty)
         if not drift:
             return
         advice = "Publish the roots again. If the error persists, stop the other program that writes the ConfigMaps."

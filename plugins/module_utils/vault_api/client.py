@@ -34,6 +34,7 @@ from ..base.errors import (
     VaultUnreachableError,
 )
 from ..base.untrusted import DataError, limit_response, restrict_session
+from ..base.waiting import attempts
 from ..net.deadline import convert_parser_errors, finish_in_time, require_progress
 from ..net.tls import adapt_session, prepare_client_file
 from .connection import Connection
@@ -398,18 +399,15 @@ class VaultClient:
 
     def for_listed_leader(self, urls: Sequence[str], timeout: float) -> VaultClient:
         """Return a client for the active one of these nodes. Raises VaultUnreachableError after `timeout` seconds."""
-        deadline = time.monotonic() + timeout
-        while True:
+        for _ in attempts(timeout, 0.5):
             for node in map(self.for_node, urls):
                 with suppress(VaultUnreachableError):
                     if node.status("sys/health")[0] == 200:
                         return node
-            if time.monotonic() >= deadline:
-                raise VaultUnreachableError(
-                    f"None of {', '.join(urls)} is the leader of its cluster. Nothing was changed. List all nodes of "
-                    "the cluster. If they are all listed, read their logs."
-                )
-            time.sleep(0.5)
+        raise VaultUnreachableError(
+            f"None of {', '.join(urls)} is the leader of its cluster. Nothing was changed. List all nodes of "
+            "the cluster. If they are all listed, read their logs."
+        )
 
     @contextmanager
     def download(self, path: str, first_byte_timeout: float) -> Iterator[Iterator[bytes]]:

@@ -14,6 +14,7 @@ from contextlib import suppress
 from typing import Any, NoReturn, Optional
 
 from ...base.untrusted import load_json
+from ...base.waiting import poll
 
 MAX_RESULT_BYTES = 4 * 1024 * 1024
 """Maximum size of the JSON-encoded results in bytes."""
@@ -71,9 +72,7 @@ class Child:
             os.close(self._source)
             with suppress(ProcessLookupError, ChildProcessError):
                 os.kill(pid, signal.SIGKILL)  # safe: the process ID is not reused until waitpid() returns
-                deadline = time.monotonic() + _EXIT_SECONDS
-                while not os.waitpid(pid, os.WNOHANG)[0] and time.monotonic() < deadline:
-                    time.sleep(0.001)
+                poll(lambda: os.waitpid(pid, os.WNOHANG)[0], _EXIT_SECONDS, 0.001)
 
     def _read(self) -> bytes:
         """Return the output of the child process up to its end, the deadline or the size limit."""

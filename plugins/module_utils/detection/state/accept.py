@@ -6,13 +6,13 @@
 from __future__ import annotations
 
 import os
-import time
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import ExitStack
 from typing import Any
 
 from ...base.disk.run_lock import locked
 from ...base.errors import BusyError, DetectionError
+from ...base.waiting import attempts
 from ..changes import change_findings, own_files, returns
 from ..changes.baseline import Baseline
 from ..changes.inventory import Reader
@@ -93,16 +93,14 @@ def _select_item(finding: Finding, old: Baseline, items: Mapping[str, Item]) -> 
 
 
 def _lock_between_scans(directory: str) -> ExitStack:
-    deadline = time.monotonic() + _MAX_LOCK_SECONDS
     stack = ExitStack()
-    while True:
+    for _ in attempts(_MAX_LOCK_SECONDS, 0.2):
         try:
             stack.enter_context(locked(directory, "scan"))
             return stack
-        except BusyError:
-            if time.monotonic() > deadline:
-                raise
-            time.sleep(0.2)
+        except BusyError as error:
+            refusal = error
+    raise refusal
 
 
 def _record(settings: Settings, acceptances: Sequence[Acceptance], findings: Sequence[Finding]) -> None:

@@ -11,6 +11,7 @@ from contextlib import suppress
 from typing import Any
 
 from ...base.times import parse_time
+from ...base.waiting import attempts
 from ...detection.health import Run, Scanner
 from ...net.addresses import format_host_port, split_host_port
 
@@ -40,16 +41,13 @@ def _find_log_store(scanner: Scanner) -> str:
 
 def await_scan(run: Run, marker: str, since: float, wait: float) -> Json:
     """Wait for a scan that has started after the Unix time `since`, and describe it. {} means that none has come."""
-    deadline = since + wait
-    while True:
+    for _ in attempts(since + wait - time.time(), _POLL_SECONDS):
         scanner = Scanner(run, time.time())
         # The record has whole seconds.
         is_later = parse_time(scanner.state.last_run.get("started")) > since
         if is_later or _list_findings(scanner, marker):
             return _describe_scan(scanner, marker)
-        if scanner.now >= deadline:
-            return {}
-        time.sleep(_POLL_SECONDS)
+    return {}
 
 
 def _list_findings(scanner: Scanner, marker: str) -> list[str]:

@@ -13,6 +13,7 @@ from contextlib import suppress
 from dataclasses import asdict
 from typing import Any, Optional
 
+from ...base.waiting import is_empty, poll
 from ...detection.health import Run, Scanner
 from ...logs.host.installed import find_installed
 from ...logs.host.takeover import Service
@@ -80,9 +81,7 @@ def check_renewal(run: Run, program: str, programs: Sequence[str], files: Sequen
 
 def await_files(files: Sequence[str], wait: float) -> Json:
     """Return the files that are still ``missing`` after `wait` seconds."""
-    deadline = time.monotonic() + wait
-    while (missing := [file for file in files if not os.path.exists(file)]) and time.monotonic() < deadline:
-        time.sleep(1)
+    missing = poll(lambda: [file for file in files if not os.path.exists(file)], wait, 1, until=is_empty)
     return {"missing": missing}
 
 

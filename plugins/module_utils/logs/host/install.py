@@ -31,6 +31,7 @@ from ...base.disk.paths import make_directory
 from ...base.errors import FileError, LogsError
 from ...base.host.journal import read_last_run
 from ...base.untrusted import MAX_BYTES
+from ...base.waiting import attempts
 from ...net import http_api, transport
 from ..config.outputs import PRIMARY, SECONDARY
 
@@ -269,11 +270,9 @@ class Installation:
         self._reload(changes)
         self._systemctl("enable", self._service)
         self._systemctl("restart", self._service)
-        deadline = self._monotonic() + STARTUP_TIMEOUT
-        while self._monotonic() < deadline:
+        for _ in attempts(STARTUP_TIMEOUT, POLL_SECONDS, self._sleep, self._monotonic):
             if self._ready() and self._systemctl("show", "--property=ActiveState", self._service).endswith("=active"):
                 return
-            self._sleep(POLL_SECONDS)
         raise LogsError(
             f"{self._service} was restarted, but does not serve metrics for both outputs after "
             f"{STARTUP_TIMEOUT:g} seconds. Its journal ends with: {read_last_run(self._run, self._service)[-1000:]}"

@@ -12,6 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 
 from ...base.errors import KubectlError, LogsError
+from ...base.waiting import attempts
 from ...net.kubectl import Kubectl
 from ...net.kubectl_objects import list_objects, send_objects
 from ...net.kubernetes_objects import CANNOT_START, Object, get_container_state, get_phase
@@ -137,12 +138,10 @@ def _run_pods(kubectl: Kubectl, pods: Sequence[Object], run: str) -> Iterator[No
 
 
 def _wait_for_start(kubectl: Kubectl, nodes: Sequence[str], run: str) -> Problems:
-    deadline = time.monotonic() + daemon_set.PATIENCE
-    while True:
+    for _ in attempts(daemon_set.PATIENCE, 1):
         pods = list_objects(kubectl, "pods", f"--selector={_LABEL}={run}")
-        if not any(map(_is_starting, pods)) or time.monotonic() > deadline:
+        if not any(map(_is_starting, pods)):
             break
-        time.sleep(1)
     problems = dict.fromkeys(nodes, "The marker's pod was deleted.")
     for pod in pods:
         problem = f"The marker's pod does not run ({daemon_set.describe_pod(pod)})."

@@ -20,6 +20,7 @@ from urllib.parse import quote, urlencode
 from ...base.errors import AlertingError
 from ...base.times import format_exact_time
 from ...base.untrusted import DataError, check_types, check_value_count, load_json, sanitize
+from ...base.waiting import attempts
 from ...net.http_api import basic_login
 from ..prometheus.api import Response
 
@@ -203,16 +204,15 @@ def wait_for(
         The last result, the elapsed seconds, and the error from the last call or "".
     """
     start_time = clock()
-    while True:
+    for _ in attempts(seconds, POLL_SECONDS, sleep, clock):
         problem, result = "", None
         try:
             result = poll()
         except AlertingError as error:
             problem = str(error)
-        elapsed = clock() - start_time
-        if result or elapsed >= seconds:
-            return result, elapsed, problem
-        sleep(POLL_SECONDS)
+        if result:
+            break
+    return result, clock() - start_time, problem
 
 
 def _is_alert(value: Any) -> bool:

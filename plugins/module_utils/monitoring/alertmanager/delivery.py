@@ -24,6 +24,7 @@ from urllib.parse import quote
 from ...base.errors import AlertingError
 from ...base.times import parse_exact_time
 from ...base.untrusted import DataError, check_types, check_value_count, load_json
+from ...base.waiting import attempts
 from ..prometheus.matchers import Labels
 from .api import Alertmanager, Receiver, Send, filter_by_labels, wait_for
 from .counters import Counters, Counts, read_counters
@@ -268,17 +269,15 @@ class DeliveryTest:
                 f"{self._url} may hold the alert for {delay:g} s, but the limit is {wait:g} s. Check the group_by and "
                 "the group_interval of its route."
             )
-        while True:
+        for _ in attempts(start_time + wait - self._clock(), 0.5, self._sleep, self._clock):
             after = self._read_counts(names, expected)
             waiting = [kind for kind in expected if not _has_accepted(expected[kind], before[kind], after[kind])]
             if not waiting:
                 return names
-            if self._clock() >= start_time + wait:
-                raise AlertingError(
-                    f"{self._url} routed the alert to {', '.join(names)}, but after {wait:g} s a notification of the "
-                    f"type {', '.join(waiting)} has failed or is not accepted yet. See Alertmanager's log."
-                )
-            self._sleep(0.5)
+        raise AlertingError(
+            f"{self._url} routed the alert to {', '.join(names)}, but after {wait:g} s a notification of the "
+            f"type {', '.join(waiting)} has failed or is not accepted yet. See Alertmanager's log."
+        )
 
     def _find_group_delay(self, routes: Sequence[Route], labels: Mapping[str, str]) -> float:
         """Return the seconds until every route notifies. An alert that joins a group waits for its next interval."""

@@ -14,6 +14,7 @@ from pathlib import Path
 
 from ...base.errors import AlertingError
 from ...base.text_files import select_certificates
+from ...base.waiting import attempts
 from ...net.kubernetes_objects import Object, get_field
 from ...report.model import Fix, Note, Remark
 from ..alertmanager.routing import parse_config
@@ -211,9 +212,11 @@ class Deployment:
     def _wait(self, condition: Callable[[Monitor], bool], seconds: float) -> list[Monitor]:
         """Return the replicas that have not met the condition in time."""
         urls = self._request.access.list_prometheus()
-        waiting, deadline = self._stack.monitors[: len(urls)], time.monotonic() + seconds
-        while (waiting := [one for one in waiting if not condition(one)]) and time.monotonic() < deadline:
-            time.sleep(3)
+        waiting = self._stack.monitors[: len(urls)]
+        for _ in attempts(seconds, 3):
+            waiting = [one for one in waiting if not condition(one)]
+            if not waiting:
+                break
         return waiting
 
     def _write_vault_values(self) -> None:

@@ -11,6 +11,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import Any
 
 from ...base.errors import AlertingError
+from ...base.waiting import attempts
 from ...report.model import Note, OpenPoint, Remark
 from ..alerts.rules import DEFAULT_COMPONENT, get_names
 from ..assessment.discovery import Systems, discover
@@ -105,9 +106,9 @@ def wait_for_scrapes(
     sleep: Callable[[float], None] = time.sleep,
 ) -> tuple[list[Target], set[Target]]:
     """Return all targets, and those that still have no result. Raises AlertingError."""
-    deadline, loaded_at = clock() + wait, server.get_config_status().loaded_at or 0
+    loaded_at = server.get_config_status().loaded_at or 0
     pools = {name.strip("'\"") for name in re.findall(r"(?m)^- job_name: (.*)$", config)}
-    while True:
+    for _ in attempts(wait, 1, sleep, clock):
         # Prometheus stores `up` together with the other series of a scrape.
         scraped = server.find_instances("up")
         targets = server.list_targets()
@@ -117,9 +118,9 @@ def wait_for_scrapes(
         is_discovering = may_grow and clock() < loaded_at + DISCOVERY_SECONDS
         # The reload may have fixed an earlier error.
         has_old_error = any(target.error and target.scraped_at < loaded_at for target in targets)
-        if not (pending or is_discovering or has_old_error) or clock() >= deadline:
-            return targets, pending
-        sleep(1)
+        if not (pending or is_discovering or has_old_error):
+            break
+    return targets, pending
 
 
 def _describe_job(kind: str, names: Collection[str], systems: Systems, targets: Collection[Target]) -> Iterator[Remark]:

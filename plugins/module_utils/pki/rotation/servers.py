@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -14,6 +13,7 @@ from typing import Any
 from ...base import activity
 from ...base.errors import CaError, TlsError
 from ...base.times import format_now
+from ...base.waiting import attempts
 from ..chain import Bundle, ChainVerdict, verify_chain
 from ..endpoints import Endpoint, EndpointResult, fetch_peer_chain, verify_endpoints
 from ..users.found import Listener, to_pem
@@ -63,12 +63,11 @@ def require_listed(rotation: Rotation) -> Scan:
     """Wait until the listed endpoints chain to the new root, and verify them with every trust store. Raises CaError."""
     if not rotation.endpoints:
         return []
-    deadline = time.monotonic() + rotation.settings.wait
-    scan = scan_listed(rotation, bundle_new(rotation))
     with activity.waiting("for the listed endpoints to serve their new certificates"):
-        while _list_problems(scan) and time.monotonic() < deadline:
-            time.sleep(POLL_SECONDS)
+        for _ in attempts(rotation.settings.wait, POLL_SECONDS):
             scan = scan_listed(rotation, bundle_new(rotation))
+            if not _list_problems(scan):
+                break
     _require_valid(scan)
     # One host stands for all with the same trust store.
     hosts = {read_text(rotation.locate(f"{host}.bundle.pem")): host for host in rotation.hosts}

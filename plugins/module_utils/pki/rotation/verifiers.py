@@ -14,6 +14,7 @@ from functools import partial
 from typing import NamedTuple
 
 from ...base import activity
+from ...base.waiting import attempts
 from ...net.addresses import normalize_server_name
 from ..endpoints import Endpoint
 from ..users.found import to_pem
@@ -98,11 +99,11 @@ class Proof:
 
     def run(self, servers: Sequence[Server], wait: float) -> list[Finding]:
         """Return a finding for each server. One that rejects gets `wait` seconds, because a reload takes a moment."""
-        deadline, issued_at, pairs = self.clock() + wait, None, Pairs([])
+        issued_at, pairs = None, Pairs([])
         findings: dict[str, Finding] = {}
         pending = list(servers)
         with ThreadPoolExecutor(_PARALLEL) as pool, activity.waiting("for the servers that verify clients"):
-            while pending:
+            for _ in attempts(wait, _POLL_SECONDS, self.sleep, self.clock):
                 namings = list(pool.map(self._read_names, pending))
                 is_outdated = issued_at is None or self.clock() - issued_at > _CERTIFICATE_SECONDS
                 if is_outdated and any(isinstance(naming, Naming) for naming in namings):
@@ -112,9 +113,8 @@ class Proof:
                     if finding.server.label not in findings or not finding.evidence.startswith(_UNREACHABLE):
                         findings[finding.server.label] = finding
                 pending = [finding.server for finding in findings.values() if finding.verdict is Verdict.REJECTS]
-                if not pending or self.clock() >= deadline:
+                if not pending:
                     break
-                self.sleep(_POLL_SECONDS)
         return list(findings.values())
 
     def _read_names(self, server: Server) -> Naming | Finding:

@@ -25,6 +25,7 @@ from ...base.disk.files import explain
 from ...base.disk.paths import set_permissions
 from ...base.errors import FileError, QuorumError
 from ...base.untrusted import DataError
+from ...base.waiting import poll
 from ...formats.bolt import read_values
 from ...net.ports import probe_ports
 from ...vault_api.sites.stored_votes import CONFIGURATION, parse_configuration
@@ -162,14 +163,11 @@ def wait_until_closed(
     monotonic: Callable[[], float] = time.monotonic,
 ) -> None:
     """Wait until Vault has closed its database. Raise QuorumError after `timeout` seconds."""
-    deadline = monotonic() + timeout
-    while is_in_use(path / DATABASE):
-        if monotonic() >= deadline:
-            raise QuorumError(
-                f"Vault still has {path / DATABASE} open, {timeout:g} s after it was stopped. The data was not "
-                "changed. Stop Vault, check that its process has ended, and run this again."
-            )
-        sleep(0.2)
+    if not poll(lambda: not is_in_use(path / DATABASE), timeout, 0.2, sleep, monotonic):
+        raise QuorumError(
+            f"Vault still has {path / DATABASE} open, {timeout:g} s after it was stopped. The data was not "
+            "changed. Stop Vault, check that its process has ended, and run this again."
+        )
 
 
 def back_up_data(path: Path, timestamp: str, move: bool, writes: bool = True) -> tuple[bool, Path]:

@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -19,6 +18,7 @@ from ...base.disk.files import explain
 from ...base.disk.owned_files import Content
 from ...base.disk.paths import make_directory
 from ...base.errors import FileError, RecoveryError, VaultConfigError
+from ...base.waiting import poll
 from ...door.marks import FilePath, Flat, Secret, on_host
 from ...door.tasks import HostTask
 from ...net.addresses import resolve_name
@@ -232,9 +232,7 @@ class SiteNode:
             service_paths.put(str(self._hold_file), None)
             self._lift_start_limit()
             require(self.run, "systemctl", "enable", "--now", "--", self.service)
-            deadline = time.monotonic() + _OPEN_SECONDS
-            while not is_in_use(self.data_path / DATABASE) and time.monotonic() < deadline:
-                time.sleep(0.05)
+            poll(lambda: is_in_use(self.data_path / DATABASE), _OPEN_SECONDS, 0.05)
         self.result["node_id"] = self._read_node_id(self._find_server())
         return changed
 

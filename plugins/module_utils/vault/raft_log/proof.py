@@ -20,6 +20,7 @@ from typing import IO, NamedTuple
 
 from ...base.disk.paths import discard_tree, make_directory
 from ...base.errors import FileError
+from ...base.waiting import poll
 from ...net.deadline import start_in_thread
 from ..snapshot.archive import SnapshotInfo
 from .chain import Chain, Proof
@@ -115,7 +116,7 @@ class Prover:
                 index = self._take(later, spool).index
                 for shipper in starts:
                     shipper.wake.set()
-                wait_until(lambda: all(not one.chain or one.chain.index >= index for one in starts), STORE_SECONDS)
+                poll(lambda: all(not one.chain or one.chain.index >= index for one in starts), STORE_SECONDS, 0.05)
                 spool.catch_up()
                 if not oldest <= base.index <= index <= spool.index:
                     raise RaftLogError(f"The log of this node does not cover the indexes {base.index} to {index}.")
@@ -159,7 +160,7 @@ class Prover:
         if shipper.distrust:
             if self._is_requested():
                 shipper.renew("A proof has restored the trust.")
-                wait_until(lambda: not shipper.distrust, STORE_SECONDS)
+                poll(lambda: not shipper.distrust, STORE_SECONDS, 0.05)
             return f"The last chain in {shipper.label} is not trusted."
         try:
             _read_back(start, spool.read(start.index), proof.raft_index)
@@ -170,7 +171,7 @@ class Prover:
         except FileError as error:
             return str(error)
         shipper.record_proof(chain, proof)
-        is_recorded = wait_until(lambda: chain.proof == proof, STORE_SECONDS)
+        is_recorded = poll(lambda: chain.proof == proof, STORE_SECONDS, 0.05)
         return "" if is_recorded else f"Cannot record the proof in {shipper.label} within {STORE_SECONDS} s."
 
 
@@ -194,13 +195,3 @@ def _read_back(start: Chain, entries: Iterable[Entry], index: int) -> None:
             verified = entry.index
     if verified < index:
         raise ArchiveError(f"{segments.store.label} lacks the entries of this node after the Raft index {verified}.")
-
-
-def wait_until(condition: Callable[[], object], seconds: float) -> bool:
-    """Return whether the condition became true in time."""
-    deadline = time.monotonic() + seconds
-    while not condition():
-        if time.monotonic() >= deadline:
-            return False
-        time.sleep(0.05)
-    return True

@@ -17,6 +17,7 @@ from typing import NamedTuple, Protocol
 from ...base.errors import BusyError, CustodesError
 from ...base.host import textfile
 from ...base.times import CLOCK_TOLERANCE
+from ...base.waiting import poll
 from ...net.deadline import start_in_thread
 from ..snapshot.archive import SnapshotInfo
 from ..stores.base import Store
@@ -24,7 +25,7 @@ from . import metrics
 from .archive import Archive, open_archive
 from .entries import RaftLogError, UnknownOperationError
 from .files import NodeLog
-from .proof import STORE_SECONDS, DifferenceError, Outcome, Prover, wait_until
+from .proof import STORE_SECONDS, DifferenceError, Outcome, Prover
 from .segments import HOUR
 from .shipper import Leadership, OwnSnapshot, Shipper
 from .status import GRACE_SECONDS, JOURNAL_ADVICE, Mailbox
@@ -140,7 +141,7 @@ class Service:
             self.observe()
         self._stopped.set()
         self._wake()
-        if not wait_until(lambda: all(thread.done() for thread in shipping), _STOP_SECONDS):
+        if not poll(lambda: all(thread.done() for thread in shipping), _STOP_SECONDS, 0.05):
             self._report(f"A store has not accepted the last entries within {_STOP_SECONDS} s.")
         self.publish(time.time())
 
@@ -269,9 +270,9 @@ class Service:
     def _prove_on_request(self) -> Outcome:
         had_distrust = any(shipper.distrust for shipper in self.shippers)
         self._snapshot_pause.reset()
-        if not wait_until(lambda: not self._leader or self._list_working() == self.shippers, STORE_SECONDS):
-            wait_until(lambda: not self._is_backing_up, HOUR)
-            wait_until(lambda: self._list_working() == self.shippers, 5)
+        if not poll(lambda: not self._leader or self._list_working() == self.shippers, STORE_SECONDS, 0.05):
+            poll(lambda: not self._is_backing_up, HOUR, 0.05)
+            poll(lambda: self._list_working() == self.shippers, 5, 0.05)
         if self._is_follower:
             return Outcome("skipped")
         working = {shipper.label for shipper in self._list_working()}

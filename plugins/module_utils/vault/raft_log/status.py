@@ -13,6 +13,7 @@ from typing import Any
 
 from ...base.disk.files import new_file, read_own_json
 from ...base.errors import FileError
+from ...base.waiting import attempts
 
 GRACE_SECONDS = 60
 """An election, a restart of the service or a new chain may take this long."""
@@ -56,11 +57,10 @@ class Mailbox:
             raise FileError(silence)
         request = self.get_open_request() or os.urandom(8).hex()
         self.write("request", id=request)
-        deadline = time.monotonic() + _PROOF_SECONDS
-        while (answer := self.read("answer")).pop("id", None) != request:
+        for _ in attempts(_PROOF_SECONDS, 0.2):
+            answer = self.read("answer")
+            if answer.pop("id", None) == request:
+                return answer
             if silence := self.find_silence(time.time()):
                 raise FileError(silence)
-            if time.monotonic() > deadline:
-                raise FileError(f"The proof has not ended within {_PROOF_SECONDS} s. {JOURNAL_ADVICE}")
-            time.sleep(0.2)
-        return answer
+        raise FileError(f"The proof has not ended within {_PROOF_SECONDS} s. {JOURNAL_ADVICE}")

@@ -36,6 +36,7 @@ from ...base.errors import (
     VaultError,
 )
 from ...base.host.programs import find_installed
+from ...base.waiting import attempts
 from ...vault_api.client import VaultClient
 from ...vault_api.configuration import Configuration
 from ...vault_api.connection import Connection
@@ -144,11 +145,9 @@ class EphemeralNode:
                 os.killpg(self._process.pid, signal.SIGKILL)
             self._process.wait()
         # The kernel ends the processes in a sandbox a moment after bwrap. They must not write to removed files.
-        deadline = time.monotonic() + 10
         with suppress(OSError):
-            while time.monotonic() < deadline:
+            for _ in attempts(10, 0.02):
                 self._open_socket(1).close()
-                time.sleep(0.02)
 
     def _open_socket(self, timeout: float) -> socket.socket:
         connection = self._create_socket()
@@ -197,17 +196,15 @@ class EphemeralNode:
             )
 
     def _wait(self, action: str, condition: Callable[[], bool]) -> None:
-        deadline = time.monotonic() + self.timeout
-        while self._process is not None and self._process.poll() is None:
+        for _ in attempts(self.timeout, 0.1):
+            if self._process is None or self._process.poll() is not None:
+                raise self._error("exited")
             with suppress(self._transient):
                 if condition():
                     return
             if self._is_hopeless():
                 raise self._error(f"cannot {action}")
-            if time.monotonic() > deadline:
-                raise self._error(f"did not {action} within {self.timeout:g} s")
-            time.sleep(0.1)
-        raise self._error("exited")
+        raise self._error(f"did not {action} within {self.timeout:g} s")
 
     def _read_log(self) -> str:
         with suppress(FileNotFoundError), open_for_reading(self._log, own=True) as file:

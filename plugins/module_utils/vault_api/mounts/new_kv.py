@@ -5,11 +5,11 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Mapping
 from typing import Any
 
 from ...base.errors import VaultApiError
+from ...base.waiting import attempts
 from ..client import VaultClient
 
 _UPGRADE_SECONDS = 30
@@ -17,13 +17,12 @@ _UPGRADE_SECONDS = 30
 
 def write_when_ready(client: VaultClient, path: str, body: Mapping[str, Any]) -> None:
     """Send a POST request. A new KV mount refuses requests until it has prepared its storage. Raises VaultError."""
-    deadline = time.monotonic() + _UPGRADE_SECONDS
-    while True:
+    for _ in attempts(_UPGRADE_SECONDS, 0.1):
         try:
             client.request("POST", path, json=dict(body))
-        except VaultApiError as error:
-            if error.status != 400 or time.monotonic() > deadline:
-                raise
-            time.sleep(0.1)
-        else:
             return
+        except VaultApiError as error:
+            if error.status != 400:
+                raise
+            refusal = error
+    raise refusal

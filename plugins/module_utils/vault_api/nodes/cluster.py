@@ -22,6 +22,7 @@ from ...base.errors import (
     VaultSealedError,
     VaultUnreachableError,
 )
+from ...base.waiting import attempts
 from ..client import VaultClient
 from ..failures import check_raft
 from .health import CANNOT_DECRYPT, PERMANENT_NON_VOTERS, Autopilot, NodeHealth, read_health, read_peers
@@ -325,8 +326,9 @@ def wait_for_peers(
         VaultUnreachableError: the timeout has expired. The message includes the existing peers.
         VaultError: the token cannot read the configuration, or the CA certificate is invalid.
     """
-    deadline = monotonic() + timeout
-    while count > 0:
+    if count <= 0:
+        return
+    for _ in attempts(timeout, interval, sleep, monotonic):
         try:
             peers = read_peers(client)
             problem = f"it has {len(peers)}: {', '.join(str(peer['address']) for peer in peers)}"
@@ -335,10 +337,8 @@ def wait_for_peers(
         except (VaultUnreachableError, VaultSealedError, VaultApiError) as error:
             # A node that was just initialized is not the leader yet.
             problem = str(error).rstrip(".")
-        if monotonic() >= deadline:
-            raise VaultUnreachableError(
-                f"The cluster at {client.connection.url} does not have {count} Raft peers after {timeout:g} s: "
-                f"{problem}. Read the log of the missing node, and check retry_join in its configuration. If the node "
-                "is permanently lost, list only the other nodes in vault_recovery_nodes."
-            )
-        sleep(interval)
+    raise VaultUnreachableError(
+        f"The cluster at {client.connection.url} does not have {count} Raft peers after {timeout:g} s: "
+        f"{problem}. Read the log of the missing node, and check retry_join in its configuration. If the node "
+        "is permanently lost, list only the other nodes in vault_recovery_nodes."
+    )

@@ -17,6 +17,7 @@ from ...base.disk.files import read_regular
 from ...base.errors import VaultConfigError, VaultError, VaultUnreachableError
 from ...base.text_files import decode_certificates
 from ...base.untrusted import MAX_BYTES
+from ...base.waiting import attempts
 from ...report.model import Note, Remark
 from ..client import VaultClient
 from ..failures import MAX_WAIT
@@ -60,9 +61,10 @@ def join_empty_nodes(
     Raises:
         HalfJoinedError: a node cannot join until it is emptied.
     """
-    deadline = monotonic() + min(RETRY_JOIN_SECONDS, timeout / 2)
-    while (nodes := [node for node in nodes if _is_empty(node)]) and monotonic() < deadline:
-        sleep(0.1)
+    for _ in attempts(min(RETRY_JOIN_SECONDS, timeout / 2), 0.1, sleep, monotonic):
+        nodes = [node for node in nodes if _is_empty(node)]
+        if not nodes:
+            break
     problems, half_joined = [], []
     for node in nodes:
         try:

@@ -24,6 +24,7 @@ from ...base.errors import (
     VaultUnreachableError,
 )
 from ...base.text import shorten_output
+from ...base.waiting import attempts, poll
 from ..client import VaultClient
 from ..products import seal_type
 from .health import PERMANENT_NON_VOTERS, read_autopilot
@@ -100,9 +101,7 @@ def wait_initialized(
     monotonic: Callable[[], float] = time.monotonic,
 ) -> None:
     """Wait up to `timeout` seconds for a fresh node to join its cluster. Raises VaultError."""
-    deadline = monotonic() + timeout
-    while not is_initialized(client) and monotonic() < deadline:
-        sleep(0.25)
+    poll(lambda: is_initialized(client), timeout, 0.25, sleep, monotonic)
 
 
 def seal_status(client: VaultClient) -> dict[str, Any]:
@@ -165,14 +164,14 @@ def unseal(
 
 def _wait_for_migration(client: VaultClient) -> dict[str, Any]:
     """Wait for the seal status. OpenBao cannot report it between the unseal and the migration (tested with 2.6.2)."""
-    deadline = time.monotonic() + client.connection.timeout
-    while True:
+    for _ in attempts(client.connection.timeout, 0.1):
         try:
             return seal_status(client)
         except VaultApiError as error:
-            if _MIGRATING not in str(error) or time.monotonic() >= deadline:
+            if _MIGRATING not in str(error):
                 raise
-        time.sleep(0.1)
+            refusal = error
+    raise refusal
 
 
 def format_errors(error: VaultApiError) -> str:
@@ -238,20 +237,17 @@ def step_down(
     # If api_addr is a load balancer, only the cluster address differs between the nodes.
     old_cluster_address = client.request("GET", "sys/leader").get("leader_cluster_address") or None
     client.request("PUT", "sys/step-down")
-    deadline = monotonic() + timeout
-    while True:
+    for _ in attempts(timeout, 0.1, sleep, monotonic):
         response = client.request("GET", "sys/leader")
         is_old = old_cluster_address and response.get("leader_cluster_address") == old_cluster_address
         if not (response.get("is_self") or is_old):
             address = str(response.get("leader_address") or "") or client.leader_from_redirect()
             if address and address.rstrip("/") != old_leader.rstrip("/"):
                 return address
-        if monotonic() >= deadline:
-            raise VaultUnreachableError(
-                f"{client.connection.url} stepped down, but there is no new leader after {timeout:g} s. Read the logs "
-                "of the other nodes: at least one of them must be an unsealed voter."
-            )
-        sleep(0.1)
+    raise VaultUnreachableError(
+        f"{client.connection.url} stepped down, but there is no new leader after {timeout:g} s. Read the logs "
+        "of the other nodes: at least one of them must be an unsealed voter."
+    )
 
 
 @activity.waiting("for the nodes to become voters")
@@ -274,8 +270,7 @@ def promote(
         VaultError: a request failed, or autopilot did not report the change within `timeout` seconds.
     """
     promoted: dict[str, float] = {}
-    deadline = monotonic() + timeout
-    while True:
+    for _ in attempts(timeout, 0.2, sleep, monotonic):
         autopilot = read_autopilot(client)
         types = {server["id"]: server["node_type"] for server in autopilot["servers"]} if autopilot else {}
         listed = [name for name in node_ids if autopilot is None or types.get(name) in PERMANENT_NON_VOTERS]
@@ -301,10 +296,8 @@ def promote(
         pending = [name for name in node_ids if name in listed or name not in types]
         if autopilot is None or not pending:
             return list(promoted)
-        if monotonic() >= deadline:
-            raise VaultUnreachableError(
-                f"Autopilot does not list {', '.join(pending)} with the node type 'voter' after {timeout:g} s. "
-                f"Promoted: {', '.join(promoted) or 'no node'}. Compare the IDs with 'bao operator raft autopilot "
-                "state'."
-            )
-        sleep(0.2)
+    raise VaultUnreachableError(
+        f"Autopilot does not list {', '.join(pending)} with the node type 'voter' after {timeout:g} s. "
+        f"Promoted: {', '.join(promoted) or 'no node'}. Compare the IDs with 'bao operator raft autopilot "
+        "state'."
+    )

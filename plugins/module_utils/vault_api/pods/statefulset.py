@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 import re
-import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -15,6 +14,7 @@ from typing import IO, Any, Optional
 
 from ...base import activity
 from ...base.errors import KubectlError
+from ...base.waiting import attempts
 from ...net.kubectl import REQUEST_TIMEOUT, Kubectl
 from ...net.kubernetes_objects import get_field, get_phase
 
@@ -210,16 +210,15 @@ class StatefulSet:
 @activity.waiting("for the pods")
 def _wait(find_problem: Callable[[], str], timeout: float) -> str:
     """Return "" as soon as there is no problem, or the problem that remains after `timeout` seconds."""
-    deadline = time.monotonic() + timeout
-    while True:
+    for _ in attempts(timeout, 1):
         try:
             problem = find_problem()
         except KubectlError as error:
             # A short outage of the API server must not interrupt a recovery.
             problem = str(error)
-        if not problem or time.monotonic() >= deadline:
-            return problem
-        time.sleep(1)
+        if not problem:
+            break
+    return problem
 
 
 def make_kubectl(options: Mapping[str, Any]) -> Kubectl:

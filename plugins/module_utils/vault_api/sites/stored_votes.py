@@ -18,6 +18,7 @@ from ...base.disk.directories import open_directory
 from ...base.disk.files import explain
 from ...base.errors import FileError, VaultUnreachableError
 from ...base.untrusted import DataError, load_json
+from ...base.waiting import attempts
 from ...formats.bolt import read_values
 from ...formats.protobuf import Message
 
@@ -56,18 +57,15 @@ def wait_for_votes(
     monotonic: Callable[[], float] = time.monotonic,
 ) -> StoredVotes:
     """Return the votes as soon as the node has applied `index`. Raises FileError or VaultUnreachableError."""
-    deadline = monotonic() + timeout
-    while True:
+    for _ in attempts(timeout, 0.2, sleep, monotonic):
         votes = read_votes(data_path)
         if votes["index"] >= index:
             return votes
-        if monotonic() >= deadline:
-            raise VaultUnreachableError(
-                f"Cannot read the current votes: after {timeout:g} s, this node is still {index - votes['index']} Raft "
-                "entries behind the active site. Check that the leader reaches this node's cluster port, and read the "
-                "node's log."
-            )
-        sleep(0.2)
+    raise VaultUnreachableError(
+        f"Cannot read the current votes: after {timeout:g} s, this node is still {index - votes['index']} Raft "
+        "entries behind the active site. Check that the leader reaches this node's cluster port, and read the "
+        "node's log."
+    )
 
 
 def read_votes(data_path: Path) -> StoredVotes:

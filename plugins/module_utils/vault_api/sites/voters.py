@@ -11,6 +11,7 @@ from contextlib import suppress
 
 from ...base import activity
 from ...base.errors import VaultApiError, VaultSealedError, VaultUnreachableError
+from ...base.waiting import attempts
 from ..client import VaultClient
 from ..nodes.health import PERMANENT_NON_VOTERS, Autopilot, read_autopilot
 
@@ -46,10 +47,9 @@ def find_next_change(state: Autopilot, wanted: Collection[str]) -> tuple[str, li
 @activity.waiting("for the votes to move")
 def move_votes(find_leader: Callable[[], VaultClient], wanted: Collection[str], timeout: float) -> Autopilot:
     """Change the cluster until exactly the wanted nodes vote, and return its state. Raises VaultError."""
-    deadline = time.monotonic() + timeout
     sent: dict[tuple[str, str], float] = {}
     problem = "the autopilot state cannot be read"
-    while time.monotonic() < deadline:
+    for _ in attempts(timeout, 0.2):
         try:
             leader = find_leader()
             if state := read_autopilot(leader):
@@ -65,7 +65,6 @@ def move_votes(find_leader: Callable[[], VaultClient], wanted: Collection[str], 
                         _send(leader, change, name)
         except (VaultUnreachableError, VaultSealedError, VaultApiError) as error:
             problem = str(error).rstrip(".")
-        time.sleep(0.2)
     raise VaultUnreachableError(
         f"Cannot make {', '.join(sorted(wanted))} the only voters within {timeout:g} s: {problem}. Compare this with "
         "'bao operator raft autopilot state', and read the logs of the nodes that do not follow the leader."

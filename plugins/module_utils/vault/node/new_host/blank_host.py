@@ -23,6 +23,7 @@ from ....base.disk.files import read_own_json, write_json
 from ....base.disk.service_paths import Permissions, ensure_directory, resolve
 from ....base.errors import FileError, RecoveryError, ServiceError
 from ....base.host.journal import JOURNAL_LINES
+from ....base.waiting import attempts
 from ....net.addresses import resolve_name
 from ..own_addresses import list_own_addresses
 from ..server.install import Installer, Run, has_checksum, require
@@ -165,12 +166,12 @@ def start(run: Run, service: str, port: int, sleep: Callable[[float], None] = ti
     require(run, "systemctl", "enable", "--", unit)
     run(["systemctl", "reset-failed", "--", unit])
     output = run(["systemctl", "restart", "--", unit])[1]
-    deadline = time.monotonic() + START_SECONDS
-    while _is_active(run, unit) and time.monotonic() < deadline:
+    for _ in attempts(START_SECONDS, 0.1, sleep):
+        if not _is_active(run, unit):
+            break
         if port in list_listeners().values():
             write_json(MARKER, {**read_own_json(MARKER), "has_started": True})
             return
-        sleep(0.1)
     journal = run(["journalctl", f"--unit={unit}", f"--lines={JOURNAL_LINES}", "--output=cat", "--no-pager"])[1]
     run(["systemctl", "stop", "--", unit])
     raise ServiceError(

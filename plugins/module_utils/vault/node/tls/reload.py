@@ -9,12 +9,12 @@ import os
 import signal
 import socket
 import ssl
-import time
 from contextlib import suppress
 from typing import NamedTuple
 from urllib.parse import urlsplit
 
 from ....base.errors import TlsError
+from ....base.waiting import is_empty, poll
 from ....pki.node_names import is_temporary, split_certificates
 from ....vault_api.products import read_variable
 from ..server.config import read_configuration
@@ -94,16 +94,13 @@ def replace_certificate(
         return True
     tls_files.apply_changes(changes)
     _reload(listener)
-    deadline = time.monotonic() + timeout
-    while problem := _find_problem(listener, expected):
-        if time.monotonic() > deadline:
-            tls_files.roll_back(changes)
-            _reload(listener)
-            raise TlsError(
-                f"Cannot install the certificate of {listener.url}: {timeout:g} s after SIGHUP, {problem}. The node "
-                "has its previous files again. Look for the reload in the server's log, and try again."
-            )
-        time.sleep(0.05)
+    if problem := poll(lambda: _find_problem(listener, expected), timeout, 0.05, until=is_empty):
+        tls_files.roll_back(changes)
+        _reload(listener)
+        raise TlsError(
+            f"Cannot install the certificate of {listener.url}: {timeout:g} s after SIGHUP, {problem}. The node "
+            "has its previous files again. Look for the reload in the server's log, and try again."
+        )
     return True
 
 

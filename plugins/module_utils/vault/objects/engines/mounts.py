@@ -5,10 +5,10 @@
 
 from __future__ import annotations
 
-import time
 from typing import Any
 
 from ....base.errors import SecretsError, VaultApiError
+from ....base.waiting import attempts
 from ....report.model import Fix
 from ..secrets_objects import KV1, KV2, SETTING, Cluster, Collection, State, describe, describe_mount
 from ..secrets_write_back import RESTORED, UNCHANGED, Outcome
@@ -118,13 +118,12 @@ def _write_setting(live: Cluster, path: str, value: State) -> bool:
 
 def _wait_until_served(live: Cluster, target: Collection) -> None:
     """A new mount of KV version 2 refuses requests for a moment."""
-    deadline = time.monotonic() + _READY_SECONDS
-    while target.kind == KV2:
+    if target.kind != KV2:
+        return
+    for _ in attempts(_READY_SECONDS, 0.1):
         try:
             live.read(f"{target.path}config")
-        except VaultApiError:
-            if time.monotonic() > deadline:
-                raise
-            time.sleep(0.1)
-        else:
             return
+        except VaultApiError as error:
+            refusal = error
+    raise refusal

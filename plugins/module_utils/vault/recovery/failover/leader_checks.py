@@ -5,11 +5,11 @@
 
 from __future__ import annotations
 
-import time
 from contextlib import AbstractContextManager, nullcontext, suppress
 
 from ....base import activity
 from ....base.errors import RecoveryError, VaultPermissionError
+from ....base.waiting import attempts
 from ....vault_api.client import VaultClient
 from ....vault_api.mounts.canaries import read_secrets
 from ....vault_api.nodes.cluster import read_cluster
@@ -69,19 +69,16 @@ def list_followers(context: Context) -> list[str]:
 def check_health(context: Context, client: VaultClient, followers: list[str]) -> None:
     """Fail unless autopilot would give these hosts a vote."""
     node_ids = get_node_ids(context)
-    deadline = time.monotonic() + min(_HEALTH_SECONDS, context.settings.wait_timeout)
-    while True:
+    for _ in attempts(min(_HEALTH_SECONDS, context.settings.wait_timeout), 0.25):
         autopilot = read_autopilot(client) or Autopilot()
         healthy = [server["id"] for server in autopilot.get("servers", ()) if server["healthy"]]
         behind = [host for host in followers if node_ids[host] not in healthy]
         if not behind:
             return
-        if time.monotonic() >= deadline:
-            raise RecoveryError(
-                f"Cannot move the votes: autopilot does not report {', '.join(behind)} as healthy. Wait until these "
-                "nodes follow the leader. If they cannot, and you accept the loss of writes, stop the other site first."
-            )
-        time.sleep(0.25)
+    raise RecoveryError(
+        f"Cannot move the votes: autopilot does not report {', '.join(behind)} as healthy. Wait until these "
+        "nodes follow the leader. If they cannot, and you accept the loss of writes, stop the other site first."
+    )
 
 
 @activity.waiting("for the other site to catch up")
@@ -89,16 +86,13 @@ def check_replication(context: Context, followers: list[str]) -> None:
     """Fail unless the followers reach the leader's index. Autopilot is content with their heartbeats."""
     leader, *pollers = context.pollers([get_leader_url(context), *get_urls(context, followers)])
     wanted = read_health(leader).raft_applied_index or 0
-    deadline = time.monotonic() + min(_REPLICATION_SECONDS, context.settings.wait_timeout)
-    while True:
+    for _ in attempts(min(_REPLICATION_SECONDS, context.settings.wait_timeout), 0.25):
         nodes = read_cluster(pollers).nodes if pollers else []
         behind = [host for host, node in zip(followers, nodes) if (node.raft_committed_index or 0) < wanted]
         if not behind:
             return
-        if time.monotonic() >= deadline:
-            raise RecoveryError(
-                f"Cannot move the votes: the leader's Raft index {wanted} does not reach {', '.join(behind)}. With "
-                "these nodes as voters, the cluster could lose its quorum. Check that the leader can connect to their "
-                "cluster port, and read their logs."
-            )
-        time.sleep(0.25)
+    raise RecoveryError(
+        f"Cannot move the votes: the leader's Raft index {wanted} does not reach {', '.join(behind)}. With "
+        "these nodes as voters, the cluster could lose its quorum. Check that the leader can connect to their "
+        "cluster port, and read their logs."
+    )

@@ -5,11 +5,11 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Collection
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
+from ....base.waiting import poll
 from ....vault_api.client import VaultClient
 from ....vault_api.nodes.health import read_health
 from ....vault_api.route import Route
@@ -27,13 +27,10 @@ def observe_sites(context: Context) -> Sites:
     """Return the view of both sites, after the active site has had the time to elect a leader, if it can."""
     sites = _look(context)
     seconds = min(_ELECTION_SECONDS, context.settings.wait_timeout)
-    deadline = time.monotonic() + seconds
-    if sites.may_elect:
-        context.say([f"A majority of the active site is unsealed. Waiting up to {seconds:g} s for its leader."])
-    while sites.may_elect and time.monotonic() < deadline:
-        time.sleep(0.25)
-        sites = _look(context)
-    return sites
+    if not sites.may_elect:
+        return sites
+    context.say([f"A majority of the active site is unsealed. Waiting up to {seconds:g} s for its leader."])
+    return poll(lambda: _look(context), seconds, 0.25, until=lambda seen: not seen.may_elect)
 
 
 def note_silent_hosts(context: Context) -> None:

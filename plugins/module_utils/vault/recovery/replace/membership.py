@@ -5,12 +5,12 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager
 
 from ....base import activity
 from ....base.errors import Code, RecoveryError, VaultApiError, VaultError, VaultUnreachableError
+from ....base.waiting import is_empty, poll
 from ....vault_api.client import VaultClient
 from ....vault_api.mounts.audit import list_audit_logs
 from ....vault_api.nodes.cluster import read_cluster, wait_for
@@ -125,10 +125,7 @@ def _require_lost(leader: VaultClient, node_ids: Collection[str], seconds: float
 @activity.waiting("for autopilot")
 def _poll(find_problem: Callable[[], str], seconds: float) -> str:
     """Return "" when the problem has ended, or else the problem after that time."""
-    deadline = time.monotonic() + seconds
-    while (problem := find_problem()) and time.monotonic() < deadline:
-        time.sleep(0.5)
-    return problem
+    return poll(find_problem, seconds, 0.5, until=is_empty)
 
 
 def check_removal(admin: VaultClient) -> None:

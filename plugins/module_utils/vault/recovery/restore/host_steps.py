@@ -6,11 +6,11 @@
 
 from __future__ import annotations
 
-import time
 from contextlib import suppress
 from urllib.parse import urlsplit
 
 from ....base.errors import Code, RecoveryError, VaultError
+from ....base.waiting import poll
 from ....vault_api.nodes.cluster import wait_for
 from ....vault_api.nodes.health import read_health
 from ....vault_api.nodes.join import HAS_RAFT_STATE
@@ -191,13 +191,7 @@ def note_stop(context: Context) -> None:
 
 def _wait_down(context: Context, urls: list[str], timeout: float) -> Cluster:
     """Return the cluster as soon as these nodes are down, or after `timeout` seconds."""
-    deadline = time.monotonic() + timeout
-    while True:
-        cluster = context.observe()
-        is_any_up = any(cluster[url].up for url in urls)
-        if not is_any_up or time.monotonic() >= deadline:
-            return cluster
-        time.sleep(0.1)
+    return poll(context.observe, timeout, 0.1, until=lambda cluster: not any(cluster[url].up for url in urls))
 
 
 def refuse_without_restart(problem: str) -> RecoveryError:

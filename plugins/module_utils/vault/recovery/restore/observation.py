@@ -18,6 +18,7 @@ from ....base.disk.paths import rename
 from ....base.errors import Code, FileError, RecoveryError, VaultError
 from ....base.text import escape_line
 from ....base.untrusted import MAX_BYTES
+from ....base.waiting import poll
 from ....report.outcome import Outcome
 from ....vault_api.client import VaultClient
 from ....vault_api.login.generate_root import is_allowed
@@ -242,12 +243,9 @@ def _wait_for_leader(
 
     A started node needs time to unseal and to elect a leader. OpenBao fails sys/health while it loads a snapshot.
     """
-    deadline = monotonic() + timeout
-    while True:
-        nodes = read_settled_cluster(clients).check_config().nodes
-        if _have_settled(nodes) or monotonic() >= deadline:
-            return nodes
-        sleep(0.5)
+    return poll(
+        lambda: read_settled_cluster(clients).check_config().nodes, timeout, 0.5, sleep, monotonic, until=_have_settled
+    )
 
 
 def _have_settled(nodes: Sequence[NodeHealth]) -> bool:

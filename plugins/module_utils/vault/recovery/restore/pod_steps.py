@@ -12,6 +12,7 @@ from __future__ import annotations
 import time
 
 from ....base.errors import RecoveryError
+from ....base.waiting import attempts
 from ....vault_api.nodes.cluster import wait_for
 from ....vault_api.nodes.health import read_health
 from ....vault_api.nodes.join import join_empty_nodes
@@ -151,18 +152,15 @@ def _join_with_seal(context: Context, url: str, leader: str) -> None:
 def _wait_for_cluster_id(context: Context, url: str) -> str:
     (node,) = context.pollers([url])
     timeout = context.settings.wait_timeout + context.load_seconds
-    deadline = time.monotonic() + timeout
-    while True:
+    for _ in attempts(timeout, 0.5):
         health = read_health(node)
         if health.cluster_id:
             return health.cluster_id
-        if time.monotonic() >= deadline:
-            raise RecoveryError(
-                f"Cannot confirm that {url} has joined: it reports no cluster ID after {timeout:g} s (sys/health: "
-                f"{health.http_status or 'no response'}). Read the log of the pod, and check that it can use the seal "
-                "and has started with an empty volume."
-            )
-        time.sleep(0.5)
+    raise RecoveryError(
+        f"Cannot confirm that {url} has joined: it reports no cluster ID after {timeout:g} s (sys/health: "
+        f"{health.http_status or 'no response'}). Read the log of the pod, and check that it can use the seal "
+        "and has started with an empty volume."
+    )
 
 
 def _note_checked(context: Context, url: str) -> None:
