@@ -22,10 +22,9 @@
       tags: always
 
     - name: Choose the host that runs promtool
-      custodes.security_dr._monitoring_assessment:
-        step: choose_host
-        settings:
-          hosts: "{{ query('ansible.builtin.inventory_hostnames', *__monitoring_patterns) | select('in', ansible_play_hosts) | list }}"
+      custodes.security_dr._call:
+        on_controller: monitoring.assessment.choose_assessor
+        hosts: "{{ query('ansible.builtin.inventory_hostnames', *__monitoring_patterns) | select('in', ansible_play_hosts) | list }}"
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
       register: __monitoring_assessor

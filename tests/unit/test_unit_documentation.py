@@ -9,7 +9,7 @@ import re
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.filter.unit_documentation import unit_documentation
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.texts import unit_documentation
 
 ROOT = Path(__file__).resolve().parents[2]
 
@@ -41,5 +41,5 @@ def test_every_unit_follows_the_setting_and_links_to_a_guide() -> None:
     links = re.findall(r"(?m)^Documentation=(.*)", units)
     assert links
     for link in links:
-        [guide] = re.findall(r"custodes_docs_url .*unit_documentation\('(.+)'\)", link)
+        [guide] = re.findall(r"custodes_docs_url .*unit_documentation', '(.+)'\)", link)
         assert (ROOT / "docs" / "guides" / f"{guide}.md").exists()

@@ -54,11 +54,13 @@ def _annotations(part: RunningPart, step: Step) -> Json:
 
 def _ask_for_route(part: RunningPart, step: Step, *, check_mode: bool) -> Json:
     options = {"annotations": _annotations(part, step), "objective": part.settings.objective(part.name)}
-    return part.attempt("_alert_acceptance", check_mode=check_mode, **_test_alert(part, step), **options)
+    return part.calls.call(
+        "monitoring.alertmanager.tasks.follow_alert", {**_test_alert(part, step), **options}, check_mode
+    )
 
 
 def _route_alert(part: RunningPart, step: Step) -> Json:
-    """Return the result of _alert_acceptance. Raises DrillError if a route or a silence keeps the alert back."""
+    """Return the result of `follow_alert`. Raises DrillError if a route or a silence keeps the alert back."""
     result = _ask_for_route(part, step, check_mode=part.progress.dry_run)
     if result.get("obstacle"):
         raise DrillError(f"DR_DRILL_TEST was not sent: {result['obstacle']} Correct that, or dr_drill_alerting_labels.")

@@ -15,6 +15,7 @@ import fcntl
 import hashlib
 import io
 import json
+import re
 import zipfile
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -31,6 +32,8 @@ from .functions import PLUGINS
 
 KEEPS_CODE = "__custodes_keeps_code"
 _RUN = Path(constants.DEFAULT_LOCAL_TMP)
+_CONNECTS = re.compile(rb"NodeTask|LoginTask|CONNECTION_SPEC")
+_LAZY_IMPORT = re.compile(rb"(?m)^ +from \.+vault_api\b.*")
 
 Parts = dict[str, list[str]]
 """The paths below module_utils that each ZIP file has, by its SHA-256."""
@@ -118,7 +121,18 @@ def _list_files(module: str) -> list[str]:
 def find_files(module: str) -> list[str]:
     """Return the paths below module_utils that a host needs to call the functions of a Python module."""
     roots = {tuple(module.split(".")), ("door", "host")}
-    return sorted(collect_files(lambda path: (PLUGINS / "module_utils" / path).read_bytes(), roots))
+    connects_to_vault = _CONNECTS.search(_read_file(f"{module.replace('.', '/')}.py"))
+    return sorted(collect_files(_read_file if connects_to_vault else _read_without_client, roots))
+
+
+def _read_file(path: str) -> bytes:
+    return (PLUGINS / "module_utils" / path).read_bytes()
+
+
+def _read_without_client(path: str) -> bytes:
+    """Only a task that connects to Vault reaches the lazy imports of the door, which would double a small shipment."""
+    code = _read_file(path)
+    return _LAZY_IMPORT.sub(b"", code) if path in ("module.py", "door/tasks.py") else code
 
 
 def pack_files(paths: list[str]) -> bytes:
@@ -128,7 +142,7 @@ def pack_files(paths: list[str]) -> bytes:
         for path in paths:
             file = PLUGINS / "module_utils" / path
             code = file.read_bytes() if file.exists() else b""
-            archive.writestr(zipfile.ZipInfo(f"module_utils/{path}"), code, zipfile.ZIP_DEFLATED, compresslevel=1)
+            archive.writestr(zipfile.ZipInfo(f"module_utils/{path}"), code, zipfile.ZIP_DEFLATED)
     return buffer.getvalue()
 
 

@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import asdict
 from functools import partial
@@ -125,22 +124,14 @@ class _Search:
         # With the facts, Ansible remembers the host's Python.
         return {"answer": answer, "monitoring": monitoring, "ansible_facts": result.get("ansible_facts", {})}
 
-    def _execute(self, module: str, options: Mapping[str, Any]) -> Json:
-        try:
-            return self._task.run_module(module, options)
-        except AnsibleError as error:
-            return {"failed": True, "msg": str(error)}
-
     def _choose_forecast_host(self) -> str:
         return choose_forecast_host(self._task.templar, self._variables)
 
     def _read_monitoring(self) -> Json:
         is_drill = evaluate(self._task.templar, "dr_drill_mode") == "drill"
         try:
-            return {
-                "forecast": read_forecast(self._execute, self._task.templar, self._variables, predicts=not is_drill)
-            }
-        except CustodesError as error:
+            return {"forecast": read_forecast(self._task, predicts=not is_drill)}
+        except (CustodesError, AnsibleError) as error:
             return {"problem": str(error)}
 
     def _collect(self) -> Survey:

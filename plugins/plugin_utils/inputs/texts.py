@@ -5,12 +5,15 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from typing import Any
 
 from ...module_utils.base.durations import Duration, format_duration, parse_duration
 from ...module_utils.door.marks import as_filter
 from ...module_utils.net.addresses import normalize_address
+
+_DOCS_URL = "https://github.com/custodes/security_dr/blob/main/docs"
 
 
 @as_filter
@@ -45,3 +48,15 @@ def merged_default(value: object, default: Mapping[str, Any], hash_behaviour: st
     if hash_behaviour == "merge" and value and isinstance(value, Mapping):
         return {**default, **value}
     return value
+
+
+@as_filter
+def unit_documentation(docs_url: str, guide: str) -> str:
+    """Return the URL of the guide. Raise ValueError, without the value, if it is not a plain URL of a directory."""
+    url = str(docs_url or _DOCS_URL)
+    # Every user of a host can read its units, so the URL must not contain a login or a token.
+    if not re.fullmatch(r"https?://[^\s@/?#]+(/[^\s?#]*)?", url):
+        raise ValueError(
+            "Cannot use custodes_docs_url. Set it to an http:// or https:// URL without a login, a query or spaces."
+        )
+    return f"{url.rstrip('/')}/guides/{guide}.md".replace("%", "%%")

@@ -1,45 +1,43 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Read the variables with which the playbooks reach the monitoring, and pass them to the module that reads it."""
+"""Read the variables with which the playbooks reach the monitoring, and pass them to the host that reads it."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
 from ansible.template import Templar
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError, ConfigError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.programs import find_installed
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.routing import parse_config
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.settings import (
+
+from ...filter.controller_path import controller_path
+from ...module_utils.base.errors import AlertingError, ConfigError
+from ...module_utils.base.host.programs import find_installed
+from ...module_utils.monitoring.alertmanager.routing import parse_config
+from ...module_utils.monitoring.assessment.settings import (
     AssessmentSettings,
     PlaceSettings,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods.servers import (
+from ...module_utils.monitoring.pods.servers import (
     open_kubectl,
     parse_selection,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.statefulset import pin_context
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import (
+from ...module_utils.vault_api.pods.statefulset import pin_context
+from ..ansible_core import (
     is_controller,
     to_plain,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.inventory import (
+from ..door.task import Task
+from ..inputs.inventory import (
     open_inventory,
     read_certificates,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths import controller_kubeconfig
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.variables import Reader
+from ..inputs.paths import controller_kubeconfig
+from ..inputs.variables import Reader
 
-_MODULE = "custodes.security_dr._monitoring_assessment"
 _PLAYBOOK = "assess_monitoring"
-
-Execute = Callable[[str, dict[str, Any]], Mapping[str, Any]]
-"""Runs a module with these options on the host of the task, and returns its result."""
 
 
 def select_cluster(value: object) -> dict[str, Any]:
@@ -67,7 +65,7 @@ def read_settings(templar: Templar, task_vars: Mapping[str, Any]) -> AssessmentS
     return settings if is_controller(task_vars) else replace(settings, kubernetes="")
 
 
-def choose_host(settings: PlaceSettings, hosts: list[str]) -> str:
+def choose_host(settings: PlaceSettings, hosts: Sequence[str]) -> str:
     """Return the host that runs promtool: localhost, or the first of the `hosts`. Raises ConfigError."""
     if settings.kubernetes or (settings.prometheus and find_installed(settings.rules_promtool)):
         return "localhost"
@@ -95,45 +93,41 @@ def choose_forecast_host(templar: Templar, task_vars: Mapping[str, Any]) -> str:
     return "localhost" if place.prometheus or place.kubernetes else ""
 
 
-def read_forecast(execute: Execute, templar: Templar, task_vars: Mapping[str, Any], predicts: bool) -> dict[str, Any]:
+def read_forecast(task: Task, *, predicts: bool) -> dict[str, Any]:
     """Return the fields of `Forecast` in assessment/forecast.py, and the CA certificates as ``ca_pem``.
 
     Call this in a task of the host that `choose_forecast_host` returns. Raises CustodesError.
     """
-    result = run_step(execute, "forecast", read_settings(templar, task_vars), predicts=predicts)
+    settings = read_settings(task.templar, task.variables)
+    options = {"promtool": settings.rules_promtool, "predicts": predicts}
+    result = read_stack(task, "monitoring.assessment.tasks.read_forecast", settings, **options)
     return dict(result["forecast"])
 
 
-def run_step(execute: Execute, step: str, settings: AssessmentSettings, **further: Any) -> dict[str, Any]:
-    """Return the result of a step of the module, whose request also gets `further`. Raises CustodesError."""
-    parsed: dict[str, Any] = {}
-    request = {**_build_request(settings), **further}
+def read_stack(task: Task, function: str, settings: AssessmentSettings, **further: Any) -> dict[str, Any]:
+    """Return the result of a function in assessment/tasks.py, which also gets `further`. Raises CustodesError."""
+    arguments = {**_build_location(settings), **further}
     for _attempt in range(2):
-        options: dict[str, Any] = {"step": step, "settings": {**request, "parsed": parsed}}
-        if settings.password:
-            options["url_password"] = settings.password
-        result: dict[str, Any] = to_plain(execute(_MODULE, options))
+        result: dict[str, Any] = to_plain(task.call(function, arguments))
         if result.get("failed"):
             raise AlertingError(result.get("msg"))
         if "unparsed" not in result:
             return result
         # The host has no PyYAML.
-        parsed = {key: parse_config(bytes.fromhex(key).decode()) for key in result["unparsed"]}
+        arguments["parsed"] = {key: parse_config(bytes.fromhex(key).decode()) for key in result["unparsed"]}
     raise AlertingError("A server's configuration has changed during the assessment. Run it again.")
 
 
-def _build_request(settings: AssessmentSettings) -> dict[str, Any]:
-    """Return the module's settings. Without an address, the host's own Prometheus is read as the role reads it."""
+def _build_location(settings: AssessmentSettings) -> dict[str, Any]:
+    """Return the fields of `Location`. Without an address, the host's own Prometheus is read as the role reads it."""
     addresses = settings.prometheus
-    pods = select_cluster(settings.kubernetes) if settings.kubernetes else None
+    pods = select_cluster(settings.kubernetes) if settings.kubernetes else {}
     return {
         "kubernetes": pods,
         "prometheus": addresses if addresses or pods else [settings.rules_url],
         "alertmanagers": settings.alertmanager,
         "username": settings.username,
+        "password": settings.password,
         "ca_pem": read_certificates(controller_path(settings.ca_cert), "monitoring_ca_cert"),
         "ca_file": "" if addresses or pods or settings.ca_cert else settings.rules_ca_cert,
-        "promtool": settings.rules_promtool,
-        "skip": settings.assess_skip,
-        "ignore": settings.kubernetes_ignore,
     }

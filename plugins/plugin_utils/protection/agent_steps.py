@@ -20,7 +20,6 @@ from typing import Any, Literal, cast
 from ansible.errors import AnsibleError, AnsibleFilterError
 from ansible.module_utils.basic import missing_required_lib
 
-from ...filter.unit_documentation import unit_documentation
 from ...module_utils.base.errors import CustodesError, ProtectionError
 from ...module_utils.base.text import escape_line
 from ...module_utils.door.marks import on_controller
@@ -64,6 +63,7 @@ from ..door.task import Task
 from ..hosts.uploads import uploaded
 from ..inputs import admin_login
 from ..inputs.ssh_hosts import allow_ssh
+from ..inputs.texts import unit_documentation
 from ..sandbox.channel import feed
 from ..terminal.progress import showing_progress
 from ..terminal.prompts import ask

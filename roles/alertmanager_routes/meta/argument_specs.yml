@@ -4,6 +4,8 @@ argument_specs:
     short_description: Configure Alertmanager receivers and routes
     description:
       - Writes the entire Alertmanager configuration, checks it with amtool, reloads Alertmanager, and verifies that Alertmanager uses the new configuration.
+      - If amtool or Alertmanager rejects the configuration, the role restores all files. It keeps a copy of a configuration that it did not
+        write, with the suffix C(.orig), C(.orig.1) and so on.
       - Critical alerts go to every receiver in O(alertmanager_routes_critical). The C(Watchdog) alert goes to an external dead
         man's switch.
       - Without receivers, routes and O(alertmanager_routes_install), C(deploy_monitoring) leaves Alertmanager unchanged.
@@ -15,10 +17,13 @@ argument_specs:
         choices: [present, absent]
         default: present
       alertmanager_routes_receivers:
-        description: >-
-          Receivers, keyed by name, with the options of O(custodes.security_dr.alertmanager_config#module:receivers).
-          The C(type) is C(webhook), C(heartbeat), C(slack), C(pagerduty), C(opsgenie), C(jsm) or C(email). Each option that ends in C(_secret) names an entry
-          in O(alertmanager_routes_secrets).
+        description:
+          - Receivers, keyed by name. Each has a C(type) and the options of that type. Each option that ends in C(_secret) names an entry
+            in O(alertmanager_routes_secrets).
+          - C(webhook) and C(heartbeat) take C(url) or C(url_secret), C(token_secret), C(token_type) (default C(Bearer)) and C(ca_cert).
+            C(heartbeat) also takes C(prometheus), which restricts the receiver to the C(Watchdog) alert from that Prometheus server.
+          - C(slack) takes C(url_secret) and C(channel). C(pagerduty) takes C(key_secret). C(opsgenie) and C(jsm) take C(key_secret) and
+            C(api_url). C(email) takes C(to).
         type: dict
         default: {}
       alertmanager_routes_default:
@@ -34,12 +39,18 @@ argument_specs:
         elements: str
         default: []
       alertmanager_routes_watchdog:
-        description: Names of the receivers that get the C(Watchdog) alert once a minute. Their type must be C(heartbeat) or C(webhook).
+        description: >-
+          Names of the receivers that get the C(Watchdog) alert once a minute. Their type must be C(heartbeat) or C(webhook). No other list
+          and no route may use them.
         type: list
         elements: str
         default: []
       alertmanager_routes_secrets:
-        description: Secrets, keyed by name. The role writes them to files that only Alertmanager's group can read.
+        description:
+          - Secrets, keyed by name. The role writes those that a receiver uses to the directory C(alertmanager-secrets) next to the
+            configuration. Only Alertmanager's group can read them.
+          - The C(url_secret) of a webhook goes into the configuration itself, because Alertmanager before 0.26 cannot read it from a file.
+            These versions also show the URL in their API, which is a risk.
         type: dict
         no_log: true
         default: {}
@@ -50,9 +61,14 @@ argument_specs:
         type: dict
         default: {}
       alertmanager_routes_config:
-        description: >-
-          Your own routes, receivers, inhibit rules, time intervals and global settings, in the syntax of C(alertmanager.yml).
-          See O(custodes.security_dr.alertmanager_config#module:config). Mark Go templates with C(!unsafe).
+        description:
+          - Your own routes, receivers, inhibit rules, time intervals and global settings, in the syntax of C(alertmanager.yml). Mark Go
+            templates with C(!unsafe).
+          - Your C(route) keeps your alerts to itself if it has a top-level C(receiver), and the role's routes then get only the collection's
+            alerts. Otherwise, both get every alert. O(alertmanager_routes_critical) and O(alertmanager_routes_default) can name your
+            receivers. For C(inhibit_rules), see C(docs/reference/alert-routing.md).
+          - 'The value C({secret: NAME}) refers to an entry in O(alertmanager_routes_secrets). An option that ends in C(_file) gets the path
+            of the secret file, and any other option gets the secret itself. The role refuses a secret in an option that the diff shows.'
         type: dict
         default: {}
       alertmanager_routes_templates:
@@ -76,7 +92,7 @@ argument_specs:
         description: >-
           Cluster address (C(HOST:9094)) of every Alertmanager, including this one. If empty, each instance sends every notification. It
           needs O(alertmanager_routes_install), on Debian or Ubuntu. A change restarts Alertmanager, and is undone if that fails.
-          For a first installation, the default is the group C(alertmanager).
+          The default is the group C(alertmanager).
         type: list
         elements: str
         default: []

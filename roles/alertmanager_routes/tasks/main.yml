@@ -47,7 +47,8 @@
       when: alertmanager_routes_service | length > 0 and alertmanager_routes_state == 'present'
 
     - name: Configure receivers and routes, and verify that Alertmanager uses them
-      custodes.security_dr.alertmanager_config:
+      custodes.security_dr._call:
+        on_host: monitoring.alertmanager.setup.configure
         receivers: "{{ alertmanager_routes_receivers }}"
         default: "{{ alertmanager_routes_default }}"
         critical: "{{ alertmanager_routes_critical }}"
@@ -68,7 +69,8 @@
 
 # The package's directory, group and amtool do not exist yet, so this task uses substitutes. It writes nothing.
 - name: Check the receivers and routes before the installation
-  custodes.security_dr.alertmanager_config:
+  custodes.security_dr._call:
+    on_host: monitoring.alertmanager.setup.configure
     receivers: "{{ alertmanager_routes_receivers }}"
     default: "{{ alertmanager_routes_default }}"
     critical: "{{ alertmanager_routes_critical }}"

@@ -6,12 +6,14 @@
   when: monitoring_rules_install | bool
 
 - name: Discover the jobs, the components and the paths of Prometheus
-  custodes.security_dr._monitoring_plan:
+  custodes.security_dr._call:
+    on_host: monitoring.prometheus.tasks.plan
     url: "{{ monitoring_rules_url }}"
     ca_cert: "{{ monitoring_rules_ca_cert | default(omit, true) }}"
     url_username: "{{ monitoring_rules_username | default(omit, true) }}"
     url_password: "{{ monitoring_rules_password | string if monitoring_rules_password else omit }}"
     timeout: 30
+    notifier_ca_cert: "{{ monitoring_rules_ca_cert | default(omit, true) }}"
     directory: "{{ monitoring_rules_directory }}"
     components: "{{ monitoring_rules_components }}"
     planned_components: "{{ __monitoring_rules_planned_components | default([]) }}"
@@ -80,9 +82,9 @@
 
 # If Prometheus does not respond or does not accept a reload, the role fails here, before it changes any file.
 - name: Check that the existing Prometheus can be reloaded
-  custodes.security_dr.prometheus_reload:
-  module_defaults:
-    custodes.security_dr.prometheus_reload: "{{ __monitoring_rules_reload }}"
+  custodes.security_dr._call:
+    on_host: monitoring.prometheus.tasks.reload
+    arguments: "{{ __monitoring_rules_reload }}"
   check_mode: true
   changed_when: false
   when: not monitoring_rules_install | bool

@@ -28,9 +28,10 @@
 
 # If the error is in a file that this role did not change, Prometheus rejects the reload again, and keeps running with its loaded configuration.
 - name: Reload Prometheus with the previous files
-  custodes.security_dr.prometheus_reload:
-  module_defaults:
-    custodes.security_dr.prometheus_reload: "{{ __monitoring_rules_reload | combine({'force': true}) }}"
+  custodes.security_dr._call:
+    on_host: monitoring.prometheus.tasks.reload
+    arguments: "{{ __monitoring_rules_reload }}"
+    force: true
   failed_when: false
   when: __monitoring_rules_changed_paths | length > 0 and not ansible_check_mode
 

@@ -24,16 +24,16 @@
   failed_when: false
   when: __monitoring_rules_started is changed and not ansible_check_mode
 
-# Unlike a restart, a reload does not interrupt monitoring. The module fails if Prometheus has not loaded the alerts
+# Unlike a restart, a reload does not interrupt monitoring. The task fails if Prometheus has not loaded the alerts
 # afterwards. If the role installs Prometheus, check mode skips this task, because the package may not be installed yet.
 - name: Reload Prometheus and verify its alerts
-  custodes.security_dr.prometheus_reload:
-  module_defaults:
-    custodes.security_dr.prometheus_reload: >-
-      {{ __monitoring_rules_reload | combine({'force': __monitoring_rules_files_changed,
-      'components': __monitoring_rules_checked_components | difference(__monitoring_rules_awaited_components),
-      'job_names': __monitoring_rules_job_names,
-      'contents': dict(__monitoring_rules_customized.groups | groupby('name') | map('list'))}) }}
+  custodes.security_dr._call:
+    on_host: monitoring.prometheus.tasks.reload
+    arguments: "{{ __monitoring_rules_reload }}"
+    force: "{{ __monitoring_rules_files_changed }}"
+    components: "{{ __monitoring_rules_checked_components | difference(__monitoring_rules_awaited_components) }}"
+    job_names: "{{ __monitoring_rules_job_names }}"
+    contents: "{{ dict(__monitoring_rules_customized.groups | groupby('name') | map('list')) }}"
   when: not (ansible_check_mode and monitoring_rules_install | bool)
   vars:
     # With derived targets, the jobs of other playbooks may come later.

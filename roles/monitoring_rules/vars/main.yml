@@ -1,5 +1,5 @@
 ---
-# The plan for a Prometheus that the role installs, and for Kubernetes. For an existing server, _monitoring_plan replaces these values.
+# The plan for a Prometheus that the role installs, and for Kubernetes. For an existing server, the discovery replaces these values.
 __monitoring_rules_standard_plan:
   components: [alertmanager, grafana, vault, fluent_bit, loki, certificates, vault_snapshot, host_detection, dr_drill, vault_canary]
   directory: /etc/prometheus/rules
@@ -26,7 +26,7 @@ __monitoring_rules_adds_entries: "{{ __monitoring_rules_plan.entries | length > 
 __monitoring_rules_writes_config: "{{ monitoring_rules_install | bool or __monitoring_rules_adds_entries }}"
 __monitoring_rules_edited_config: >-
   {{ __monitoring_rules_config_stat.content | default('')
-  | custodes.security_dr._with_rule_files(__monitoring_rules_plan.entries, __monitoring_rules_config_file) }}
+  | custodes.security_dr._call('monitoring.rule_files.extend_config', __monitoring_rules_plan.entries, __monitoring_rules_config_file) }}
 __monitoring_rules_root: "{{ role_path | dirname }}"
 # Each set of rules has one source file. Rules for other roles are stored in the role that writes their metrics.
 __monitoring_rules_sources:
@@ -149,6 +149,7 @@ __monitoring_rules_reload:
   ca_cert: "{{ monitoring_rules_ca_cert | default(omit, true) }}"
   url_username: "{{ monitoring_rules_username | default(omit, true) }}"
   url_password: "{{ monitoring_rules_password | string if monitoring_rules_password else omit }}"
+  timeout: 30
   rules: "{{ __monitoring_rules_paths }}"
   files: "{{ __monitoring_rules_other_files }}"
   method: "{{ monitoring_rules_reload }}"

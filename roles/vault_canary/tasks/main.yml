@@ -13,7 +13,8 @@
   when: vault_canary_state == 'present'
 
 - name: Create or revoke the canary's login
-  custodes.security_dr._vault_canary_login:
+  custodes.security_dr._call:
+    on_controller: monitoring.canary.ensure_login
   register: __vault_canary_login
   no_log: true
   # OpenBao rejects concurrent transactions on the same AppRole.

@@ -1,21 +1,24 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Apply the options of the module alertmanager_config: build the configuration, check it, and install it."""
+"""Build the configuration of Alertmanager, check it, and install it."""
 
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Callable, Mapping, Sequence
-from functools import cache
+from collections.abc import Callable, Sequence
+from dataclasses import asdict, dataclass, field
+from functools import cache, partial
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any, Literal, NamedTuple
 
 from ...base.disk.install import build_diff
 from ...base.disk.owned_files import Change
 from ...base.errors import AlertingError
+from ...door.marks import FilePath, Flat, Secret, on_host
+from ...door.tasks import HostTask
 from ...report.model import Fix, Note, Remark
-from ...report.risks import Consent, Risk, Setting
+from ...report.risks import Risk, Setting
 from .config import (
     Secrets,
     build_alertmanager_config,
@@ -25,6 +28,8 @@ from .config import (
 )
 from .files import AlertmanagerServer, ConfigFiles, format_for_diff, serialize_config
 from .own import check_own_values, check_receiver_types, describe_exposed_secrets, describe_narrowed_rules
+
+_CANNOT_START = 127
 
 Run = Callable[[Sequence[str]], tuple[int, str]]
 """Runs a command, and returns its exit code and output. Raises AlertingError if the program does not exist."""
@@ -37,58 +42,96 @@ class _Plan(NamedTuple):
     risks: Sequence[Risk] = ()
 
 
-def configure(
-    options: Mapping[str, Any], run: Run, report: Callable[[Remark], None], consent: Consent, check_mode: bool
-) -> dict[str, Any]:
-    """Return the module's result. Raises AlertingError, FileError and RiskError."""
-    if options["state"] == "absent" and not Path(options["dest"]).parent.is_dir():
-        return {"changed": False, "changed_files": [], "reloaded": False, "diff": []}
-    server = AlertmanagerServer(options["url"], options["ca_cert"]) if options["reload"] else None
+@dataclass(frozen=True)
+class MutedTimes:
+    """The time intervals during which the routes send nothing."""
+
+    default: Sequence[str] = ()
+    critical: Sequence[str] = ()
+
+
+@dataclass(frozen=True)
+class Settings:
+    """The variables of the role alertmanager_routes, whose argument spec describes them."""
+
+    receivers: dict[str, Any] = field(default_factory=dict)
+    default: Sequence[str] = ()
+    critical: Sequence[str] = ()
+    watchdog: Sequence[str] = ()
+    smtp: dict[str, Any] = field(default_factory=dict)
+    config: dict[str, Any] = field(default_factory=dict)
+    templates: dict[str, Any] = field(default_factory=dict)
+    mute_time_intervals: MutedTimes | None = None
+    replace: bool = False
+    secrets: Secret[dict[str, str]] = field(default_factory=dict)
+    dest: FilePath = "/etc/prometheus/alertmanager.yml"
+    group: str = "prometheus"
+    state: Literal["present", "absent"] = "present"
+    amtool: FilePath = "amtool"
+    reload: bool = True
+    url: str = "http://127.0.0.1:9093"
+    ca_cert: FilePath | None = None
+
+
+@on_host
+def configure(task: HostTask, settings: Flat[Settings]) -> dict[str, Any]:
+    """Write the configuration with its secrets, and reload Alertmanager. Restore all files if it rejects them."""
+    if settings.state == "absent" and not Path(settings.dest).parent.is_dir():
+        return {"changed_files": [], "reloaded": False, "diff": []}
+    run = partial(_run, task)
+    server = AlertmanagerServer(settings.url, settings.ca_cert) if settings.reload else None
     files = ConfigFiles(
-        options["dest"], options["group"], lambda path: run([options["amtool"], "check-config", path]), server
+        settings.dest, settings.group, lambda path: run([settings.amtool, "check-config", path]), server
     )
-    is_present = options["state"] == "present"
-    changes, risks = _plan_install(options, files, run, report) if is_present else _Plan(files.plan_removal())
+    is_present = settings.state == "present"
+    changes, risks = _plan_install(settings, files, run, task.report) if is_present else _Plan(files.plan_removal())
     if note := files.check(changes):
-        report(note)
+        task.report(note)
     if changes:
-        consent.require(*risks)
+        task.consent.require(*risks)
     else:
         for risk in risks:
-            report(Note(risk.text, risk.fix))
+            task.report(Note(risk.text, risk.fix))
     # An interrupted run may have written the files without reloading Alertmanager.
     stale = (bool(changes) or is_present) and files.needs_reload(changes)
     changed = bool(changes) or stale
-    if changed and not check_mode:
+    if changed and not task.check_mode:
         files.apply(changes)
     return {
         "changed": changed,
         "changed_files": [change.path for change in changes],
         "reloaded": changed and server is not None,
-        "diff": [_diff(change, change.path == options["dest"]) for change in changes],
+        "diff": [_diff(change, change.path == settings.dest) for change in changes],
     }
 
 
-def _plan_install(options: Mapping[str, Any], files: ConfigFiles, run: Run, report: Callable[[Remark], None]) -> _Plan:
-    secrets = Secrets(options["secrets"], files.secrets_directory)
-    config = build_alertmanager_config(options, secrets)
-    check_own_values(options["config"])
-    read_version = cache(lambda: run([options["amtool"], "--version"])[1])
-    own_receivers = options["config"].get("receivers") or []
+def _run(task: HostTask, command: Sequence[str]) -> tuple[int, str]:
+    code, out, err = task.run_with(command, {})
+    if code == _CANNOT_START:
+        raise AlertingError(f"Cannot run {err.strip()}. Install amtool, or set alertmanager_routes_amtool to its path.")
+    return code, out + err
+
+
+def _plan_install(settings: Settings, files: ConfigFiles, run: Run, report: Callable[[Remark], None]) -> _Plan:
+    secrets = Secrets(settings.secrets, files.secrets_directory)
+    config = build_alertmanager_config(asdict(settings), secrets)
+    check_own_values(settings.config)
+    read_version = cache(lambda: run([settings.amtool, "--version"])[1])
+    own_receivers = settings.config.get("receivers") or []
     minor = read_minor_version(read_version) if own_receivers else None
     if minor:
         check_receiver_types(own_receivers, minor)
-    risks = list(describe_exposed_secrets(options["config"], minor))
-    if risk := describe_exposed_urls(options["receivers"], read_version, own_receivers):
+    risks = list(describe_exposed_secrets(settings.config, minor))
+    if risk := describe_exposed_urls(settings.receivers, read_version, own_receivers):
         risks.append(risk)
-    for note in filter(None, [*describe_narrowed_rules(options["config"]), describe_opsgenie_use(config)]):
+    for note in filter(None, [*describe_narrowed_rules(settings.config), describe_opsgenie_use(config)]):
         report(note)
-    for name, text in options["templates"].items():
+    for name, text in settings.templates.items():
         if not isinstance(text, str):
             raise AlertingError(f"The template {name} is not a string. Mark a template in a variable with !unsafe.")
-    dest, foreign = options["dest"], files.find_foreign_config()
+    dest, foreign = settings.dest, files.find_foreign_config()
     if foreign and not _is_packaged(dest, foreign, run):
-        if not options["replace"] and not options["config"].get("route"):
+        if not settings.replace and not settings.config.get("route"):
             risks.append(_describe_replacement(dest))
         backup = files.find_backup_path(foreign)
         report(
@@ -97,7 +140,7 @@ def _plan_install(options: Mapping[str, Any], files: ConfigFiles, run: Run, repo
             )
         )
     contents = {name: secrets.value(name, "This") for name in sorted(secrets.used)}
-    return _Plan(files.plan_install(serialize_config(config), {**contents, **options["templates"]}), risks)
+    return _Plan(files.plan_install(serialize_config(config), {**contents, **settings.templates}), risks)
 
 
 def _describe_replacement(dest: str) -> Risk:

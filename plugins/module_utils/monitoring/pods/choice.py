@@ -73,8 +73,7 @@ class Choice:
 
         # Unlike a discovered component, a planned one gets all alerts, whether they fit or not.
         planned = {one.kind for one in record.workloads if one.has_state} - set(selection.jobs)
-        options = {"components": wishes.components, "planned_components": planned}
-        plan = describe_selection(selection, list(monitor.targets.values()), options, report)
+        plan = describe_selection(selection, list(monitor.targets.values()), wishes.components, planned, report)
         for kind in (VAULT, SHIPPER):
             plan["jobs"].setdefault(kind, [f"no-{kind}"])
         trial = self._make_trial(self.extend_rules(), installed)

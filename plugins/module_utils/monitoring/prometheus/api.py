@@ -8,7 +8,7 @@ from __future__ import annotations
 import json
 import re
 import ssl
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 from urllib.parse import parse_qs, urlencode, urlsplit
@@ -276,23 +276,6 @@ class Prometheus:
                 )
             self._formatted[query] = "" if status == 404 else body
         return self._formatted[query]
-
-    def check_cluster_labels(self, jobs: Collection[str]) -> None:
-        """Raise AlertingError if an active target of these jobs has neither a cluster nor a namespace label."""
-        targets = self._get("/api/v1/targets?state=active").get("activeTargets") or []
-        names = sorted(
-            f"{labels.get('instance') or 'unnamed':.200} (job {labels['job']})"
-            for labels in (target.get("labels") or {} for target in targets)
-            if labels.get("job") in jobs and not (labels.get("cluster") or labels.get("namespace"))
-        )
-        if names:
-            more = f" and {len(names) - _MAX_NAMED_TARGETS} more" if len(names) > _MAX_NAMED_TARGETS else ""
-            raise AlertingError(
-                f"These targets of {self._url} have neither a cluster nor a namespace label: "
-                f"{', '.join(names[:_MAX_NAMED_TARGETS])}{more}. The alerts of one cluster could hide the failure of "
-                "another. Add `labels: {cluster: NAME}` to the job's static_configs, or set the label in its "
-                "relabel_configs, and reload Prometheus. Rules do not see external_labels. Prometheus was not reloaded."
-            )
 
     def find_slow_scrapes(self, max_interval: float) -> dict[str, float]:
         """Return the scrape intervals longer than `max_interval` seconds, by job. Raises AlertingError."""

@@ -8,13 +8,15 @@ from __future__ import annotations
 import os
 import shutil
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Sequence
+from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
+from typing import Any, Literal
 
 from ...base.disk.service_paths import resolve
 from ...base.errors import AlertingError
 from ...base.untrusted import load_json
+from ...door.marks import FilePath
 from ...report.model import Note, Remark
 from ..alertmanager.routing import select_routing
 from ..alerts.rules import DEFAULT_COMPONENT, check_job_names, get_names
@@ -28,26 +30,53 @@ from .selection import Installed, Selection, parse_installed
 AUTO = "auto"
 """The value of a variable that the operator has not set."""
 
-Options = Mapping[str, Any]
 AddRemark = Callable[[Remark], None]
 
 
-def make_plan(server: Prometheus, options: Options, service_pid: int | None, report: AddRemark) -> dict[str, Any]:
+@dataclass(frozen=True)
+class Request:
+    """What the role monitoring_rules is to install.
+
+    Attributes:
+        rules: the alerts to try on the server's data.
+        planned_components: those that a later play installs.
+        written_jobs: the scrape jobs that the role writes.
+        install: whether the role installs Prometheus itself, which then sends to the `alertmanagers`.
+        own_routes: whether the role alertmanager_routes configures the Alertmanagers.
+        notifier_ca_cert: the CA file for the Alertmanagers.
+    """
+
+    rules: dict[str, Any]
+    directory: FilePath = AUTO
+    components: Sequence[str] = (AUTO,)
+    planned_components: Sequence[str] = ()
+    job_names: dict[str, Any] = field(default_factory=dict)
+    written_jobs: Sequence[str] = ()
+    expected_targets: dict[str, Any] = field(default_factory=dict)
+    install: bool = False
+    alertmanagers: Sequence[str] = ()
+    own_routes: bool = False
+    state: Literal["present", "absent"] = "present"
+    notifier_ca_cert: FilePath = ""
+
+
+def make_plan(
+    server: Prometheus, request: Request, service_pid: int | None, report: AddRemark, *, check_mode: bool = False
+) -> dict[str, Any]:
     """Return the keys of ``__monitoring_rules_plan`` that differ from their defaults.
 
     Args:
-        options: the options of the module _monitoring_plan.
         service_pid: the main process of the systemd service, if systemd can reload the service.
 
     Raises:
         AlertingError, FileError: the role cannot install the rules.
     """
-    directory = options["directory"]
-    if options["install"]:
+    directory = request.directory
+    if request.install:
         installed = _read_installed(rule_paths.DEFAULT_DIRECTORY if directory == AUTO else directory)
-        addresses = [f"http://{address}" for address in options["alertmanagers"]]
+        addresses = [f"http://{address}" for address in request.alertmanagers]
         # On a new site, Alertmanager may not run yet.
-        return {"routes": _read_routes(addresses, installed, options)[0]}
+        return {"routes": _read_routes(addresses, installed, request, check_mode)[0]}
 
     try:
         flags = server.get_flags()
@@ -70,10 +99,10 @@ def make_plan(server: Prometheus, options: Options, service_pid: int | None, rep
     }
     if pid and not shutil.which("promtool"):
         plan["promtool"] = find_promtool(pid) or "promtool"
-    if options["state"] == "absent":
+    if request.state == "absent":
         return plan
 
-    plan.update(_plan_rules(server, config, _read_installed(directory), options, report))
+    plan.update(_plan_rules(server, config, _read_installed(directory), request, report, check_mode))
     components = [DEFAULT_COMPONENT, *plan["components"]]
     paths = [Path(directory, name) for component, name in rule_paths.FILES.items() if component in components]
     entries = rule_paths.list_missing_entries(paths, patterns, server.get_config_status().rules, bool(pid))
@@ -83,7 +112,7 @@ def make_plan(server: Prometheus, options: Options, service_pid: int | None, rep
         )
         raise AlertingError(f"{step} In a container, mount {directory} at the same path. Nothing was changed.")
     # A real run finds out at the reload.
-    if options["check_mode"] and not pid and not os.path.exists(paths[0]):
+    if check_mode and not pid and not os.path.exists(paths[0]):
         condition = f"rule_files ({', '.join(patterns)}) covers {directory}, or its mount in a container"
         report(Note(f"The real run fails unless {condition}."))
     if entries:
@@ -92,7 +121,7 @@ def make_plan(server: Prometheus, options: Options, service_pid: int | None, rep
 
 
 def choose_reload(pid: int | None, service_pid: int | None, has_lifecycle: bool) -> str:
-    """Return the method of prometheus_reload. Without a working one, that module explains what the service needs."""
+    """Return the method of `tasks.reload`. Without a working one, that function explains what the service needs."""
     if service_pid is not None and pid in (None, service_pid):
         return "service"
     if has_lifecycle:
@@ -106,40 +135,44 @@ def _read_installed(directory: str) -> Installed:
 
 
 def _plan_rules(
-    server: Prometheus, config: str, installed: Installed, options: Options, report: AddRemark
+    server: Prometheus, config: str, installed: Installed, request: Request, report: AddRemark, check_mode: bool
 ) -> dict[str, Any]:
-    check_job_names(options["job_names"])
+    check_job_names(request.job_names)
     targets, pending = coverage.wait_for_scrapes(server, config, coverage.WAIT_SECONDS)
     if pending:
         report(coverage.describe_pending(pending))
-    given = {kind: get_names(kind, options["job_names"]) for kind in options["job_names"]}
-    trial = Trial(server, options["rules"], installed.alerts, options["expected_targets"])
+    given = {kind: get_names(kind, request.job_names) for kind in request.job_names}
+    trial = Trial(server, request.rules, installed.alerts, request.expected_targets)
     selection = Selection(server, installed, trial, report)
-    selection.choose_jobs(given, options["written_jobs"], options["expected_targets"])
-    plan = describe_selection(selection, targets, options, report)
+    selection.choose_jobs(given, request.written_jobs, request.expected_targets)
+    plan = describe_selection(selection, targets, request.components, request.planned_components, report)
     # The variables announce these jobs and components, so their absence is no finding.
-    named_jobs = set(options["written_jobs"]).union(*given.values())
+    named_jobs = set(request.written_jobs).union(*given.values())
     plan["awaited_jobs"] = sorted(named_jobs - {target.job for target in targets})
-    awaited = set(options["planned_components"]) - selection.list_components()
+    awaited = set(request.planned_components) - selection.list_components()
     plan["unfit"] = trial.find_unfit_alerts(plan, set(plan["components"]) - awaited, report)
-    routes, errors = _read_routes(_list_alertmanagers(server), installed, options)
-    if errors and not options["own_routes"]:
+    routes, errors = _read_routes(_list_alertmanagers(server), installed, request, check_mode)
+    if errors and not request.own_routes:
         plan["unfit"]["Watchdog"] = f"it always fires, and its routes are unknown ({errors[0]})"
     return {**plan, "routes": routes, "external_labels": coverage.read_external_labels(config)}
 
 
 def describe_selection(
-    selection: Selection, targets: Sequence[Target], options: Options, report: AddRemark
+    selection: Selection,
+    targets: Sequence[Target],
+    wanted: Collection[str],
+    planned: Collection[str],
+    report: AddRemark,
 ) -> dict[str, Any]:
-    """Return the plan without routes and trial. `options` has ``components`` and ``planned_components``."""
+    """Return the plan without routes and trial. A later play installs the `planned` components."""
 
-    if AUTO in options["components"]:
-        demanded = {*options["components"], *options["planned_components"]} - {AUTO}
+    if AUTO in wanted:
+        demanded = {*wanted, *planned} - {AUTO}
         components = demanded | selection.list_components()
     else:
-        demanded = set(options["components"])
+        demanded = set(wanted)
         components = demanded
-    for note in coverage.describe_missing(components - set(options["planned_components"]), selection.systems):
+    for note in coverage.describe_missing(components - set(planned), selection.systems):
         report(note)
 
     intervals = {
@@ -165,16 +198,18 @@ def _list_alertmanagers(server: Prometheus) -> list[str]:
     return addresses
 
 
-def _read_routes(addresses: Sequence[str], installed: Installed, options: Options) -> tuple[list[str], list[str]]:
+def _read_routes(
+    addresses: Sequence[str], installed: Installed, request: Request, check_mode: bool
+) -> tuple[list[str], list[str]]:
     """Return the routes that a new Watchdog alert would take, and an error for each unreadable Alertmanager."""
     routes: list[str] = []
     errors: list[str] = []
-    will_change = options["own_routes"] and options["check_mode"]
+    will_change = request.own_routes and check_mode
     if "Watchdog" in dict(installed.alerts) or will_change:
         return routes, errors
     for address in addresses:
         try:
-            routes.append(_read_routing(address, options["ca_cert"] or ""))
+            routes.append(_read_routing(address, request.notifier_ca_cert))
         except AlertingError as error:
             errors.append(str(error))
     return routes, errors

@@ -1,0 +1,109 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Read the monitoring from a host that reaches it.
+
+A host without PyYAML returns the servers' configurations as ``unparsed``. The controller passes them back as `parsed`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from ...base.errors import AlertingError
+from ...base.host.programs import find_installed
+from ...door.marks import EMPTY, Flat, Secret, on_host
+from ...net.tls import collect_certificates, create_tls_context
+from ..alertmanager.routing import HAS_YAML, parse_config
+from ..pods.servers import Servers
+from . import job
+from .forecast import forecast
+from .stack import Access, Server, Stack
+
+
+@dataclass(frozen=True)
+class Location:
+    """The servers, and how to reach them.
+
+    Attributes:
+        ca_pem: CA certificates from the controller.
+        ca_file: CA certificates on this host.
+        kubernetes: the options of `Servers`, if the servers are pods.
+    """
+
+    prometheus: Sequence[str]
+    alertmanagers: Sequence[str]
+    username: str = ""
+    password: Secret[str] = ""
+    ca_pem: str = ""
+    ca_file: str = ""
+    kubernetes: dict[str, Any] | None = None
+
+    def read_stack(self) -> Stack:
+        """Connect to the servers. Raises AlertingError."""
+        try:
+            context = create_tls_context(self.ca_file, pem=self.ca_pem)
+        except OSError as error:
+            raise AlertingError(f"Cannot use the CA certificates: {error.strerror or error}.") from error
+        pods = Servers(self.kubernetes) if self.kubernetes else None
+        return Stack(Access(self.prometheus, self.alertmanagers, context, self.username, self.password, pods))
+
+
+@on_host
+def list_alertmanagers(location: Flat[Location]) -> dict[str, Any]:
+    """Return the ``urls`` of the Alertmanagers to which the Prometheus servers send alerts."""
+    monitors = location.read_stack().monitors
+    errors = [error for monitor in monitors for error in monitor.unread_notifiers]
+    urls = sorted({notifier.url for monitor in monitors for notifier in monitor.notifiers})
+    if errors or not urls:
+        problem = errors[0] if errors else f"{monitors[0].url} has no Alertmanager."
+        raise AlertingError(f"{problem} No alert was sent. Set monitoring_alertmanager to the addresses to test.")
+    return {"urls": urls}
+
+
+@on_host
+def assess(
+    location: Flat[Location],
+    promtool: str,
+    skip: Sequence[str],
+    ignore: Sequence[str],
+    parsed: Mapping[str, Any] = EMPTY,
+) -> dict[str, Any]:
+    """Predict who is paged for each failure."""
+    program = find_installed(promtool)
+    if not program:
+        raise AlertingError(
+            f"This host has no {promtool}. Set monitoring_rules_promtool to its path. "
+            "The program is part of Prometheus' release archive."
+        )
+    stack = location.read_stack()
+    if unparsed := _parse_configs(stack, parsed):
+        return {"unparsed": unparsed}
+    return {"assessment": job.assess(stack, program, skip, ignore)}
+
+
+@on_host
+def read_forecast(
+    location: Flat[Location], promtool: str, predicts: bool, parsed: Mapping[str, Any] = EMPTY
+) -> dict[str, Any]:
+    """Return what a drill needs to know about the monitoring."""
+    stack = location.read_stack()
+    if unparsed := _parse_configs(stack, parsed):
+        return {"unparsed": unparsed}
+    result = forecast(stack, location.username, find_installed(promtool) or "", predicts=predicts)
+    ca_pem = collect_certificates(location.ca_file) if location.ca_file else location.ca_pem
+    return {"forecast": {**result, "ca_pem": ca_pem}}
+
+
+def _parse_configs(stack: Stack, parsed: Mapping[str, Any]) -> list[str]:
+    """Set the `config` of each server. Without PyYAML, return the texts."""
+    servers: list[Server] = [*stack.monitors, *stack.notifiers]
+    # A result would escape plain text.
+    keys = {server: server.config_text.encode().hex() for server in servers}
+    if not HAS_YAML and not all(key in parsed for key in keys.values()):
+        return list(keys.values())
+    for server, key in keys.items():
+        server.config = parsed[key] if key in parsed else parse_config(server.config_text)
+    return []

@@ -1,0 +1,88 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Run the assessment of the monitoring where promtool is, and show it on the controller."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+
+from ...filter.controller_path import controller_path
+from ...module_utils.base.errors import AlertingError, CustodesError
+from ...module_utils.door.marks import on_controller
+from ...module_utils.monitoring.assessment import report
+from ...module_utils.monitoring.assessment.settings import AssessmentSettings
+from ...module_utils.monitoring.prometheus.api import Http
+from ...module_utils.report.model import NEVER, Fix, Note, OpenPoint
+from .. import run_state
+from ..ansible_core import Result, is_controller
+from ..door.task import Task
+from ..inputs.variables import Reader
+from ..terminal.reports import conclude, list_inventories
+from .settings import choose_host, read_place, read_settings, read_stack
+
+_CANNOT_ASSESS = "Cannot assess the monitoring."
+
+
+@on_controller
+def choose_assessor(task: Task, hosts: Sequence[str]) -> Result:
+    """Return the ``host`` that runs promtool: localhost, or the first of the `hosts`."""
+    try:
+        return {"host": choose_host(read_place(task.templar, task.variables), hosts)}
+    except CustodesError as error:
+        raise AlertingError(f"{_CANNOT_ASSESS} {error}") from error
+
+
+@on_controller
+def assess(task: Task, ends_deployment: bool = False) -> Result:
+    """Show and save the report. After a deployment, an assessment that cannot run is only an open point."""
+    try:
+        return _assess(task)
+    except CustodesError as error:
+        message = f"{_CANNOT_ASSESS} {error}"
+        fail_on = Reader("assess_monitoring", task.templar, task.variables).get("monitoring_assess_fail_on")
+        if not ends_deployment or (fail_on or NEVER) != NEVER:
+            raise AlertingError(message) from error
+    # In check mode, the servers may not be installed yet.
+    kind = Note if task.check_mode else OpenPoint
+    run_state.report(kind(message, Fix("To repeat only this step, run assess_monitoring.")))
+    return {}
+
+
+def _assess(task: Task) -> Result:
+    settings = read_settings(task.templar, task.variables)
+    options = {"promtool": settings.rules_promtool, "skip": settings.assess_skip, "ignore": settings.kubernetes_ignore}
+    assessment = read_stack(task, "monitoring.assessment.tasks.assess", settings, **options)["assessment"]
+    built = report.build_report(assessment, list_inventories(task.variables), _describe_access(settings))
+    stem = Path(settings.assess_directory, report.NAME)
+    return conclude(built, assessment, stem, settings.assess_fail_on, check_mode=task.check_mode)
+
+
+@on_controller
+def list_alertmanagers(task: Task) -> Result:
+    """Return the addresses for the delivery test, and the CA file on the host of this task."""
+    try:
+        settings = read_settings(task.templar, task.variables)
+        ca_cert = controller_path(settings.ca_cert) if is_controller(task.variables) else settings.rules_ca_cert
+        if settings.alertmanager:
+            # The playbook shows the addresses. The client refuses one that contains a password.
+            urls = [Http(url, server_name="Alertmanager").url for url in settings.alertmanager]
+            return {"urls": urls, "ca_cert": ca_cert, "username": settings.username}
+        # A discovered address gets no login.
+        result = read_stack(task, "monitoring.assessment.tasks.list_alertmanagers", settings)
+    except CustodesError as error:
+        raise AlertingError(f"Cannot find the Alertmanagers. {error}") from error
+    return {"urls": result["urls"], "ca_cert": ca_cert}
+
+
+def _describe_access(settings: AssessmentSettings) -> dict[str, str]:
+    """Return the variables with which another playbook reaches the same servers, without the password."""
+    variables = {
+        "monitoring_kubernetes": settings.kubernetes if isinstance(settings.kubernetes, str) else "",
+        "monitoring_prometheus": ",".join(settings.prometheus),
+        "monitoring_alertmanager": ",".join(settings.alertmanager),
+        "monitoring_ca_cert": settings.ca_cert,
+        "monitoring_username": settings.username,
+    }
+    return {name: value for name, value in variables.items() if value}
