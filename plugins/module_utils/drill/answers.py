@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any, Optional
 
 from ..net import transport
+from ..net.addresses import format_host_port
 from ..proc.sockets import parse_tcp
 from . import vault_servers
 from .affected import Affected
@@ -72,7 +73,7 @@ def _compare_vault(identity: Sequence[str]) -> str:
 
 
 def _compare_port(host: str, port: int, statuses: Mapping[str, int]) -> str:
-    address = transport.Url("http", host, port, "").address
+    address = format_host_port(host, port)
     if not _accepts_connection(host, port):
         return f"{address} accepted connections before the fault, and accepts none now."
     for path, before in statuses.items():
@@ -102,7 +103,7 @@ def _accepts_connection(host: str, port: int) -> bool:
 
 def _get_status(host: str, port: int, path: str) -> Optional[int]:
     """Most HTTPS servers answer plain HTTP with status 400, which shows that they serve requests."""
-    address = transport.Url("http", host, port, "").address
+    address = format_host_port(host, port)
     with suppress(transport.HttpError):
         return transport.get(f"http://{address}{path}", None, _TIMEOUT).status
     return None

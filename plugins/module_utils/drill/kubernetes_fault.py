@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any, ClassVar
 
 from ..base.errors import DrillError
+from ..base.text import join_names
 from ..base.untrusted import DataError, load_json
 from ..net.kubectl import Kubectl, explain_failure
 from ..net.kubernetes_objects import get_condition, get_field, get_phase
@@ -276,5 +277,4 @@ def _get_state(pod: Mapping[str, Any]) -> str:
 
 def _list_pods(pods: Mapping[str, str]) -> str:
     names = [f"{name} ({state})" for name, state in sorted(pods.items(), key=lambda pod: pod[1] == "Ready")]
-    more = f" and {len(names) - _MAX_NAMES} more" if len(names) > _MAX_NAMES else ""
-    return ", ".join(names[:_MAX_NAMES]) + more
+    return join_names(names, _MAX_NAMES)

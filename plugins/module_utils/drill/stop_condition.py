@@ -17,7 +17,7 @@ from urllib.parse import urlsplit
 from ..base.durations import SECONDS
 from ..base.errors import AlertingError, DrillError, StoppedError
 from ..base.hiding.redaction import hide_url
-from ..base.text import escape_line
+from ..base.text import escape_line, join_names
 from ..monitoring.alertmanager.api import MAX_ALERT_LIST_BYTES, Alertmanager, filter_by_labels
 from ..monitoring.prometheus.api import Http
 from ..net.deadline import start_in_thread
@@ -232,5 +232,4 @@ def _describe(alerts: set[_LabelSet]) -> str:
     for labels in map(dict, alerts):
         shown = ", ".join(f"{name}={_hide(name, labels[name]):.100}" for name in _NAMED_LABELS if name in labels)
         names.append(f"{labels.get('alertname', 'unnamed'):.100}" + (f" ({shown})" if shown else ""))
-    more = f" and {len(names) - _MAX_NAMED_ALERTS} more" if len(names) > _MAX_NAMED_ALERTS else ""
-    return escape_line(f"an unexpected alert is firing: {', '.join(sorted(names)[:_MAX_NAMED_ALERTS])}{more}")
+    return escape_line(f"an unexpected alert is firing: {join_names(sorted(names), _MAX_NAMED_ALERTS)}")

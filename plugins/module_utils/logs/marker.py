@@ -25,6 +25,7 @@ from ..base.disk.paths import open_file, split
 from ..base.errors import LogsError
 from ..base.times import format_exact_time
 from ..net import http_api, transport
+from ..net.addresses import format_host_port
 
 JOURNAL = "/run/systemd/journal/socket"
 FORMATS = ("plain", "cri")
@@ -132,8 +133,7 @@ class Listener(NamedTuple):
     def _send_otlp(self, text: str, now: float) -> None:
         record = {"timeUnixNano": str(int(now * 1e9)), "body": {"stringValue": text}}
         body = json.dumps({"resourceLogs": [{"scopeLogs": [{"logRecords": [record]}]}]}).encode()
-        host = f"[{self.host}]" if ":" in self.host else self.host
-        url = f"http://{host}:{self.port}/v1/logs"
+        url = f"http://{format_host_port(self.host, self.port)}/v1/logs"
         response = http_api.request("POST", url, _TIMEOUT, _MAX_RESPONSE, body, {"Content-Type": "application/json"})
         if response.status != HTTPStatus.OK:
             raise self._explain(f"HTTP status {response.status}")

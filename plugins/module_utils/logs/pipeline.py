@@ -12,6 +12,7 @@ from ..base.disk.owned_files import Change
 from ..base.errors import LogsError
 from ..base.hiding.redaction import find_inline_secrets, looks_like_token
 from ..base.hiding.secret_values import clean_secret
+from ..net.addresses import format_host
 from ..report.model import Fix, Note, OpenPoint, Remark
 from ..report.risks import Consent, Risk
 from .config import fluent_bit, listeners, option_types, origin, s3, snippet, variables
@@ -314,4 +315,4 @@ def _plan_manifests(params: Mapping[str, Any], options: Mapping[str, Any], secre
 def _get_local_address(options: Mapping[str, Any]) -> str:
     listen = str(options.get("metrics_listen") or "127.0.0.1")
     listen = {kubernetes.ALL_INTERFACES: "127.0.0.1", "::": "::1"}.get(listen, listen)
-    return f"[{listen}]" if ":" in listen else listen
+    return format_host(listen)

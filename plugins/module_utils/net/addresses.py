@@ -69,9 +69,14 @@ def is_address(name: str) -> bool:
     return True
 
 
+def format_host(host: str) -> str:
+    """Return a host as a URL has it, with an IPv6 address in brackets."""
+    return f"[{host}]" if ":" in host else host
+
+
 def format_host_port(host: str, port: int) -> str:
-    """Return HOST:PORT, with an IPv6 address in brackets."""
-    return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
+    """Return HOST:PORT."""
+    return f"{format_host(host)}:{port}"
 
 
 def split_host_port(address: str) -> tuple[str, int]:

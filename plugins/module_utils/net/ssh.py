@@ -15,6 +15,7 @@ from queue import Empty, SimpleQueue
 
 from ..base.errors import CustodesError
 from ..base.text import escape_line
+from .addresses import format_host_port
 from .deadline import start_in_thread
 
 Address = tuple[str, int]
@@ -35,12 +36,6 @@ class SshTimeoutError(SshError):
 
 class ForwardingError(SshError):
     """The host did not open the channel."""
-
-
-def format_address(address: Address) -> str:
-    """Return HOST:PORT."""
-    host, port = address
-    return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
 
 @dataclass(frozen=True)
@@ -78,7 +73,7 @@ class Ssh:
         return sorted(set(re.findall(r"^([0-9a-f.:]+)\S* +STREAM", output, re.MULTILINE)))
 
     def _forward(self, address: Address) -> socket.socket:
-        command = self._build("-o", "LogLevel=DEBUG2", "-W", format_address(address))
+        command = self._build("-o", "LogLevel=DEBUG2", "-W", format_host_port(*address))
         ours, theirs = socket.socketpair()
         try:
             with theirs:

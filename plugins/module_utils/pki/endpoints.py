@@ -18,7 +18,7 @@ from ..base.disk.files import read_regular
 from ..base.errors import TlsError
 from ..base.text_files import decode_text
 from ..base.untrusted import MAX_BYTES
-from ..net.addresses import is_address, normalize_server_name
+from ..net.addresses import format_host_port, is_address, normalize_server_name
 from ..net.deadline import disconnect_after
 from .chain import Bundle, ChainVerdict, parse_certificates, verify_chain
 
@@ -55,7 +55,7 @@ class Endpoint:
 
     @property
     def name(self) -> str:
-        address = f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
+        address = format_host_port(self.host, self.port)
         return f"{address} ({self.key_type})" if self.key_type else address
 
 

@@ -18,6 +18,7 @@ from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
 from ..base.errors import CaError
+from ..base.text import join_names
 from ..net.deadline import disconnect_after
 from .certificates import CRYPTOGRAPHY_IMPORT_ERROR, is_signed_by, read_extension, to_pem
 
@@ -142,8 +143,7 @@ def format_id(value: Mapping[str, Any]) -> str:
 
 def format_names(names: Sequence[str]) -> str:
     """Return a list of names for a message, shortened if it is long."""
-    more = f" and {len(names) - _MAX_NAMES} more" if len(names) > _MAX_NAMES else ""
-    return ", ".join(sorted(names)[:_MAX_NAMES]) + more
+    return join_names(sorted(names), _MAX_NAMES)
 
 
 def _normalize_peer(peer: str) -> str:

@@ -15,6 +15,7 @@ from typing import Any, Optional
 from urllib.parse import SplitResult, urlsplit
 
 from ..base.errors import KubectlError, VaultConfigError, VaultError, VaultUnreachableError
+from ..net.addresses import format_host_port
 from ..net.kubectl import PortForward
 from .connection import Connection
 from .pods.statefulset import make_kubectl, read_statefulset
@@ -119,8 +120,7 @@ class Route:
     def list_nodes(self) -> list[str]:
         """Return the addresses of all nodes that the options make reachable. Raises VaultError."""
         if not self._kubernetes:
-            hosts = [(f"[{host}]" if ":" in host else host, port) for host, port in self._resolve]
-            return [f"{self._url.scheme}://{host}:{port}" for host, port in hosts]
+            return [f"{self._url.scheme}://{format_host_port(host, port)}" for host, port in self._resolve]
         try:
             return list(read_statefulset(make_kubectl(self._kubernetes), self._kubernetes["statefulset"]).urls.values())
         except KubectlError as error:

@@ -18,8 +18,8 @@ from pathlib import Path
 from urllib.parse import urlsplit
 
 from ..base.errors import Code, VaultConfigError, VaultError, VaultUnreachableError
-from ..net.addresses import resolve_name
-from ..net.ssh import Address, ForwardingError, Ssh, SshError, SshTimeoutError, format_address
+from ..net.addresses import format_host_port, resolve_name
+from ..net.ssh import Address, ForwardingError, Ssh, SshError, SshTimeoutError
 from .route import Detour, get_address
 
 _TUNNEL_ADVICE = "open a tunnel to each node, and set vault_recovery_resolve to {'NODE:8200': '127.0.0.1:PORT'}"
@@ -180,7 +180,7 @@ def _remember(mark: Path) -> None:
 
 
 def _explain(gateway: Gateway, address: Address, failure: BaseException, error: SshError) -> VaultError:
-    target = format_address(address)
+    target = format_host_port(*address)
     reason = str(getattr(failure, "strerror", None) or failure).lower()
     tried = f"Cannot connect to {target}. Directly: {reason}. Through SSH to {gateway.name}"
     # This node is not down, and waiting does not help.

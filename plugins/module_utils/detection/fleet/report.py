@@ -13,6 +13,7 @@ from dataclasses import replace
 from typing import Any
 
 from ...base.playbooks.patterns import format_limit, name_exactly
+from ...base.text import join_names
 from ...report.model import Evidence, Fix, Level, Notice, Report, Row, Scale, Section, Verdict
 from .rollout import CANNOT_NOTIFY, name_hosts
 from .view import BLIND, CLEAN, FINDINGS
@@ -225,9 +226,7 @@ def _list_clean(hosts: Sequence[Record]) -> list[Row]:
 
 
 def _describe_gaps(gaps: Sequence[Record]) -> str:
-    shown = ", ".join(f"{gap['from']} to {gap['to']}" for gap in gaps[:_GAPS_PER_HOST])
-    rest = len(gaps) - _GAPS_PER_HOST
-    return f"{shown}, and {rest} more" if rest > 0 else shown
+    return join_names([f"{gap['from']} to {gap['to']}" for gap in gaps], _GAPS_PER_HOST)
 
 
 def _describe_acceptance(row: Record) -> str:

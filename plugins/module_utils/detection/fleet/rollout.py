@@ -17,7 +17,7 @@ from ...base.disk.paths import make_directory
 from ...base.errors import FileError
 from ...base.playbooks.patterns import name_exactly
 from ...base.renamed import REPORTS, with_earlier_keys
-from ...base.text import escape_line
+from ...base.text import escape_line, join_names
 from ...base.untrusted import DataError, check_types
 from ...notify.events import SEVERITIES
 from ...report.model import OpenPoint
@@ -94,8 +94,7 @@ def plan(results: Mapping[str, Optional[Mapping[str, Any]]]) -> Plan:
 
 def name_hosts(hosts: Sequence[str], limit: int = 10) -> str:
     """Return the first names, and the number of the others."""
-    names = escape_line(", ".join(hosts[:limit]))
-    return f"{names} and {len(hosts) - limit} more" if len(hosts) > limit else names
+    return escape_line(join_names(hosts, limit))
 
 
 def summarize_host(result: Optional[Mapping[str, Any]]) -> dict[str, Any]:

@@ -18,7 +18,7 @@ from ...base.errors import AlertingError
 from ...base.renamed import ALERTS
 from ...report.model import Note, OpenPoint, Remark
 from ..prometheus.api import Prometheus
-from ..prometheus.coverage import join_names
+from ..prometheus.coverage import quote_names
 from ..prometheus.inlining import inline_records
 from ..prometheus.matchers import format_selector, require
 from .declarations import Rule, RuleFile, list_rules
@@ -87,13 +87,13 @@ class Trial:
             elif firing:
                 report(
                     Note(
-                        f"The new alert {title} matches {join_names(firing)} now. If that lasts, it fires once it is "
+                        f"The new alert {title} matches {quote_names(firing)} now. If that lasts, it fires once it is "
                         "installed. Follow its runbook, or silence it."
                     )
                 )
             if unwatched:
                 report(
-                    Note(f"The alert {title} cannot fire for {join_names(unwatched)} yet. It needs {rule['needs']}.")
+                    Note(f"The alert {title} cannot fire for {quote_names(unwatched)} yet. It needs {rule['needs']}.")
                 )
         return unfit
 
@@ -165,4 +165,4 @@ def _list_records(source: RuleFile) -> list[Rule]:
 
 
 def _explain(rule: Rule, misfits: Collection[str]) -> str:
-    return f"it would fire now for {join_names(misfits)}. The alert needs {rule['needs']}"
+    return f"it would fire now for {quote_names(misfits)}. The alert needs {rule['needs']}"

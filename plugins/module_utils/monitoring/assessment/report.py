@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Optional
 
+from ...base.text import join_names
 from ...report.commands import format_playbooks
 from ...report.model import Evidence, Fix, Level, Notice, Report, Row, Scale, Section, Verdict
 from ...report.repeats import share_causes
@@ -46,7 +47,7 @@ def build_report(
         headline = Verdict(f"{headline.text}, if the unproven receivers work", Level.DOUBTFUL)
     summary = SCALE.summarize(verdicts)
     if unproven:
-        summary += f"; unproven: {_name_some(unproven)}"
+        summary += f"; unproven: {join_names(unproven, _MAX_NAMES)}"
     if missing:
         summary += f"; not found: {len(missing)}"
     if assessment["skipped"]:
@@ -111,11 +112,6 @@ def _build_deployment(inventory: Sequence[str], namespace: str) -> Fix:
     return Fix("To install or update the collection's rules on the inventory group prometheus, run:", command)
 
 
-def _name_some(names: list[str]) -> str:
-    shown = ", ".join(names[:_MAX_NAMES])
-    return f"{shown} and {len(names) - _MAX_NAMES} more" if len(names) > _MAX_NAMES else shown
-
-
 def _iter_rows(row: Record, deployment: Fix) -> Iterator[Row]:
     """Yield each gap once, or else the slowest page. A gap names its subjects, unless all cases have it."""
     gaps: dict[tuple[str, str], list[Record]] = {}
@@ -127,7 +123,7 @@ def _iter_rows(row: Record, deployment: Fix) -> Iterator[Row]:
         worst = cases[0]
         reason = worst["reason"]
         targets = list(dict.fromkeys(name for case in cases for name in case.get("targets") or [case["subject"]]))
-        subjects = f"{len(targets)} target{'' if len(targets) == 1 else 's'}: {_name_some(targets)}"
+        subjects = f"{len(targets)} target{'' if len(targets) == 1 else 's'}: {join_names(targets, _MAX_NAMES)}"
         evidence, aside = Evidence(reason, "" if gaps else subjects), ""
         if reason in (NOT_SCRAPED, NO_RULE):
             # These words are about another system in each row, so they are not a shared cause.
@@ -150,5 +146,5 @@ def _describe_scope(assessment: Record) -> str:
 
 
 def _describe_standing(alert: Record) -> str:
-    place = f" on {_name_some(alert['instances'])}" if alert["instances"] else ""
+    place = f" on {join_names(alert['instances'], _MAX_NAMES)}" if alert["instances"] else ""
     return f"{alert['alert']} is {alert['state']}{place}. Receivers: {', '.join(alert['receivers']) or 'none'}."

@@ -11,6 +11,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import Any
 
 from ...base.errors import AlertingError
+from ...base.text import join_names
 from ...base.waiting import attempts
 from ...report.model import Note, OpenPoint, Remark
 from ..alerts.rules import DEFAULT_COMPONENT, get_names
@@ -92,7 +93,7 @@ def describe_missing(components: Collection[str], systems: Systems) -> Iterator[
 
 def describe_pending(pending: Collection[Target]) -> OpenPoint:
     """Return the open point for targets without a first scrape."""
-    jobs = join_names({target.job for target in pending})
+    jobs = quote_names({target.job for target in pending})
     return OpenPoint(
         f"Prometheus has not scraped all targets of these jobs yet: {jobs}. Run the role again to include them."
     )
@@ -128,15 +129,15 @@ def _describe_job(kind: str, names: Collection[str], systems: Systems, targets: 
     if failed:
         # The alerts work: they report this failure.
         yield Note(
-            f"Prometheus cannot scrape {join_names({target.instance for target in failed})} ({kind}). "
+            f"Prometheus cannot scrape {quote_names({target.instance for target in failed})} ({kind}). "
             f"The error of {failed[0].instance:.200}: {failed[0].error:.300}."
         )
     found = systems.list_jobs(kind)
     unknown = set(names) - set(found) - {target.job for target in failed}
     if found and unknown:
         yield OpenPoint(
-            f"The job {join_names(unknown)} has no metrics of {kind}. To use the jobs that have them, set "
-            f"monitoring_rules_jobs: {{{kind}: [{join_names(found)}]}}."
+            f"The job {quote_names(unknown)} has no metrics of {kind}. To use the jobs that have them, set "
+            f"monitoring_rules_jobs: {{{kind}: [{quote_names(found)}]}}."
         )
 
 
@@ -158,7 +159,6 @@ def _describe_replica_labels(config: str) -> Iterator[Note]:
             )
 
 
-def join_names(names: Collection[str]) -> str:
+def quote_names(names: Collection[str]) -> str:
     """Return the first few of some names from a server."""
-    more = f" and {len(names) - _MAX_NAMES} more" if len(names) > _MAX_NAMES else ""
-    return ", ".join(name[:200] for name in sorted(names)[:_MAX_NAMES]) + more
+    return join_names([name[:200] for name in sorted(names)], _MAX_NAMES)

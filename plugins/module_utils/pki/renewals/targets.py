@@ -9,6 +9,8 @@ import re
 from collections.abc import Iterator
 from urllib.parse import urlsplit
 
+from ...net.addresses import format_host_port
+
 _WORD = re.compile(r"[^\s\"'`=()<>;,|\\]+")
 _REQUEST = re.compile(r"(.+?)(?:/issuer/[^/]+)?/(?:issue|sign)/")
 _OTHER_ENGINE = re.compile(r"transit|ssh")
@@ -75,4 +77,4 @@ def _to_address(url: str) -> str:
     has_broken_credentials = "@" in parts.path + parts.query + parts.fragment
     if has_broken_credentials or not re.fullmatch(r"[\w.:-]{1,253}", name):
         return ""
-    return f"[{name}]:{port}" if ":" in name else f"{name}:{port}"
+    return format_host_port(name, port)

@@ -16,6 +16,7 @@ from enum import Enum, auto
 from functools import partial
 from typing import NamedTuple, Optional
 
+from ...net.addresses import format_host
 from ..endpoints import Endpoint, call_in_time, shake_hands
 from ..users.handshake import Connect
 from .trial_certificates import NAME, Credential
@@ -62,7 +63,7 @@ def ask(connect: Connect, endpoint: Endpoint, credential: Credential) -> str:
     context.use_privatekey(credential.key)
     for intermediate in credential.chain[1:]:
         context.add_extra_chain_cert(intermediate)
-    host = endpoint.server_name or (f"[{endpoint.host}]" if ":" in endpoint.host else endpoint.host)
+    host = endpoint.server_name or format_host(endpoint.host)
     request = f"HEAD / HTTP/1.1\r\nHost: {host}\r\nUser-Agent: {NAME}\r\nConnection: close\r\n\r\n".encode()
     with connect() as sock:
         connection = SSL.Connection(context, sock)

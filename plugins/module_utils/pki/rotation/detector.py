@@ -11,7 +11,7 @@ import re
 import shlex
 from collections.abc import Sequence
 
-from ...net.ssh import format_address
+from ...net.addresses import format_host_port
 from ...report.commands import format_playbooks
 from ...report.model import Fix
 from ..chain import get_alt_names, has_readable_extensions
@@ -53,7 +53,7 @@ def _list_endpoints(rotation: Rotation, host: Host) -> list[dict[str, str]]:
     for listener in host.found.listeners:
         is_of_ca = listener.chain and (files.family.is_old(listener.chain[0]) or files.family.is_new(listener.chain[0]))
         if is_of_ca and bundles and (name := _choose_name(listener)):
-            address = format_address((listener.address, listener.port))
+            address = format_host_port(listener.address, listener.port)
             entries[address, name] = {"endpoint": address, "server_name": name, **trust}
     return [entry for entry in entries.values() if all(map(_PLAIN.fullmatch, entry.values()))]
 

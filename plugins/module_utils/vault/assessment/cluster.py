@@ -24,6 +24,7 @@ from ...base.errors import (
     VaultPermissionError,
 )
 from ...base.untrusted import sanitize
+from ...net.addresses import format_host
 from ...pki import chain
 from ...pki.certificates import is_signed_by
 from ...pki.endpoints import Endpoint, fetch_peer_chain
@@ -78,7 +79,7 @@ def observe_cluster(
         leader = health.leader_address or connection.url
         # Raft knows only the cluster port of a node. Nodes usually have the same API port as their leader.
         hosts = cluster.voters.hosts if isinstance(cluster.voters, Voters) else ()
-        urls += [leader, *(f"{urlsplit(leader).scheme}://{_bracket(host)}:{_get_port(leader)}" for host in hosts)]
+        urls += [leader, *(f"{urlsplit(leader).scheme}://{format_host(host)}:{_get_port(leader)}" for host in hosts)]
     has_no_tls = connection.kubernetes and not any(url.startswith("https:") for url in urls)
     is_direct = not (connection.kubernetes or connection.resolve or client.uses_proxy)
     return replace(
@@ -216,10 +217,6 @@ def _generates_root(client: VaultClient) -> bool | Unknown:
     except VaultError as error:
         return Unknown(str(error))
     return Unknown("The server does not say whether it generates root tokens.") if is_allowed is None else is_allowed
-
-
-def _bracket(host: str) -> str:
-    return f"[{host}]" if ":" in host else host
 
 
 def _get_port(url: str) -> int:

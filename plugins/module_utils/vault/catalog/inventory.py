@@ -11,7 +11,7 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 
 from ...base.errors import FileError, RefusedError
-from ...base.text import escape_line
+from ...base.text import escape_line, join_names
 from ..snapshot.manifest import is_manifest
 from ..snapshot.names import (
     ESCROW_FOLDER,
@@ -182,6 +182,5 @@ def _describe(store: Store, listing: Listing, unknown: Sequence[str]) -> Iterato
         if names:
             newest = sorted(names, key=lambda name: (estimate_time(name), ".snap" in name.lower(), name), reverse=True)
             # An operator may paste a name into a shell, and anyone who can write to the store can choose it.
-            shown = [re.sub(r"[^\w./:+ -]", "?", name)[:MAX_NAME_BYTES] for name in newest[:_MAX_NAMED]]
-            more = f" and {len(names) - _MAX_NAMED} more" if len(names) > _MAX_NAMED else ""
-            yield f"Skipped in {store.label}: {reason}: {', '.join(shown)}{more}."
+            shown = [re.sub(r"[^\w./:+ -]", "?", name)[:MAX_NAME_BYTES] for name in newest]
+            yield f"Skipped in {store.label}: {reason}: {join_names(shown, _MAX_NAMED)}."

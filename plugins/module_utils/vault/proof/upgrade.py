@@ -11,6 +11,7 @@ from typing import Any, NamedTuple
 
 from ...base.disk.files import new_file
 from ...base.errors import CustodesError, NodeStartError, VaultConfigError, VaultError
+from ...base.text import join_names
 from ...vault_api.client import VaultClient
 from ...vault_api.login.generate_root import generate_root
 from ...vault_api.mounts.dead import Mount, format_mounts, is_external
@@ -137,7 +138,7 @@ class Comparison:
                 file.writelines(chunks)
             access = read_access(admin)
         if skipped:
-            result.limits.append(f"Even the present program cannot use {_list(skipped)}.")
+            result.limits.append(f"Even the present program cannot use {join_names(skipped, _MAX_LISTED)}.")
         probed = replace(subject, snapshot=replace(subject.snapshot, path=path, info=verify_file(path)))
         return _Baseline(probed, str(admin.token), content, made, has_kit_login, access)
 
@@ -186,7 +187,9 @@ class Comparison:
         plugins = (Cluster(admin).read("sys/plugins/catalog") or {}).get("database") or []
         orphans = [f"{path} ({plugin})" for path, plugin in old.databases.items() if plugin not in plugins]
         if orphans:
-            result.breaks.append(f"The plugin of these database connections is missing: {_list(orphans)}.")
+            result.breaks.append(
+                f"The plugin of these database connections is missing: {join_names(orphans, _MAX_LISTED)}."
+            )
         result.tallies += [
             Tally("mounts and auth methods", len(old.mounts), result.dead_mounts),
             Tally("database plugins", len(old.databases), orphans),
@@ -210,12 +213,14 @@ class Comparison:
         tally, untested = compare_access(old, admin)
         self._add(tally, "A templated policy gives these entities other rights")
         if untested:
-            self._result.gaps.append(f"The rights from templated policies were not compared for {_list(untested)}.")
+            self._result.gaps.append(
+                f"The rights from templated policies were not compared for {join_names(untested, _MAX_LISTED)}."
+            )
 
     def _add(self, tally: Tally, problem: str) -> None:
         self._result.tallies.append(tally)
         if tally.different:
-            self._result.breaks.append(f"{problem}: {_list(tally.different)}.")
+            self._result.breaks.append(f"{problem}: {join_names(tally.different, _MAX_LISTED)}.")
 
     def _go_back(self, node: Restored, baseline: _Baseline) -> None:
         result, old = self._result, baseline.content
@@ -254,7 +259,7 @@ class Comparison:
         if external := list(filter(is_external, old.dead)):
             result.gaps.append(f"The external plugins of {format_mounts(external)} do not run on this machine.")
         if old.unreadable:
-            result.gaps.append(f"The present program does not show {_list(old.unreadable)}.")
+            result.gaps.append(f"The present program does not show {join_names(old.unreadable, _MAX_LISTED)}.")
         remote = [one for one in old.mounts if _is_auth_method(one) and one["type"] not in _LOCAL_TYPES]
         if remote := [one for one in remote if one["path"] not in result.dead_mounts]:
             result.limits.append(f"No login was tried at {format_mounts(remote)}, which need other systems.")
@@ -274,8 +279,3 @@ def _is_auth_method(mount: Mount) -> bool:
 
 def _list_paths(mounts: Sequence[Mount]) -> set[str]:
     return {mount["path"] for mount in mounts}
-
-
-def _list(names: Sequence[str]) -> str:
-    more = len(names) - _MAX_LISTED
-    return ", ".join(names[:_MAX_LISTED]) + (f" and {more} more" if more > 0 else "")

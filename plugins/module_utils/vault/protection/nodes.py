@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
 from ...base.errors import ProtectionError, VaultConfigError
-from ...net.addresses import normalize_address
+from ...net.addresses import format_host_port, normalize_address
 from ...report.model import Fix, Note, OpenPoint, Remark
 from ...vault_api.client import VaultClient
 from ...vault_api.nodes.health import NodeHealth, read_health
@@ -181,7 +181,7 @@ def _guess(
         yield url
     cluster = urlsplit(url)
     for port in (cluster.port or 8200, 8200):
-        yield from (f"{cluster.scheme}://{f'[{name}]' if ':' in name else name}:{port}" for name in names)
+        yield from (f"{cluster.scheme}://{format_host_port(name, port)}" for name in names)
 
 
 def _choose(client: VaultClient, host: str, urls: Sequence[str], cluster_id: str | None) -> NodeHealth:

@@ -9,6 +9,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from ....base.errors import CustodesError
+from ....base.text import join_names
 from ....net import helm
 from ....net.kubectl import Kubectl
 from ....net.kubernetes_objects import name_object
@@ -54,9 +55,7 @@ def check_rendering(kubectl: Kubectl, name: str, release: Options, parse: helm.P
     paths = sorted({path for path, _value in differences if _FLUX_LABELS not in path})
     if not paths:
         return []
-    shown = ", ".join(paths[:_MAX_FIELDS])
-    if len(paths) > _MAX_FIELDS:
-        shown += f", and {len(paths) - _MAX_FIELDS} more"
+    shown = join_names(paths, _MAX_FIELDS)
     note = (
         f"The kit's chart and values differ from the installed release in {shown}. A recovery runs no post-renderer. "
         "If you use one, move its patches into the values, or deploy the server yourself before a recovery."

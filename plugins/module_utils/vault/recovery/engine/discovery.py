@@ -19,7 +19,7 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from ....base.errors import RecoveryError, VaultConfigError
-from ....net.addresses import has_credentials, normalize_address, resolve_name
+from ....net.addresses import format_host_port, has_credentials, normalize_address, resolve_name
 from ....vault_api.client import VaultClient
 from ....vault_api.connection import Connection
 from ....vault_api.nodes.health import read_health
@@ -166,8 +166,7 @@ def _list_candidates(report: Report, names: Sequence[str]) -> list[str]:
             urls.append(report.api_addr)
     scheme = "http" if report.api_addr.startswith("http://") else "https"
     for name in filter(None, names):
-        bracketed = f"[{name}]" if ":" in name else name
-        urls += [f"{scheme}://{bracketed}:{port}" for port in ports]
+        urls += [f"{scheme}://{format_host_port(name, port)}" for port in ports]
     return list(dict.fromkeys(urls))
 
 

@@ -13,6 +13,7 @@ from itertools import cycle
 from typing import NamedTuple, TypedDict
 
 from ....formats import hcl
+from ....net.addresses import format_host
 from ....vault_api.products import OPENBAO, variable_names
 from ...node.server import texts as server_texts
 from ...node.server.listeners import choose_api_listener, is_loopback, list_tcp_listeners
@@ -126,7 +127,7 @@ def get_raft_address(plan: HostPlan) -> str:
 
 def redirect(text: str, plan: HostPlan) -> str:
     """Return a text in which each URL of an old node's API is that of the new host."""
-    names = "|".join(re.escape(_bracket(name)) for name in plan["old_names"])
+    names = "|".join(re.escape(format_host(name)) for name in plan["old_names"])
     return re.sub(rf"https?://(?:{names}):{plan['server']['port']}\b", lambda _match: plan["api_url"], text)
 
 
@@ -143,10 +144,6 @@ def rewrite_variables(kind: Kind, text: str, plan: HostPlan) -> str:
     return server_texts.map_variables(kind, redirect(text, plan), convert)
 
 
-def _bracket(address: str) -> str:
-    return f"[{address}]" if ":" in address else address
-
-
 def find_shared_name(saved: Mapping[str, SavedServer]) -> str:
     """Return the one name that the old nodes expected in the certificates of all peers, or ""."""
     items = [item for server in saved.values() for file in read_config(server).files for item in hcl.walk(file.body)]
@@ -161,8 +158,8 @@ class _Node:
         self._config = read_config(server)
         self.listener = choose_api_listener(self._config, server["port"])
         scheme = "https" if self.listener.has_tls else "http"
-        self.url = f"{scheme}://{_bracket(host.address)}:{self.listener.port}"
-        self._cluster_url = f"https://{_bracket(host.address)}:{self.listener.cluster_port}"
+        self.url = f"{scheme}://{format_host(host.address)}:{self.listener.port}"
+        self._cluster_url = f"https://{format_host(host.address)}:{self.listener.cluster_port}"
         directory = posixpath.dirname(self._config.files[0].name)
         self._join_ca_file = posixpath.join(directory, _JOIN_CA) if self.listener.has_tls else ""
         self._notes: list[str] = []
@@ -183,7 +180,7 @@ class _Node:
         # OpenBao can deadlock if the node that is initialized also tries to join.
         peers = [] if server["product"] == OPENBAO and self is nodes[0] else nodes
         joins = [self._describe_join(peer, shared_name) for peer in peers if peer is not self]
-        identity = Identity(self.host.name, self.url, self._cluster_url, _bracket(self.host.ip), joins)
+        identity = Identity(self.host.name, self.url, self._cluster_url, format_host(self.host.ip), joins)
         configs = rewrite_config(self._config, identity, is_seal_lost=is_seal_lost)
         lost_files = [entry["path"] for entry in server["entries"] if is_seal_lost and entry.get("is_for_seal")]
         server["entries"] = [entry for entry in server["entries"] if entry["path"] not in lost_files]
