@@ -39,7 +39,7 @@ def find_shared_search(alias: str, hosts: Sequence[str], plan: object, variables
         is_set = host in hostvars and name in hostvars[host]
         return read_variable(hostvars[host], name) if is_set else None
 
-    resolve = partial(operator_path, variables)
+    resolve = partial(operator_path, variables=variables)
     shippers = hosts or planned.get("hosts") or ()
     searches = [Access(partial(read, host), resolve).find_search(alias) for host in shippers]
     targets = {(search.get("url"), search.get("tenant"), search.get("query")) for search in searches}
