@@ -18,6 +18,7 @@ from ..report.risks import Consent, Risk
 from .config import fluent_bit, listeners, option_types, origin, s3, snippet, variables
 from .config.formats import PARSERS_FILE
 from .config.inputs import UNIT
+from .config.local_file import DIRECTORY as LOCAL_DIRECTORY
 from .config.outputs import PRIMARY, SECONDARY
 from .host import ca_files, disk, dry_run, preflight, rotation, stored_lines, takeover
 from .host.earlier_service import EarlierService
@@ -25,7 +26,6 @@ from .host.install import CommandRunner, File, Installation, environment_file, m
 from .host.installed import read_config_text
 from .pods import chart, kubernetes
 
-_LOCAL_DIRECTORY = "/var/lib/fluent-bit/local"
 _PASSTHROUGH_OPTIONS = (
     "queue_max_bytes",
     "outage_seconds",
@@ -213,7 +213,7 @@ def _build_options(params: Mapping[str, Any]) -> option_types.Converted:
     inputs = [option_types.convert_input(number, spec) for number, spec in enumerate(params["inputs"])]
     outputs = {alias: option_types.convert_backend(alias, params[alias]) for alias in (PRIMARY, SECONDARY)}
     s3_copy = option_types.convert_s3(params.get("s3") or {})
-    local_file = option_types.convert_local_file({"path": _LOCAL_DIRECTORY, **params["local_file"]})
+    local_file = option_types.convert_local_file({"path": LOCAL_DIRECTORY, **params["local_file"]})
     _reject_secrets(params)
     options = {
         "inputs": [converted.options for converted in inputs],

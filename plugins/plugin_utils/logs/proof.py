@@ -210,7 +210,7 @@ def export(task: Task) -> Json:
     # Not through base/: the directory is private to this run.
     file.touch(0o600)
     try:
-        local = _open_hosts(task).fetch_result("export", {"period": period}, str(file))
+        local = _open_hosts(task).fetch_result("logs.proof.host.export", {"period": period}, str(file))
     except LogsError as error:
         return {"directory": str(directory), "problem": str(error)}
     return {"directory": str(directory), "file": str(file), "local": local, "problem": ""}

@@ -77,7 +77,8 @@ class TaskHosts:
         try:
             if self.searches_here:
                 return {**proof_host.write_keys(checked, request, keys), "keys": keys}
-            return {**self.fetch_result("search", {"backend": checked, "request": request}, keys), "keys": keys}
+            answer = self.fetch_result("logs.proof.host.search", {"backend": checked, "request": request}, keys)
+            return {**answer, "keys": keys}
         except LogsError as error:
             # Not through base/: this is the temporary file of this run.
             Path(keys).unlink()
@@ -87,7 +88,7 @@ class TaskHosts:
         """Return the answer of a function in proof/host.py, and fill the empty file `dest`. Raises LogsError."""
         try:
             with uploaded(self.connection, self.name, {"result": dest}) as paths:
-                result = self._call(f"logs.proof.host.{function}", {**arguments, "result_file": paths["result"]})
+                result = self._call(function, {**arguments, "result_file": paths["result"]})
                 transfers.fetch(self.connection, self.name, paths["result"], dest)
         except AnsibleError as error:
             raise LogsError(f"Cannot get the result from the host: {error}") from error

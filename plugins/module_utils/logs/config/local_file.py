@@ -15,6 +15,7 @@ from typing import Any
 
 from .formats import Section
 
+DIRECTORY = "/var/lib/fluent-bit/local"
 FILE_BYTES = 100_000_000
 PLAIN_ARCHIVES = 10
 """The number of archives where no timer limits their bytes."""

@@ -13,10 +13,10 @@ from typing import Any, Optional
 
 from ...base.errors import LogsError
 from .. import marker
-from ..config import inputs, option_types
+from ..config import inputs, local_file, option_types
 from ..config.formats import Section
 from ..config.listeners import PORTS
-from . import defaults, other_config
+from . import other_config
 from .tailed_files import WILDCARD, Search, Tail, is_searchable
 
 NO_DESTINATION = (
@@ -67,7 +67,7 @@ def choose_for_other(pipeline: other_config.Pipeline) -> marker.Destination:
 def build_planned(specs: Sequence[Mapping[str, Any]]) -> list[Section]:
     """Return the sections for inputs in the form of fluent_bit_inputs. Raises LogsError."""
     converted = [option_types.convert_input(number, spec).options for number, spec in enumerate(specs)]
-    return inputs.build_inputs({"inputs": converted, "local_file": {"path": defaults.CURRENT.local_directory}})
+    return inputs.build_inputs({"inputs": converted, "local_file": {"path": local_file.DIRECTORY}})
 
 
 def _list_destinations(sections: Sequence[Section]) -> Iterator[marker.Destination]:
