@@ -70,13 +70,6 @@ options:
         job.
     type: bool
     default: true
-  installed:
-    description:
-      - Text of the rule files that Prometheus has now. An alert that has an earlier name there keeps that name, unless
-        O(overrides) has its other name.
-    type: str
-    default: ""
-    version_added: 1.1.0
 """
 
 EXAMPLES = r"""
@@ -113,7 +106,6 @@ def monitoring_rules(
     expected_targets: Mapping[str, Any] | None = None,
     scrape_configs: Sequence[Mapping[str, Any]] = (),
     other_jobs: bool = True,
-    installed: str = "",
     _plan: Mapping[str, Any] | None = None,
     _for_trial: bool = False,
 ) -> dict[str, Any]:
@@ -124,7 +116,6 @@ def monitoring_rules(
     from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts import (
         awaited,
         budget,
-        earlier_names,
         fitting,
         rendering,
         targets,
@@ -141,7 +132,6 @@ def monitoring_rules(
     discovered = plan.get("jobs", {})
     try:
         source = rendering.declare(source)
-        source = earlier_names.rename_alerts(source, earlier_names.choose_names(overrides, installed))
         changes.check_overrides(overrides, source)
         standard = map_rules(source, lambda rule: changes.override_declaration(rule, overrides))
         if not _for_trial:

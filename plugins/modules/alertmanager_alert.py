@@ -52,7 +52,6 @@ options:
       - Also accepts a duration, such as V(15m).
     type: raw
     default: 600.0
-    aliases: [lasts]
 """
 
 EXAMPLES = r"""
@@ -75,7 +74,6 @@ import time
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import deprecated_aliases
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import HTTP_SPEC, SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.api import Alertmanager
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Http
@@ -90,7 +88,7 @@ def main() -> None:
             "labels": {"type": "dict", "required": True},
             "annotations": {"type": "dict", "default": {}},
             "state": {"type": "str", "choices": ["firing", "resolved"], "default": "firing"},
-            "duration": {"type": SECONDS, "default": 600.0, **deprecated_aliases("lasts")},
+            "duration": {"type": SECONDS, "default": 600.0},
         },
         vault=False,
     )

@@ -129,7 +129,6 @@ from pathlib import Path
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.version import VERSION
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DetectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import PRIVATE
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import AGENT_SETTINGS, RESULTS
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import job
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
@@ -146,7 +145,6 @@ def main() -> None:
             "path": {"type": "path", "default": "/etc/custodes/detect.json"},
         },
         vault=False,
-        earlier_keys=RESULTS["host_detection_info"],
     )
     # Mask only the secrets. Otherwise Ansible would mask every configuration value in the findings.
     module.no_log_values = set(inline_secrets(module.params["config"] or {}))
@@ -158,10 +156,6 @@ def main() -> None:
         if config is None and Path(module.params["path"]).exists():
             config = read_config(module.params["path"], os.environ)
         report = job.preview(Settings.from_config(config or {}, time.time(), VERSION), VERSION)
-        for section in ("persistence", "processes"):
-            for name in sorted(AGENT_SETTINGS.keys() & ((config or {}).get(section) or {})):
-                message = f"{section}.{name} is deprecated. Use {section}.{AGENT_SETTINGS[name]}."
-                module.warn_of_earlier_name(message)
         del report["delivery"], report["problem"]
         return {"changed": False, **report}
 

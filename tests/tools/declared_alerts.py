@@ -10,7 +10,6 @@ import textwrap
 from pathlib import Path
 
 import yaml
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import ALERTS
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts import declarations, names
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.rendering import render
 from tools.checkout import ROOT
@@ -43,7 +42,7 @@ def format_names() -> str:
     text = NAMES.read_text().partition("COMMON_NAMES")[0]
     for constant, declared in constants.items():
         words = [*getattr(names, constant).split("|"), *sorted(declared)]
-        kept = dict.fromkeys(word for word in words if ALERTS.get(word, word) in declared)
+        kept = dict.fromkeys(word for word in words if word in declared)
         lines = [f'"{line.replace(" ", "")}"' for line in textwrap.wrap("| ".join(kept), 105)]
         value = lines[0] if len(lines) == 1 else "(\n    " + "\n    ".join(lines) + "\n)"
         text += f"{constant} = {value}\n"

@@ -10,7 +10,6 @@ from collections import defaultdict
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base import renamed
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.directories import open_directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.state import metrics as detection
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import record
@@ -43,8 +42,7 @@ def _format_table(exposition: str) -> str:
     descriptions = dict(re.findall(r"(?m)^# HELP (\w+) (.+)$", exposition))
     rows = ["| metric | labels | description |", "| --- | --- | --- |"]
     for metric, description in descriptions.items():
-        if metric not in renamed.METRICS:
-            rows.append(f"| `{metric}` | {_describe_labels(metric, exposition)} | {description} |")
+        rows.append(f"| `{metric}` | {_describe_labels(metric, exposition)} | {description} |")
     return "\n".join(rows) + "\n"
 
 

@@ -10,7 +10,6 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import ALERTS
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.declarations import name_runbook
 from tools.checkout import find_runbook_pointers, role_defaults
 from tools.declared_alerts import DECLARED, RUNBOOK_OF
@@ -93,9 +92,9 @@ def test_titles_of_the_runbooks_name_exactly_the_alerts_that_link_to_them() -> N
 
 def test_page_with_the_name_of_an_alert_leads_to_its_runbook() -> None:
     """The installed rules of earlier releases link to these pages."""
-    for alert in [*RUNBOOK_OF, *ALERTS]:
+    for alert in RUNBOOK_OF:
         page = DOCS / "runbooks" / "alerts" / f"{name_runbook(alert)}.md"
-        assert POINTERS.get(page, page).stem == RUNBOOK_OF[ALERTS.get(alert, alert)], alert
+        assert POINTERS.get(page, page).stem == RUNBOOK_OF[alert], alert
 
 
 def test_drill_guide_lists_each_part_with_its_default_objective() -> None:

@@ -17,7 +17,6 @@ from typing import TYPE_CHECKING, Any, Optional, TextIO
 
 from ..base.disk.files import new_file, read_regular
 from ..base.errors import ConfigError, CustodesError, FileError
-from ..base.renamed import REPORTS, with_earlier_keys
 from ..base.untrusted import MAX_BYTES
 from ..services.config import read_config
 from .client import SOCKET_VARIABLE
@@ -226,7 +225,7 @@ def _format(report: Mapping[str, Any], *, as_json: bool) -> str:
     from ..detection.report import format_report  # noqa: PLC0415 - as above
 
     if as_json:
-        return json.dumps(with_earlier_keys(report, REPORTS["detect"]), sort_keys=True) + "\n"
+        return json.dumps(report, sort_keys=True) + "\n"
     if not report:
         return "There is no recorded run. To scan now, run: custodes detect\n"
     return format_report(report)

@@ -10,7 +10,6 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, TextIO
 
 from ..base.errors import ConfigError, CustodesError
-from ..base.renamed import REPORTS, with_earlier_keys
 from ..base.text import escape_line
 from ..services.config import read_config
 from .version import VERSION
@@ -57,7 +56,6 @@ class Watchdog:
                 report = watchdog.run(settings, VERSION)
         except CustodesError as error:
             raise ConfigError(f"{options.config}: {error}" if options.check_config else str(error)) from error
-        report = with_earlier_keys(report, REPORTS["watchdog"])
         out.write(json.dumps(report, sort_keys=True) + "\n" if options.json else format_report(report))
         return watchdog.read_outcome(report).exit_code if options.run else OK
 

@@ -10,9 +10,16 @@ from typing import Any, Union
 
 from .durations import Duration
 from .errors import ConfigError
-from .renamed import AGENT_SETTINGS
 
 Kind = Union[type, tuple[type, ...], Duration]
+
+_EARLIER_NAMES = {
+    "patience": "grace_period",
+    "setuid_folders": "setuid_directories",
+    "skip_folders": "skip_directories",
+    "temporary_folders": "temporary_directories",
+}
+"""All commands share one agent, so a new agent also reads the configuration that an earlier release has written."""
 
 
 def read(config: Any, section: str, spec: Mapping[str, tuple[Kind, Any]]) -> dict[str, Any]:
@@ -30,7 +37,7 @@ def read(config: Any, section: str, spec: Mapping[str, tuple[Kind, Any]]) -> dic
     if not isinstance(config, (Mapping, type(None))):
         raise ConfigError(f"Configuration {location} must be an object, not {_describe_type(config)}.")
     values = {name: value for name, value in (config or {}).items() if value is not None}
-    for earlier, name in AGENT_SETTINGS.items():
+    for earlier, name in _EARLIER_NAMES.items():
         if earlier in values and name in spec:
             if name in values:
                 raise ConfigError(f"Configuration {location} sets '{name}' and its earlier name. Remove '{earlier}'.")

@@ -12,7 +12,6 @@ from __future__ import annotations
 
 import fcntl
 import os
-import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
@@ -27,7 +26,6 @@ from ..base.disk.paths import (
     open_private_directory,
     remove_empty_directory,
     remove_file,
-    rename,
     set_up_directory,
 )
 from ..base.disk.run_lock import LOCK
@@ -35,10 +33,9 @@ from ..base.errors import ServiceError
 from ..base.host import receipts
 from ..base.host.journal import read_last_run
 from ..base.host.python_version import has_python
-from ..base.renamed import AGENT_UNITS
 from ..base.times import to_unix_time
 from ..base.untrusted import load_json
-from ..report.model import Note, OpenPoint, Remark
+from ..report.model import Note, Remark
 from . import needs as agent_needs
 from . import program
 from .desired_state import (
@@ -101,7 +98,6 @@ class Service:
         check_mode: whether to run in check mode. The new files are still validated.
     """
 
-    earlier_units: Mapping[str, str] = AGENT_UNITS
     _check_option = "--check-config"
 
     def __init__(self, desired: DesiredState, run: CommandRunner, root: str = "/", *, check_mode: bool = False) -> None:
@@ -144,7 +140,6 @@ class Service:
         for name in unused_credentials:
             self._apply_change(f"credential {name} removed", self._remove, self.desired.credential_path(name))
         units = self._activate_timer(changed_files)
-        self._remove_earlier_units(move_overrides=True)
         report, ran = self._verify_service(units, all_files, changed=bool(self._changes)) if verify else (None, False)
         diffs = [build_diff(file.path, file.before, file.after) for file in changed_files]
         return Outcome(list(dict.fromkeys(self._changes)), diffs, report, ran, self._remarks)
@@ -159,7 +154,6 @@ class Service:
             job_files: what a purge deletes besides PURGE_PATTERNS.
         """
         self._preflight()
-        self._remove_earlier_units(move_overrides=False)
         desired = self.desired
         config = {**desired.config, **self.host.read_config(desired.config_file)}
         units = [f"{UNITS_DIRECTORY}/{name}" for name in sorted(desired.units, reverse=True)]
@@ -173,7 +167,7 @@ class Service:
         for name in sorted(loaded_units, reverse=True):
             self._apply_change(f"{name} stopped", self._systemctl, "stop", name)
         if desired.command == "restore-test" and self._exists(desired.config_file):
-            # An agent of version 1.1 lacks this option. If the store is unreachable, the backup names the remedy.
+            # If the store is unreachable, the backup names the remedy.
             retire = [desired.path, desired.command, "--retire", "--config", desired.config_file]
             self._apply_change("", self._run, retire, {})
         credentials = [
@@ -205,38 +199,6 @@ class Service:
                 remove_empty_directory(self.host.path(directory))
         diffs = [build_diff(path, before.get(path) or f"{path}\n", "") for path in removed]
         return Outcome(self._changes, diffs, None, False, [])
-
-    def _remove_earlier_units(self, *, move_overrides: bool) -> None:
-        """Remove the units that ran this command under an earlier name. Both names use the same files."""
-        desired = self.desired
-        runs_agent = rf"(?m)^ExecStart=\S+ {re.escape(desired.command)} .*--config {re.escape(desired.config_file)}$"
-        for earlier, successor in self.earlier_units.items():
-            timer, service = f"{earlier}.timer", f"{earlier}.service"
-            if f"{successor}.timer" not in desired.units or service in desired.units:
-                continue
-            if not re.search(runs_agent.encode(), self.host.read(f"{UNITS_DIRECTORY}/{service}")):
-                continue
-            if self._exists(f"{UNITS_DIRECTORY}/{timer}"):
-                self._apply_change("", self._systemctl, "disable", "--now", timer)
-            self._apply_change("", self._systemctl, "stop", service)
-            for kind in ("timer", "service") if move_overrides else ():
-                source, target = (f"{UNITS_DIRECTORY}/{name}.{kind}.d" for name in (earlier, successor))
-                if self._exists(source) and self._exists(target):
-                    self._remarks.append(OpenPoint(f"{source} no longer applies. Move its settings to {target}."))
-                elif self._exists(source):
-                    self._apply_change(f"{source} moved to {target}", self._move, source, target)
-            # The service comes last, because an interrupted run recognizes the units by it.
-            stamp = f"/var/lib/systemd/timers/stamp-{timer}"
-            for path in filter(self._exists, (stamp, f"{UNITS_DIRECTORY}/{timer}", f"{UNITS_DIRECTORY}/{service}")):
-                self._apply_change(f"{path} removed", self._remove, path)
-            self._apply_change("", self._systemctl, "daemon-reload")
-            self._apply_change("", self._run, ["systemctl", "reset-failed", timer, service], {})
-
-    def _move(self, source: str, target: str) -> None:
-        try:
-            rename(self.host.path(source), os.path.basename(target))
-        except OSError as error:
-            raise ServiceError(f"Cannot move {source}: {explain(error)}. Fix the cause and run this again.") from error
 
     def _preflight(self) -> None:
         self.desired.validate()

@@ -153,9 +153,7 @@ class _Installer:
         self._show(outcome)
         return outcome.is_pending
 
-    def _customize(
-        self, source: Mapping[str, Any], plan: Mapping[str, Any], *, installed: str, has_heartbeat: bool
-    ) -> list[Object]:
+    def _customize(self, source: Mapping[str, Any], plan: Mapping[str, Any], *, has_heartbeat: bool) -> list[Object]:
         settings = self._settings
         defaults = {"Watchdog": {"enabled": False}} if has_heartbeat else {}
         rules = monitoring_rules(
@@ -167,7 +165,6 @@ class _Installer:
             overrides={**defaults, **settings.overrides},
             runbook_url=settings.runbook_url,
             expected_targets=settings.expected_targets,
-            installed=installed,
             _plan=plan,
         )
         main, *others = rules["groups"]

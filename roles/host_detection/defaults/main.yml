@@ -12,7 +12,7 @@ host_detection_accept_package_changes: true
 # Findings to ignore: [{rule: "process.*", subject: "/opt/x*", reason: "…", expires: "2027-01-01"}]
 host_detection_allow: []
 # Servers and certificates that this host checks: log_store, vault, prometheus, alertmanager, certificates.
-# A first installation checks the nodes of the group vault and the primary log backend by default.
+# The role checks the nodes of the group vault and the primary log backend by default.
 host_detection_infrastructure: "{{ __host_detection_derived.settings.host_detection_infrastructure | default({}) }}"
 # More certificates to check. rotate_root_ca --check writes an inventory with the listeners of each host.
 host_detection_endpoints: []

@@ -53,7 +53,7 @@ groups:
       description: Host detection has found a change that an administrator or an intruder may have made. For details, run "custodes detect --last" on {{ $labels.instance }}.
       runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-finding.md
   - alert: HostDetectionBlind
-    expr: (host_detection_blind_spots or host_detection_blind) > (0)
+    expr: host_detection_blind_spots > (0)
     for: 15m
     keep_firing_for: 1m
     labels:

@@ -26,7 +26,7 @@ argument_specs:
         description: >-
           Servers and certificates that this host checks. The keys are C(log_store), C(vault), C(prometheus),
           C(alertmanager), C(certificates) and C(timeout) (in seconds).
-          A first installation checks the nodes of the group C(vault) and the primary log backend by default.
+          The role checks the nodes of the group C(vault) and the primary log backend by default.
         type: dict
         default: {}
       host_detection_endpoints:

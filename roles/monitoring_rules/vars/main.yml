@@ -46,11 +46,8 @@ __monitoring_rules_customized: >-
   {{ __monitoring_rules_all_rules | custodes.security_dr.monitoring_rules(monitoring_rules_components
   | difference(__monitoring_rules_external_components), monitoring_rules_name, monitoring_rules_jobs, monitoring_rules_labels,
   overrides=monitoring_rules_overrides, runbook_url=__monitoring_rules_runbook_url, expected_targets=monitoring_rules_expected_targets,
-  scrape_configs=__monitoring_rules_scrape_configs, installed=__monitoring_rules_installed, _plan=__monitoring_rules_plan,
+  scrape_configs=__monitoring_rules_scrape_configs, _plan=__monitoring_rules_plan,
   other_jobs=not monitoring_rules_install | bool or 'scrape_config_files' in monitoring_rules_config) }}
-__monitoring_rules_installed: >-
-  {{ __monitoring_rules_previous_files.files | default([]) | selectattr('path', 'in', __monitoring_rules_paths)
-  | map(attribute='content') | map('b64decode') | join }}
 # The scrape jobs that this role writes.
 __monitoring_rules_scrape_configs: >-
   {{ ((monitoring_rules_config.scrape_configs | default(__monitoring_rules_own_scrape_configs)) if monitoring_rules_install | bool

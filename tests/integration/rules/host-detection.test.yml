@@ -133,18 +133,6 @@ tests:
                 "custodes detect --last" on app-1.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-blind.md
 
-  - name: Each host has one alert, whichever names of the metric its agent exports
-    interval: 1m
-    input_series:
-      - {series: 'host_detection_blind{job="node", instance="earlier"}', values: 2x30}
-      - {series: 'host_detection_blind{job="node", instance="both"}', values: 2x30}
-      - {series: 'host_detection_blind_spots{job="node", instance="both"}', values: 2x30}
-      - {series: 'host_detection_blind{job="node", instance="healthy"}', values: 0x30}
-    promql_expr_test:
-      - eval_time: 20m
-        expr: count by (instance) (ALERTS{alertname="HostDetectionBlind", alertstate="firing"})
-        exp_samples: [{labels: '{instance="earlier"}', value: 1}, {labels: '{instance="both"}', value: 1}]
-
   - name: No webhook accepts the pending alerts
     interval: 1m
     input_series:

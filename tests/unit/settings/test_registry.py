@@ -37,7 +37,6 @@ NOT_VARIABLES = {
     "settings of a drill's parts": "host_detection_command host_detection_directory host_detection_objective",
     "settings of its monitoring part": "monitoring_labels monitoring_objective",
     "tables of nftables, and labels": "custodes_fence custodes_clients custodes_rule custodes_unparsed",
-    "earlier metrics": "host_detection_blind",
     "faults of a drill": "host_detection_fault monitoring_fault vault_servers",
 }
 

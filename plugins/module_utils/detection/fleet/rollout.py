@@ -16,7 +16,6 @@ from ...base.disk.files import explain, new_file, read_json, write_json
 from ...base.disk.paths import make_directory
 from ...base.errors import FileError
 from ...base.playbooks.patterns import name_exactly
-from ...base.renamed import REPORTS, with_earlier_keys
 from ...base.text import escape_line, join_names
 from ...base.untrusted import DataError, check_types
 from ...notify.events import SEVERITIES
@@ -194,7 +193,6 @@ def _write(directory: Path, hosts: Hosts, earlier: Hosts, unfinished: Iterable[s
         make_directory(directory)
     except OSError as error:
         raise FileError(f"Cannot create {directory}: {explain(error)}. Choose a directory that is writable.") from error
-    hosts = {host: with_earlier_keys(entry, REPORTS["detect"]) for host, entry in hosts.items()}
     updated = now.strftime("%Y-%m-%dT%H:%M:%SZ")
     write_json(directory / SUMMARY, {"version": SUMMARY_FORMAT, "updated": updated, "hosts": {**earlier, **hosts}})
     with new_file(directory / UNFINISHED) as file:

@@ -9,9 +9,9 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Optional
 
-from ...base.renamed import DETECTION_RULES
 from ...base.times import format_utc
 from ..rules import RULES, SEVERITIES, can_accept
+from ..state.earlier_state import RENAMED_RULES
 from .answers import FIXES, Accepted, Answer, Group, Sighting
 
 FORMAT = 1
@@ -83,7 +83,7 @@ def _describe_host(name: str, answer: Answer) -> dict[str, Any]:
 
 def _describe_finding(group: Group, by_host: Mapping[str, Sequence[Sighting]]) -> dict[str, Any]:
     change = group.shown
-    rule = RULES.get(DETECTION_RULES.get(change.rule, change.rule))
+    rule = RULES.get(RENAMED_RULES.get(change.rule, change.rule))
     if not group.is_open:
         advice = "Find out what caused it and what ended it. The evidence is in alerts.log on the host."
     else:

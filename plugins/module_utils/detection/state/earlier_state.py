@@ -10,9 +10,15 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
-from ...base.renamed import REPORTS
-
 NAME, ROOT_KEY = "memory.json", "memory"
+
+RENAMED_RULES = {
+    "heartbeat.silent": "heartbeat.missing",
+    "memory.damaged": "state.damaged",
+    "memory.full": "state.full",
+    "scan.blind": "scan.blind_spot",
+}
+"""Today's name of each rule that a stored finding can still have."""
 
 _FIELDS = {
     "episode": "episode_id",
@@ -21,7 +27,7 @@ _FIELDS = {
     "quiet": "is_one_shot",
 }
 _SCANNERS = {"memory": "scan_state", "standing": "files_without_baseline", "blind": "blind_spots"}
-_REPORT_KEYS = {**REPORTS["detect"], **REPORTS["watchdog"]}
+_REPORT_KEYS = {"blind": "blind_spots", "looked": "checked_at", "silent": "failure_seconds"}
 
 
 def convert(memory: Mapping[str, Any]) -> dict[str, Any]:

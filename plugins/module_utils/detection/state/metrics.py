@@ -9,7 +9,6 @@ from collections.abc import Mapping
 from typing import Any
 
 from ...base.host.textfile import Family, render_gauges
-from ...base.renamed import METRICS
 from ...base.times import to_unix_time
 from ..rules import SEVERITIES
 
@@ -57,12 +56,6 @@ def render(report: Mapping[str, Any], ended: float) -> str:
         ),
         *((f"delivery_{name}", text, [({}, delivery.get(name))]) for name, text in _DELIVERY.items()),
         ("agent_info", "Version of the agent.", [({"version": str(report.get("version"))}, 1)]),
-    ]
-    families += [
-        (earlier.removeprefix(PREFIX), f"Deprecated name of {successor}.", samples)
-        for name, _text, samples in families
-        for earlier, successor in METRICS.items()
-        if successor == PREFIX + name
     ]
     return render_gauges(PREFIX, families)
 

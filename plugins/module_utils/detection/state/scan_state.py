@@ -31,7 +31,6 @@ from ...base.disk.directories import open_directory
 from ...base.disk.files import Name, explain, is_refusal, new_file
 from ...base.disk.paths import open_for_reading, remove_file, split
 from ...base.errors import DetectionError, FileError
-from ...base.renamed import DETECTION_RULES, EVIDENCE, with_earlier_keys
 from ...base.times import format_utc
 from ...base.untrusted import load_json
 from ...notify.events import RULES_OF_ANY_USER
@@ -296,7 +295,7 @@ class ScanState:
                     findings[finding.fingerprint] = name, finding
         # Receivers know an open finding by its fingerprint, so it keeps an earlier rule name until it is resolved.
         for fingerprint, entry in self.open_findings.items():
-            if rule := DETECTION_RULES.get(entry.finding.rule):
+            if rule := earlier_state.RENAMED_RULES.get(entry.finding.rule):
                 successor = entry.finding._replace(rule=rule).fingerprint
                 if successor in findings:
                     name, finding = findings[successor] if successor in self.open_findings else findings.pop(successor)
@@ -387,7 +386,7 @@ def _rank(finding: Finding) -> int:
 def _build_event_fields(entry: OpenFinding) -> dict[str, Any]:
     finding = entry.finding
     # Another version may have had a rule that does not exist in this version.
-    rule = RULES.get(DETECTION_RULES.get(finding.rule, finding.rule))
+    rule = RULES.get(earlier_state.RENAMED_RULES.get(finding.rule, finding.rule))
     return {
         "fingerprint": finding.fingerprint,
         "rule": finding.rule,
@@ -395,7 +394,7 @@ def _build_event_fields(entry: OpenFinding) -> dict[str, Any]:
         "technique": rule.technique if rule else "",
         "subject": finding.subject,
         "summary": finding.summary,
-        "evidence": with_earlier_keys(finding.evidence, EVIDENCE),
+        "evidence": dict(finding.evidence),
         "advice": rule.advice if rule else "",
         "first_seen": format_utc(entry.first_seen),
         "last_seen": format_utc(entry.last_seen),

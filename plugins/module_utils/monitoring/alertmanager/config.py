@@ -21,7 +21,6 @@ from ...base.hiding.secret_values import clean_secret
 from ...base.playbooks.module_options import list_unknown
 from ...report.model import Fix, Note
 from ...report.risks import Risk
-from ..alerts.earlier_names import match_both_names
 from ..alerts.origin import COLLECTION_ALERTS
 from .api import API, OPSGENIE_ENDS
 from .own import (
@@ -212,9 +211,9 @@ def _build_inhibit_rules(own: Mapping[str, Any]) -> list[dict[str, Any]]:
     }
     rules = own.get("inhibit_rules", [])
     if not is_imported(own):
-        return [node_down, *(match_both_names(guard_inhibit_rule(rule)) for rule in rules)]
+        return [node_down, *map(guard_inhibit_rule, rules)]
     node_down["target_matchers"].append('component="vault"')
-    return [node_down, *(part for rule in rules for part in split_inhibit_rule(match_both_names(rule)))]
+    return [node_down, *(part for rule in rules for part in split_inhibit_rule(rule))]
 
 
 def _build_routes(options: Mapping[str, Any], own: Mapping[str, Any]) -> list[dict[str, Any]]:
@@ -222,7 +221,7 @@ def _build_routes(options: Mapping[str, Any], own: Mapping[str, Any]) -> list[di
     routes = [_build_heartbeat_route(name, options["receivers"][name]) for name in options["watchdog"]]
     if own_route and is_imported(own):
         return routes + _divide_alerts(options, own_route)
-    routes += [match_both_names(guard_route(own_route))] if own_route else []
+    routes += [guard_route(own_route)] if own_route else []
     # Discard the alerts that are not meant for people. Otherwise, the routes below would send them on.
     discarded = "|".join((*HEARTBEAT_ALERTS, INFO_INHIBITOR))
     routes.append({"matchers": [f'alertname=~"{discarded}"'], "receiver": NULL_RECEIVER})
@@ -242,7 +241,7 @@ def _divide_alerts(options: Mapping[str, Any], imported: Mapping[str, Any]) -> l
         routes.append({"matchers": ['alertname="Watchdog"', 'component="prometheus"'], "receiver": NULL_RECEIVER})
     # The tree must inherit Alertmanager's default, not the interval of the new root.
     interval = imported.get("group_interval") or "5m"
-    return [*routes, {**match_both_names(imported), "group_interval": interval}]
+    return [*routes, {**imported, "group_interval": interval}]
 
 
 def _build_severity_routes(options: Mapping[str, Any]) -> list[dict[str, Any]]:

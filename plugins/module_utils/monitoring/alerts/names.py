@@ -22,14 +22,14 @@ COMMON_NAMES = (
     "Watchdog"
 )
 DISTINCT_NAMES = (
-    "DrillFindingsOpen|DrillOverdue|HostDetectionBlind|HostDetectionBlindSpots|HostDetectionFailed|"
-    "HostDetectionFinding|HostDetectionMissing|HostDetectionRebaselined|HostDetectionSilent|"
-    "HostDetectionUndelivered|VaultAuditLogNotDelivered|VaultAuditLogNotRedundant|VaultAuditLogRaw|"
-    "VaultCanarySilent|VaultEscrowOutdated|VaultKitOutdated|VaultLogArchiveLagging|"
-    "VaultLogArchiveUntrusted|VaultPkiCrlExpiring|VaultPkiIssuerExpiring|VaultPkiNotSeen|"
-    "VaultRequestsFailing|VaultRestoreTestFailed|VaultRestoreTestStale|VaultSnapshotDestinationFailed|"
-    "VaultSnapshotFailed|VaultSnapshotMetricsMissing|VaultSnapshotShrinking|VaultSnapshotStale|"
-    "VaultStandbySiteLagging|VaultDiskTooSmall|VaultLeasesGrowing|VaultRestoreTestSlow"
+    "DrillFindingsOpen|DrillOverdue|HostDetectionBlind|HostDetectionFailed|HostDetectionFinding|"
+    "HostDetectionMissing|HostDetectionRebaselined|HostDetectionSilent|HostDetectionUndelivered|"
+    "VaultAuditLogNotDelivered|VaultAuditLogNotRedundant|VaultAuditLogRaw|VaultCanarySilent|"
+    "VaultEscrowOutdated|VaultKitOutdated|VaultLogArchiveLagging|VaultLogArchiveUntrusted|"
+    "VaultPkiCrlExpiring|VaultPkiIssuerExpiring|VaultPkiNotSeen|VaultRequestsFailing|"
+    "VaultRestoreTestFailed|VaultRestoreTestStale|VaultSnapshotDestinationFailed|VaultSnapshotFailed|"
+    "VaultSnapshotMetricsMissing|VaultSnapshotShrinking|VaultSnapshotStale|VaultStandbySiteLagging|"
+    "VaultDiskTooSmall|VaultLeasesGrowing|VaultRestoreTestSlow"
 )
 COMPONENTS = "alertmanager|certificates|fluent_bit|grafana|loki|prometheus|vault"
 LABELS = (

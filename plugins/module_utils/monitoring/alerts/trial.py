@@ -15,7 +15,6 @@ from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import Any
 
 from ...base.errors import AlertingError
-from ...base.renamed import ALERTS
 from ...report.model import Note, OpenPoint, Remark
 from ..prometheus.api import Prometheus
 from ..prometheus.coverage import quote_names
@@ -114,8 +113,7 @@ class Trial:
                     yield rule["labels"].get("component", group["name"].replace("-", "_")), rule
 
     def _is_new(self, rule: Rule) -> bool:
-        name = ALERTS.get(rule["alert"], rule["alert"])
-        installed = {severity for alert, severity in self._installed if ALERTS.get(alert, alert) == name}
+        installed = {severity for alert, severity in self._installed if alert == rule["alert"]}
         wanted = {one["labels"]["severity"] for one in list_rules(self._source) if one.get("alert") == rule["alert"]}
         # A changed severity does not make a rule new.
         return installed < wanted and rule["labels"]["severity"] not in installed

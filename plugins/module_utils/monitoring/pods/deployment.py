@@ -44,7 +44,7 @@ class Request:
     """The operator's input.
 
     Attributes:
-        customize: returns the rule groups for a source, a plan, and the keywords `installed` and `has_heartbeat`.
+        customize: returns the rule groups for a source, a plan, and the keyword `has_heartbeat`.
         write: writes objects to a file with a mode.
         confirm: returns whether the run may change the cluster.
     """
@@ -161,8 +161,7 @@ class Deployment:
         # The new scrapes can close a gap that an earlier plan had.
         self._outcome.remarks = []
         plan = choice.make_plan(self._earlier, self._installed, self._watch.ignored, self._outcome.remarks.append)
-        installed = " ".join(f"alert: {rule['alert']}" for rule in list_alerts(self._installed))
-        groups = request.customize(choice.extend_rules(), plan, installed=installed, has_heartbeat=choice.has_heartbeat)
+        groups = request.customize(choice.extend_rules(), plan, has_heartbeat=choice.has_heartbeat)
         revision = hashlib.sha256(json.dumps(groups, sort_keys=True).encode()).hexdigest()[:12]
         groups[0]["rules"].append({"record": _REVISION, "expr": "vector(1)", "labels": {"revision": revision}})
         rules = self._objects.build("PrometheusRule", RULES, spec={"groups": groups})

@@ -65,7 +65,7 @@ rules:
 
   # An agent exports one or both names of the metric.
   - alert: HostDetectionBlind
-    expr: (host_detection_blind_spots or host_detection_blind) > $threshold
+    expr: host_detection_blind_spots > $threshold
     for: 15m
     keep_firing_for: 1m
     labels: {severity: warning}
