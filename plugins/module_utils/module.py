@@ -31,7 +31,6 @@ from .base.hiding.secret_values import clean_secret, clean_secrets
 from .base.playbooks import options_pipe
 from .base.playbooks.file_names import escape_bytes, pack_names, restore_bytes
 from .base.playbooks.module_options import empty_items, empty_options, find_yaml_mistakes
-from .base.renamed import with_earlier_keys
 from .base.text import escape_message, escape_result
 from .net.addresses import normalize_address
 from .report.model import Remark
@@ -190,7 +189,6 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         argument_spec: the module's own options.
         login: whether the module has the options of AUTH_SPEC.
         vault: whether the module connects to Vault.
-        earlier_keys: the module's entry in `renamed.RESULTS`.
     """
 
     def __init__(
@@ -198,10 +196,8 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         argument_spec: Mapping[str, Any],
         login: bool = True,
         vault: bool = True,
-        earlier_keys: Mapping[str, str] | None = None,
         **kwargs: Any,
     ) -> None:
-        self._earlier_keys = earlier_keys or {}
         self.no_log_values: set[str]
         shared_spec = {**(CONNECTION_SPEC if vault else {}), **(AUTH_SPEC if login and vault else {})}
         self._is_inspected = False
@@ -288,7 +284,7 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
     def _prepare_result(self, values: Mapping[str, Any]) -> dict[str, Any]:
         if self._remarks:
             values = {**values, REMARKS: [remark.to_dict() for remark in self._remarks]}
-        result = with_earlier_keys(Redactor(self.params).result(values), self._earlier_keys)
+        result = Redactor(self.params).result(values)
         result["invocation"] = {"module_args": self._describe_options()}
         # Do not escape the secrets that vault_secret_info returns to a task with no_log: they must stay unchanged.
         keep = "values" if self.hides_output and self.params.get("values") else None
@@ -325,10 +321,6 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
     def consent(self) -> Consent:
         """The risks that the operator has accepted. For another risk, the action asks, and runs the module again."""
         return Consent(read={ACCEPT: self._accepted_risks}.get)
-
-    def warn_of_earlier_name(self, message: str) -> None:
-        """Report a deprecation. The sanity tests need `renamed.NEVER` as a literal."""
-        self.deprecate(message, date="9999-12-31", collection_name="custodes.security_dr")
 
     def need_hvac(self) -> None:
         """Fail if hvac is missing. A module calls this method if only some of its options need Vault."""
