@@ -46,7 +46,7 @@ def _read_node(task_vars: Mapping[str, Any], name: str, audit_files: Sequence[st
     # The value may refer to a default of the role vault_server, which only that role has.
     with suppress(LogsError):
         files.append(_read(variables, "vault_server_audit_file") or "")
-    access = Access(partial(_read, variables), partial(operator_path, task_vars))
+    access = Access(partial(_read, variables), partial(operator_path, variables=task_vars))
     hostname = observed.get("hostname") or inspected.get("hostname") or ""
     return Node(name, access, to_plain(hostname), to_plain(files))
 

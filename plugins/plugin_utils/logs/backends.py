@@ -29,7 +29,7 @@ Variables = Mapping[str, Any]
 def open_access(variables: Variables, templar: Templar, *, from_controller: bool = True) -> Access:
     """Return the access to the backends that the variables of a task describe."""
     read = partial(_read, variables, templar)
-    return Access(read, partial(operator_path, variables), from_controller=from_controller)
+    return Access(read, partial(operator_path, variables=variables), from_controller=from_controller)
 
 
 @as_lookup
@@ -61,7 +61,7 @@ def list_addresses(variables: Variables, templar: Templar) -> Json:
 def read_certificates(variables: Variables, templar: Templar) -> Json:
     """Return the content of each output's CA file that the controller has."""
     outputs = {alias: _read(variables, templar, f"fluent_bit_{alias}") for alias in ca_files.COPY_NAMES}
-    return _attempt(lambda: ca_files.read_certificates(outputs, partial(operator_path, variables)))
+    return _attempt(lambda: ca_files.read_certificates(outputs, partial(operator_path, variables=variables)))
 
 
 @as_lookup

@@ -38,7 +38,7 @@ class Alertmanagers(Simulation):
         has_arrived = any(marker in text for text in self._delivered)
         return {"arrived": has_arrived, "problem": "", "arrived_at": self.part.clock() + 3, "alert_id": "Q1"}
 
-    def _alert_acceptance(self, url, **_options):
+    def follow_alert(self, url, **_options):
         if url in self.mute:
             return {"failed": True, "msg": "No notification was sent."}
         return {"receivers": ["pager"]}
@@ -58,7 +58,7 @@ def test_each_alertmanager_has_its_own_verdict(mute, healthy, receiver):
 def test_a_silence_that_has_kept_the_alert_back_is_named():
     alertmanagers = Alertmanagers()
     alertmanagers.mute = {FIRST}
-    alertmanagers._alert_acceptance = lambda **_options: {"obstacle": "The silence s1 suppresses the alert."}
+    alertmanagers.follow_alert = lambda **_options: {"obstacle": "The silence s1 suppresses the alert."}
     assert "The silence s1" in alertmanagers.play()["failure_reason"]
 
 
