@@ -7,6 +7,13 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.observation import (
+    plan_recovery,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from integration.run_ansible import Ansible
 from lab.vault import VaultCluster
 
@@ -14,15 +21,7 @@ from lab.vault import VaultCluster
 def preflight_refusal(ansible: Ansible, cluster: VaultCluster, snapshot: Path) -> str:
     """Return the reasons why the preflight refuses to restore this snapshot, or the newest one in this directory."""
     found = ansible.one("vault_raft_snapshot_find", path=str(snapshot))
-    # Ansible repeats the warnings of every earlier module in this process, in a form that no option accepts.
-    found.pop("warnings", None)
-    found.pop("deprecations", None)
-    result = ansible.one(
-        "vault_recovery_preflight",
-        nodes=cluster.addresses,
-        ca_cert=str(cluster.ca_file),
-        snapshot=found,
-        directory=str(ansible.home),
-    )
-    assert result.get("error_type") == "RecoveryError", result
-    return str(result["msg"])
+    clients = [VaultClient(Connection(url, ca_cert=str(cluster.ca_file))) for url in cluster.addresses]
+    with pytest.raises(RecoveryError) as refusal:
+        plan_recovery(clients, ansible.home, None, found, "", {}, 0)
+    return str(refusal.value)

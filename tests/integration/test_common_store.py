@@ -23,7 +23,7 @@ def test_an_invalid_value_does_not_stop_a_failover(tmp_path, is_failover, expect
     options = {"directory": str(tmp_path)}
     if is_failover:
         options["failover"] = {"to": "b", "directory": str(tmp_path)}
-    task = {"custodes.security_dr.vault_recovery_step": {"options": options, "through": 1}}
+    task = {"custodes.security_dr._call": {"on_controller": "recovery.step.advance", "options": options, "through": 1}}
     output = run(tmp_path, {"vault_store": "ftp://backups/prod"}, [task])
     assert expected in output
     assert ("it needs hosts in the inventory groups" in output) == is_failover

@@ -15,8 +15,12 @@ from typing import Any
 from unittest import mock
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, QuorumError
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.node_tasks import read_peers
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.quorum.observation import check_quorum
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.quorum.steps import Step
-from integration.run_ansible import Ansible, task
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from lab import Lab
 from lab.playbook import Origin, Playbook, accessors, make_origin
 from lab.processes import wait_for
@@ -34,6 +38,14 @@ STEPS = [
 
 def kill():
     raise Killed
+
+
+def read_raft_data(directory: str, urls: Sequence[str]) -> dict[str, Any]:
+    """Return the answer of a host to the operation read_data."""
+    try:
+        return read_peers(directory, urls)
+    except FileError as error:
+        return {"msg": str(error)}
 
 
 @dataclass(frozen=True)
@@ -90,22 +102,20 @@ class QuorumLoss:
         return list(self.origin.cluster.directory.glob("*/recovery.lock"))
 
     def run_preflight(
-        self, ansible: Ansible, *lost: VaultNode, data: str = "", unreachable: Sequence[VaultNode] = (), **options: Any
+        self, *lost: VaultNode, data: str = "", unreachable: Sequence[VaultNode] = (), earlier_plan: Any = None
     ) -> dict[str, Any]:
-        """Run the modules of the preflight without the playbook, and return the result.
+        """Run the preflight without the playbook, and return the result.
 
         Args:
             lost: Nodes in vault_quorum_lost.
             data: Wrong data directory for the lost nodes, if any.
             unreachable: Nodes whose API and host are unreachable from the controller.
-            options: Further options of the module.
+            earlier_plan: The plan of an interrupted run.
         """
         cluster = self.origin.cluster
         directories = [data if data and node in lost else str(node.data) for node in cluster.nodes]
         urls = [node.address for node in cluster.nodes]
-        raft_results = ansible.run(
-            [task("vault_raft_peers_info", path=directory, urls=urls) for directory in directories]
-        )
+        raft_results = [read_raft_data(directory, urls) for directory in directories]
         nodes = [
             {
                 "name": name,
@@ -115,8 +125,12 @@ class QuorumLoss:
             }
             for name, node, raft_data in zip(self.names(*cluster.nodes), cluster.nodes, raft_results, strict=True)
         ]
-        module_args = {"nodes": nodes, "lost": self.names(*lost), "timeout": 2, "retries": 0, **options}
-        return ansible.one("vault_quorum_preflight", ca_cert=str(cluster.ca_file), **module_args)
+        connections = [Connection(node["url"], ca_cert=str(cluster.ca_file), timeout=2, retries=0) for node in nodes]
+        clients = list(map(VaultClient, connections))
+        try:
+            return check_quorum(clients, nodes, self.names(*lost), earlier_plan, False, False, False).to_dict()
+        except QuorumError as error:
+            return {"msg": str(error)}
 
     def assert_untouched(self, pid: int | None) -> None:
         """Check that the survivor was not restarted and its data was not copied."""
@@ -178,28 +192,28 @@ def test_nodes_that_return_after_the_preflight_are_not_stopped(kms_cluster: Quor
 
 
 def test_the_recovery_is_refused_unless_the_operator_names_exactly_the_lost_nodes(
-    kms_cluster: QuorumLoss, ansible: Ansible, tmp_path: Path
+    kms_cluster: QuorumLoss, tmp_path: Path
 ) -> None:
     loss, (first_lost, second_lost) = kms_cluster, kms_cluster.lost
     pid = loss.survivor.pid
     first_lost.stop()
     loss.origin.cluster.wait_active()
-    assert "The quorum is not lost: " in loss.run_preflight(ansible, first_lost)["msg"]
+    assert "The quorum is not lost: " in loss.run_preflight(first_lost)["msg"]
     # A node that hangs may still be running behind a broken network.
     second_lost.pause()
     wait_for("the survivor is not the leader", lambda: loss.survivor.health() != 200)
-    hang_message = loss.run_preflight(ansible, first_lost, second_lost)["msg"]
+    hang_message = loss.run_preflight(first_lost, second_lost)["msg"]
     assert (
         f"{loss.names(second_lost)[0]} is not responding to this controller, but may be alive: "
         f"{loss.origin.cluster.server.product} is running" in hang_message
     )
-    hang_message = loss.run_preflight(ansible, first_lost, second_lost, unreachable=[first_lost, second_lost])["msg"]
+    hang_message = loss.run_preflight(first_lost, second_lost, unreachable=[first_lost, second_lost])["msg"]
     assert f"may be alive: {loss.names(loss.survivor)[0]} can reach " in hang_message
     second_lost.kill()
-    no_data_message = loss.run_preflight(ansible, first_lost, second_lost, data="/nowhere")["msg"]
+    no_data_message = loss.run_preflight(first_lost, second_lost, data="/nowhere")["msg"]
     assert f"{loss.names(first_lost)[0]} is reachable, but its data was not found: Cannot read " in no_data_message
-    assert "In vault_quorum_lost: " + loss.names(first_lost)[0] in loss.run_preflight(ansible, first_lost)["msg"]
-    assert loss.run_preflight(ansible, first_lost, second_lost)["action"] == "recover"
+    assert "In vault_quorum_lost: " + loss.names(first_lost)[0] in loss.run_preflight(first_lost)["msg"]
+    assert loss.run_preflight(first_lost, second_lost)["action"] == "recover"
 
     refused = loss.recovery(tmp_path).run()
     assert refused.rc == 2, refused.output
@@ -250,10 +264,10 @@ def test_recover_after_the_loss_of_two_nodes_and_their_data(kms_cluster: QuorumL
     assert "Every node is serving requests. There is nothing to recover." in rerun.flat_output
 
 
-def test_a_sealed_majority_has_not_lost_the_quorum(shamir: QuorumLoss, ansible: Ansible) -> None:
+def test_a_sealed_majority_has_not_lost_the_quorum(shamir: QuorumLoss) -> None:
     cluster, lost = shamir.origin.cluster, shamir.lost[0]
     # Two nodes are running, but the controller reaches neither their API nor their hosts.
-    message = shamir.run_preflight(ansible, *shamir.lost, unreachable=shamir.lost)["msg"]
+    message = shamir.run_preflight(*shamir.lost, unreachable=shamir.lost)["msg"]
     for name in shamir.names(*shamir.lost):
         assert (
             f"{name} is not responding to this controller, but may be alive: {shamir.names(shamir.survivor)[0]} can"
@@ -265,10 +279,10 @@ def test_a_sealed_majority_has_not_lost_the_quorum(shamir: QuorumLoss, ansible: 
         node.stop()
         node.start()
     sealed_summary = ", ".join(f"{name} is sealed" for name in shamir.names(*sealed))
-    assert f"A majority of the 3 voters is alive ({sealed_summary})" in shamir.run_preflight(ansible, lost)["msg"]
+    assert f"A majority of the 3 voters is alive ({sealed_summary})" in shamir.run_preflight(lost)["msg"]
 
 
-def test_recovery_resumes_after_a_kill_at_every_step(shamir: QuorumLoss, ansible: Ansible, tmp_path: Path) -> None:
+def test_recovery_resumes_after_a_kill_at_every_step(shamir: QuorumLoss, tmp_path: Path) -> None:
     cluster = shamir.origin.cluster
     cluster.start()
     cluster.unseal_all(shamir.origin.keys[: shamir.origin.threshold])
@@ -284,7 +298,7 @@ def test_recovery_resumes_after_a_kill_at_every_step(shamir: QuorumLoss, ansible
     # Without this fact, a later run could write peers.json for a cluster that already works.
     assert journal["survivors_served"] is True
     earlier_plan = journal["quorum"]
-    message = shamir.run_preflight(ansible, shamir.lost[0], earlier_plan=earlier_plan)["msg"]
+    message = shamir.run_preflight(shamir.lost[0], earlier_plan=earlier_plan)["msg"]
     assert f"An earlier run started with vault_quorum_lost {', '.join(earlier_plan['lost'])}, but now it is " in message
     result = run.run()
     assert result.rc == 0, result.output

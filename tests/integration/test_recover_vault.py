@@ -18,6 +18,7 @@ from typing import Any
 import hvac
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.recovery_kit import write_kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.origin_query import query_nodes
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.progress import Restart
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.steps import Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
@@ -203,11 +204,11 @@ def test_recovers_all_secrets_of_a_lost_cluster(total: TotalLossRecovery) -> Non
     assert not list(total.origin.cluster.directory.glob("*/recovery.lock"))
 
 
-def test_every_node_reports_the_cluster_id_of_the_manifest(total: TotalLossRecovery, ansible: Ansible) -> None:
+def test_every_node_reports_the_cluster_id_of_the_manifest(total: TotalLossRecovery) -> None:
     """A recovery recognizes a live source cluster by this ID. See test_recover_vault_living.py."""
     cluster, manifest = total.origin.cluster, json.loads(Path(f"{total.origin.snapshot}.json").read_text())
-    result = ansible.one("vault_origin_info", urls=cluster.addresses, ca_certificates=cluster.ca_file.read_text())
-    assert [response["cluster_id"] for response in result["responses"]] == [manifest["cluster_id"]] * len(cluster.nodes)
+    responses = query_nodes(cluster.addresses, cluster.ca_file.read_text(), 3.0)
+    assert [response["cluster_id"] for response in responses] == [manifest["cluster_id"]] * len(cluster.nodes)
 
 
 def steps(total: TotalLossRecovery) -> list[str]:

@@ -346,13 +346,7 @@ def test_generates_and_revokes_root_tokens(ansible: Ansible, cluster: VaultClust
     for token in tokens:
         looked_up = cluster.leader().request("GET", "auth/token/lookup-self", token=token).json()
         assert looked_up["data"]["policies"] == ["root"]
-    revoked = ansible.run(
-        [*check_and_apply_twice("vault_token_revoke", token=tokens[0]), task("vault_token_revoke", token=tokens[1])],
-        **connection,
-    )
-    assert _changed(revoked) == [True, True, False, False, True]
-    for token in tokens:
-        assert cluster.leader().request("GET", "auth/token/lookup-self", token=token).status_code == 403
+        cluster.leader().request("POST", "auth/token/revoke-self", token=token)
     assert cluster.leader().request("GET", "sys/generate-root/attempt").json()["started"] is False
 
 

@@ -6,12 +6,16 @@
 from __future__ import annotations
 
 import json
+import os
 import re
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
 import pytest
 import yaml
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.pod_locks import lock_pods
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.statefulset import open_statefulset
 from integration.run_ansible import Ansible, task
 from lab import Lab
 from lab.binaries import OPENBAO, VAULT, Program, binary, identify
@@ -225,7 +229,8 @@ def test_replaces_the_data_of_running_pods_and_refuses_what_would_get_stuck(
     replace = {"vault_recovery_confirm": name, "vault_recovery_target_token": pods.root_token}
 
     holder = {"id": "0a1b2c3d", "user": "alice", "host": "laptop"}
-    assert ansible.run([task("vault_pods_lock", **site.connection, holder=holder)], env=site.env)[0]["changed"]
+    with mock.patch.dict(os.environ, site.env):
+        assert lock_pods(open_statefulset(site.connection["kubernetes"]), holder, "", writes=True)[0]["locked"]
     site.run("recover_vault", fails="started by alice on the controller laptop", **replace)
     assert pods.kubectl("get", "lease", "vault-recovery", "--output=jsonpath={.spec.holderIdentity}") == holder["id"]
     site.run("recover_vault", vault_recovery_force_unlock=holder["id"], **replace)

@@ -51,7 +51,7 @@ class QuorumRecovery(Recovery):
         return cls(change_settings(defaults, **settings), variables)
 
     def answer(self, operation, terminal, check):
-        """Do what the action vault_recovery_request does."""
+        """Do what recovery.requests.perform does."""
         name, options, host = operation["name"], operation["options"], self.variables[operation["host"]]
         path = Path(host["vault_quorum_data_path"])
         if operation["host"] in self.unreachable:

@@ -15,7 +15,7 @@ from pathlib import Path
 from unittest import mock
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import Code, CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.inspection import inspect_node
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.inspection import Inspection, inspect_node
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.origin_query import query_nodes
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.raft_data import (
     back_up_data,
@@ -169,7 +169,7 @@ class Recovery:
         return result
 
     def answer(self, operation, terminal, check):
-        """Do what the action vault_recovery_request does."""
+        """Do what recovery.requests.perform does."""
         name, options, host = operation["name"], operation["options"], self.variables[operation["host"]]
         try:
             if name in ("stop", "start"):
@@ -177,7 +177,9 @@ class Recovery:
                 return {"error": f"The command failed with status {status}"} if status else {}
             if name == "inspect":
                 own = {"lock_path": host["vault_recovery_lock_path"], "data_path": "/", "service": None}
-                return inspect_node({**options, **own}, lambda _command: (127, ""), terminal.report, not check)
+                return inspect_node(
+                    Inspection(**options, **own), lambda _command: (127, ""), terminal.report, not check
+                )
             if name == "check_backup":
                 return {"has_agent": False}
             if name == "query":

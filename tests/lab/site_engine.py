@@ -16,26 +16,28 @@ import os
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
+from functools import partial
 from pathlib import Path
 from types import SimpleNamespace
 from unittest import mock
 
 import yaml
 from ansible.parsing.vault import VaultLib, VaultSecret
-from ansible_collections.custodes.security_dr.plugins.action.internal import vault_recovery_step
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks import playbook_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery import procedures
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import opening
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.step import BaseStep
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.failover.steps import Step
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.options import parse_stores
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.files import read_kit
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery.options import read_settings
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery.step import add_common_store
+from unit.door.controller import build_task
 
 from .estate import SECRET
 from .playbook import Finished
 from .recovery import Killed
 from .recovery_settings import make_terminal
-from .site_hosts import Connection, RecoveryRequest, SiteRequest
+from .site_hosts import Connection, perform
 from .sites import KIT_PASSWORD
 
 KILLED = -9
@@ -119,16 +121,6 @@ class Failover:
         return finished, kills
 
 
-class _StepAction(vault_recovery_step.ActionModule):
-    """The action vault_recovery_step, in a play whose only variable is vault_store."""
-
-    def __init__(self, vault_store):
-        self._vault_store = vault_store
-
-    def _read_stores(self, name):
-        return parse_stores(self._vault_store or [], name)
-
-
 class _Run:
     def __init__(self, failover):
         self._failover, self._controller, self._lines = failover, failover.controller, []
@@ -144,7 +136,7 @@ class _Run:
         }
 
     def finish(self):
-        directory, perform = self._failover.directory, BaseStep.perform
+        directory, perform_step = self._failover.directory, BaseStep.perform
 
         def watch_step(step, context):
             try:
@@ -152,7 +144,7 @@ class _Run:
             except Killed:
                 context.cleanup.pop_all()
                 raise
-            perform(step, context)
+            perform_step(step, context)
 
         environment = self._controller.sites.playbook_env
         try:
@@ -167,8 +159,8 @@ class _Run:
 
     def _advance(self):
         failover, terminal = self._failover, make_terminal(self._say, confirm=self._confirm)
-        options = _StepAction(failover.vault_store)._add_common_store(self._options)
-        settings = vault_recovery_step.read_settings(options, self._controller.variables)
+        options = add_common_store(build_task({"vault_store": failover.vault_store or []}), self._options)
+        settings = read_settings(options, self._controller.variables)
         context = opening.start(settings, terminal, failover.check)
         result = procedures.advance(context, Step.FINISH.number)
         while not result["ended"]:
@@ -194,12 +186,15 @@ class _Run:
             "data_path": f"/opt/{controller.product}/data",
             "lock_path": "/run/vault-recovery.lock",
         }
-        if operation["name"] == "site":
-            action = SiteRequest(connection, check, operations=[operation], host=host, options=self._options)
+        variables = {**controller.variables, "inventory_hostname": operation["host"]}
+        call = partial(perform, connection, variables, check=check)
+        name, options = operation["name"], operation["options"]
+        if name == "site":
+            answer = call("recovery.site_requests.perform", operations=[operation], host=host, options=self._options)
+        elif name == "unlock":
+            answer = call("recovery.requests.unlock", lock_path=host["lock_path"], lock_id=options["id"])
         else:
-            host |= {"log_command": "", **operation["settings"]}
-            action = RecoveryRequest(connection, check, name=operation["name"], options=operation["options"], host=host)
-        answer = action.run(task_vars={**controller.variables, "inventory_hostname": operation["host"]})
+            answer = call("recovery.requests.perform", name=name, options=options, host=host | operation["settings"])
         return {"item": operation, **answer}
 
     def _say(self, line):

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Perform the operations of a failover on the real hosts, with the collection's actions and modules.
+"""Perform the operations of a failover on the real hosts, with the collection's own functions.
 
 Only Ansible's transport is simulated: one ssh session to site_worker.py replaces the upload of a module for each task.
 """
@@ -16,7 +16,7 @@ from pathlib import Path
 from types import SimpleNamespace
 
 from ansible.errors import AnsibleConnectionFailure
-from ansible_collections.custodes.security_dr.plugins.action.internal import vault_recovery_request, vault_site_request
+from unit.door.controller import build_task, run_task
 
 from .sites import MOUNTED_CODE
 
@@ -24,9 +24,11 @@ _WORKER = Path(__file__).with_name("site_worker.py").read_text()
 
 
 class Connection:
-    """The session with a host, which has these inventory variables. It has the methods that the actions call."""
+    """The session with a host, which has these inventory variables. It has the methods that a task calls."""
 
     _shell = SimpleNamespace(tmpdir="unused")
+    transport = "ssh"
+    become = None
 
     def __init__(self, variables):
         self._variables, self._ssh = variables, None
@@ -72,24 +74,9 @@ class Connection:
         return subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
 
 
-class _Transport:
-    """Takes the place of the methods with which an action reaches its host."""
-
-    def __init__(self, connection, check, **arguments):
-        self._connection, self._supports_check_mode = connection, True
-        self._task = SimpleNamespace(args=arguments, check_mode=check, async_val=0, delegate_to=None)
-
-    def _low_level_execute_command(self, command, **_options):
-        return self._connection.ask(command=command)
-
-    def _execute_module(self, name, options, **_options):
-        options = {**options, "_ansible_check_mode": self._task.check_mode}
-        return self._connection.ask(name=name.rpartition(".")[2], options=options)
-
-
-class SiteRequest(_Transport, vault_site_request.ActionModule):
-    """The action vault_site_request."""
-
-
-class RecoveryRequest(_Transport, vault_recovery_request.ActionModule):
-    """The action vault_recovery_request."""
+def perform(connection, variables, function, /, *, check, **arguments):
+    """Return the result of a function on the controller, whose task reaches its host through `connection`."""
+    task = build_task(variables, check_mode=check, connection=connection)
+    task.run_command = lambda command, **_options: connection.ask(command=command)
+    task.call = lambda name, options: connection.ask(name=name, options={**options, "_ansible_check_mode": check})
+    return run_task(task, function, **arguments)

@@ -1,13 +1,12 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Run modules of the collection and shell commands on a host, for site_hosts.py.
+"""Run host functions of the collection and shell commands on a host, for site_hosts.py.
 
-Each line of the input is a request in JSON, and gets one line as its answer. A module is imported once, and each call
+Each line of the input is a request in JSON, and gets one line as its answer. A function is imported once, and each call
 runs in a fork of this process.
 """
 
-import importlib
 import json
 import multiprocessing
 import os
@@ -16,17 +15,18 @@ import sys
 import tempfile
 
 from ansible.module_utils.testing import patch_module_args
+from ansible_collections.custodes.security_dr.plugins.module_utils.door import host
 
 
-def run_module(name, options):
-    module = importlib.import_module(f"ansible_collections.custodes.security_dr.plugins.modules.internal.{name}")
+def run_function(name, options):
+    function = host.load(name)
     with tempfile.TemporaryFile("w+") as output, tempfile.TemporaryFile("w+") as errors:
 
         def call():
             os.dup2(output.fileno(), 1)
             os.dup2(errors.fileno(), 2)
             with patch_module_args(options):
-                module.main()
+                host.run(function)
 
         process = multiprocessing.get_context("fork").Process(target=call)
         process.start()
@@ -44,5 +44,5 @@ def run_command(command):
 
 if __name__ == "__main__":
     for request in map(json.loads, sys.stdin):
-        run = run_command if "command" in request else run_module
+        run = run_command if "command" in request else run_function
         print(json.dumps(run(**request)), flush=True)

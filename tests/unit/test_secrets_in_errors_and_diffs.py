@@ -46,7 +46,6 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.drill.isolati
 from requests import Response
 from unit.closed_port import CLOSED
 from unit.modules.runner import Runner
-from unit.test_secrets_stay_hidden import run
 from unit.vault_api.fake import FakeVault, errors
 
 STORE = {"type": "s3", "bucket": "bkt", "region": "us-east-1", "access_key": "a", "secret_key": "b", "retries": 0}
@@ -151,7 +150,7 @@ def test_log_command_that_cannot_start_is_not_shown(
     command: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     (tmp_path / "empty").touch(0o700)
-    result = run("vault_server_log_info", capsys, command=command.format(tmp_path / "empty"))
+    result = Runner(capsys, "vault.recovery.node_tasks.read_log")(command=command.format(tmp_path / "empty"))
     assert result["failed"]
     assert "Sesame" not in str(result)
 

@@ -8,12 +8,9 @@ An unreachable node or a missing secret is a result, not a failure.
 
 from __future__ import annotations
 
-import json
-from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api import client
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.mounts import canaries
 from unit.modules.runner import Runner, for_vault
 from unit.vault_api.fake import OTHER, URL, Clock, FakeVault, down, errors, node, refused
@@ -205,51 +202,3 @@ class TestSecret:
     def test_does_not_wait_with_invalid_options(self, run: Runner, clock: Clock) -> None:
         assert run.fails(url="vault-1", wait_timeout=60)["error_type"] == "VaultConfigError"
         assert clock.slept == []
-
-
-class TestPreflight:
-    @pytest.fixture
-    def run(self, vault: FakeVault, capsys: Capture, tmp_path: Path) -> Runner:
-        for url in (URL, OTHER):
-            node(vault, url, 501)
-        snapshot = {"path": "/b/x.snap", "taken_at": "2026-11-24T02:00:00+00:00", "state_size": 2**20}
-        options = {"snapshot": snapshot, "directory": str(tmp_path), "nodes": [URL, OTHER]}
-        return for_vault(capsys, "vault_recovery_preflight", **options)
-
-    def result(self, checks: list[dict[str, str]]) -> str:
-        return next(check["result"] for check in checks if "free space" in check["name"])
-
-    @pytest.mark.parametrize("check", [True, False])
-    def test_plans_the_recovery(self, run: Runner, tmp_path: Path, check: bool) -> None:
-        result = run(check=check)
-        assert (result["changed"], result["action"], result["seal_type"]) == (False, "initialize", "shamir")
-        assert self.result(result["checks"]) == "not checked"
-
-    def test_unknown_free_space_is_not_an_error(self, run: Runner) -> None:
-        hosts: dict[str, Any] = {"hosts": ["vault-1", "vault-2"]}
-        assert self.result(run(**hosts, free_bytes=[2**30, -1])["checks"]) == "passed"
-        assert self.result(run(**hosts, free_bytes=[-1, -1])["checks"]) == "not checked"
-        assert "vault-2 has 0 MiB free" in run.fails(**hosts, free_bytes=[2**30, 0])["msg"]
-
-    def test_fails_for_a_cluster_in_use_without_confirmation(self, run: Runner, vault: FakeVault) -> None:
-        node(vault, URL, 200)
-        result = run.fails()
-        assert (result["error_type"], "name in vault_recovery_confirm" in result["msg"]) == ("RecoveryError", True)
-        assert run(confirm="prod")["action"] == "replace"
-
-    @pytest.mark.parametrize("check", [True, False])
-    def test_check_mode_keeps_old_keys(self, run: Runner, tmp_path: Path, check: bool) -> None:
-        (tmp_path / "init.json").write_text(json.dumps({"root_token": "hvs.t"}))
-        run(check=check)
-        assert (tmp_path / "init.json").exists() is check
-
-
-def test_postcheck_does_not_follow_a_leader_that_is_not_listed(
-    vault: FakeVault, capsys: Capture, clock: Clock, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    node(vault, URL, 429, leader=OTHER)
-    node(vault, OTHER)
-    monkeypatch.setattr(client, "time", clock)
-    run = for_vault(capsys, "vault_recovery_postcheck", token="hvs.t", started_at="2026-11-24T02:00:00Z")
-    assert "is the leader of its cluster" in run.fails(nodes=[URL])["msg"]
-    assert vault.tokens_at(OTHER) == set()

@@ -10,7 +10,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.operator import promote
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultError
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.operator import promote, revoke
 from unit.modules.runner import Runner, for_vault
 from unit.vault_api.fake import OTHER, SEAL, URL, Answer, FakeVault, RecordedRequest, errors, node, silent
 from unit.vault_api.shares import ROOT, SHARES, generating, sealed
@@ -173,17 +174,8 @@ class TestTokenRevoke:
             return Answer(403, errors("invalid token")) if revocations else Answer(200, {})
 
         vault.on("GET", "auth/token/lookup-self", call=respond).on("POST", "auth/token/revoke-self", call=respond)
-        run = for_vault(capsys, "vault_token_revoke", token="hvs.theToken")
-        assert [result["revoked"] for result in run.check_and_apply_twice()] == [True, True, False, False]
+        assert [revoke(vault.client(token="hvs.theToken")) for _ in range(2)] == [True, False]
         assert vault.tokens_at(URL) == {"hvs.theToken"}
-        assert "hvs.theToken" not in run.output
-
-    def test_does_not_revoke_the_token_of_the_environment(
-        self, vault: FakeVault, capsys: Capture, monkeypatch: pytest.MonkeyPatch
-    ) -> None:
-        monkeypatch.setenv("VAULT_TOKEN", "hvs.operator")
-        assert "token" in for_vault(capsys, "vault_token_revoke").fails()["msg"]
-        assert vault.seen == []
 
 
 class TestStepDown:
@@ -225,10 +217,11 @@ class TestPromote:
         node(vault, URL, 200)
         vault.clear("GET", self.STATE).on("GET", self.STATE, call=state).on("POST", self.PATH, call=remove_from_list)
 
-    def test_promotes_only_the_named_non_voters_once(self, vault, capsys):
+    def test_promotes_only_the_named_non_voters_once(self, vault):
         types = {"a": "voter", "b": "non-voter", "c": "non-voter"}
         self.simulate(vault, types)
-        for_vault(capsys, "vault_raft_promote", token="hvs.theToken", node_ids=["a", "b"]).check_and_apply_twice()
+        client = vault.client(token="hvs.theToken")
+        assert [promote(client, ["a", "b"], 30) for _ in range(2)] == [["b"], []]
         assert [request.json for request in vault.sent("POST", self.PATH)] == [{"server_id": "b"}]
 
     def test_repeats_a_promotion_that_the_server_has_accepted_and_lost(self, vault):
@@ -250,10 +243,10 @@ class TestPromote:
         vault.clear("GET", self.STATE).on("GET", self.STATE, errors("permission denied"), 403)
         assert promote(vault.client(token="hvs.theToken"), ["a", "b"], 0) == ["b"]
 
-    def test_fails_for_a_node_that_autopilot_does_not_list(self, vault, capsys):
+    def test_fails_for_a_node_that_autopilot_does_not_list(self, vault):
         self.simulate(vault, {"a": "voter"})
-        run = for_vault(capsys, "vault_raft_promote", token="hvs.theToken", node_ids=["typo"], wait_timeout=0)
-        assert "typo" in run.fails()["msg"]
+        with pytest.raises(VaultError, match="typo"):
+            promote(vault.client(token="hvs.theToken"), ["typo"], 0)
 
 
 class TestAuditFile:

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test the module vault_recovery_lock."""
+"""Test the lock on a node."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ BOB = {"id": "2", "user": "bob"}
 @pytest.fixture
 def run(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> Runner:
     path, data = str(tmp_path / "recovery.lock"), str(tmp_path / "opt" / "vault")
-    return Runner(capsys, "vault_recovery_lock", path=path, holder=ALICE, data_path=data)
+    return Runner(capsys, "vault.recovery.node_tasks.lock", path=path, holder=ALICE, data_path=data)
 
 
 def test_locks_a_node_for_one_holder(run: Runner, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

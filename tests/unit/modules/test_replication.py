@@ -8,6 +8,11 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.quorum.observation import check_quorum
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.observation import (
+    plan_recovery,
+)
 from unit.modules.runner import Runner
 from unit.vault_api.fake import URL, FakeVault, node
 
@@ -20,14 +25,10 @@ def test_secondary_is_refused_and_the_error_names_its_type(
 ) -> None:
     node(vault, URL, status, **{f"replication_{mode}_mode": "secondary"})
     store = {"type": "filesystem", "path": str(tmp_path)}
-    for module, options in {
-        "vault_recovery_preflight": {"nodes": [URL], "snapshot": {}, "directory": str(tmp_path)},
-        "vault_quorum_preflight": {"nodes": [{"name": "a", "url": URL}]},
-        "vault_snapshot_backup": {
-            "url": URL,
-            "token": "secret-token",
-            "destinations": [store],
-            "state_directory": str(tmp_path),
-        },
-    }.items():
-        assert f"is a {name} replication secondary" in Runner(capsys, module, **options).fails()["msg"]
+    reason = f"is a {name} replication secondary"
+    with pytest.raises(CustodesError, match=reason):
+        plan_recovery([vault.client()], tmp_path, None, {}, "", {}, 0)
+    with pytest.raises(CustodesError, match=reason):
+        check_quorum([vault.client()], [], [], None, False, False, False)
+    backup = Runner(capsys, "vault_snapshot_backup", url=URL, token="secret-token", state_directory=str(tmp_path))
+    assert reason in backup.fails(destinations=[store])["msg"]

@@ -114,9 +114,3 @@ def test_the_earlier_options_and_result_work(run, tmp_path, monkeypatch):
     assert result["judged"] is False
     assert settings(tmp_path / "f/custodes.conf") == ("/b", ["7000000000", "4000000000", "4000000000"])
     assert "primary.bound_bytes" in str(warnings)
-
-
-def test_disk_space_info_measures_the_nearest_directory(tmp_path, capsys):
-    result = Runner(capsys, "disk_space_info")(path=str(tmp_path / "not/yet"))
-    assert (result["changed"], result["path"]) == (False, str(tmp_path))
-    assert result["free_bytes"] > 0

@@ -210,22 +210,22 @@ def test_peers_json(data: Path) -> None:
 
 def test_raft_modules_write_peers_json_and_back_up_the_data(data: Path, capsys: pytest.CaptureFixture[str]) -> None:
     peers = [{"id": "q-1", "address": "10.0.0.1:8201"}]
-    Runner(capsys, "vault_raft_peers_json", path=str(data), peers=peers).check_and_apply_twice()
+    Runner(capsys, "vault.recovery.node_tasks.write_peers", path=str(data), peers=peers).check_and_apply_twice()
     assert json.loads((data / "raft" / "peers.json").read_text())[0]["non_voter"] is False
     non_voters = [{**peers[0], "non_voter": True}]
-    refusal = Runner(capsys, "vault_raft_peers_json", path=str(data), peers=non_voters).fails()
+    refusal = Runner(capsys, "vault.recovery.node_tasks.write_peers", path=str(data), peers=non_voters).fails()
     assert refusal["error_type"] == "QuorumError"
-    backup = Runner(capsys, "vault_raft_data_backup", path=str(data), timestamp="20261124T053000Z")
+    backup = Runner(capsys, "vault.recovery.node_tasks.back_up_data", path=str(data), timestamp="20261124T053000Z")
     backup.check_and_apply_twice()
     assert "The timestamp '../../etc' is invalid" in backup.fails(timestamp="../../etc")["msg"]
     backup.check_and_apply_twice(move=True)
-    info = Runner(capsys, "vault_raft_peers_info", path=str(data))()
+    info = Runner(capsys, "vault.recovery.node_tasks.read_peers", path=str(data))()
     assert (info["changed"], info["present"]) == (False, False)
 
 
 def test_data_is_deleted_only_after_vault_has_closed_it(data: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (data / "tls").mkdir()
-    absent = Runner(capsys, "vault_raft_data_absent", path=str(data), wait_timeout=0)
+    absent = Runner(capsys, "vault.recovery.node_tasks.remove_data", path=str(data), wait_timeout=0)
     with (data / "vault.db").open("rb") as file:
         fcntl.flock(file, fcntl.LOCK_EX)
         assert "Vault still has" in absent.fails()["msg"]

@@ -82,7 +82,7 @@ def test_locks_the_snapshot_store_if_no_node_is_a_host(tmp_path: Path) -> None:
     assert lock(make_holder("2"), store=store, force_unlock="1") == {"store": True}
     assert lock(make_holder("2"), store=store) == {"store": True}
     for identity in "23":
-        unlock_cluster(make_holder(identity), store, writes=True)
+        unlock_cluster(make_holder(identity), store)
     assert not list(tmp_path.iterdir())
 
 
@@ -97,11 +97,11 @@ def test_lock_in_the_store_expires(tmp_path: Path, monkeypatch: pytest.MonkeyPat
 
     # These credentials can write objects but cannot delete them.
     monkeypatch.setattr(FilesystemStore, "delete", refuse)
-    assert unlock_cluster(make_holder("2"), store, writes=True) == {}
+    assert unlock_cluster(make_holder("2"), store) == {}
     assert json.loads((tmp_path / "recovery-lock-2.snap.json").read_text()) == {}
     assert lock(make_holder("3"), store=store) == {"store": True}
     monkeypatch.setattr(FilesystemStore, "write_manifest", refuse)
-    assert "expires after 24 hours): AccessDenied" in unlock_cluster(make_holder("3"), store, writes=True)["problem"]
+    assert "expires after 24 hours): AccessDenied" in unlock_cluster(make_holder("3"), store)["problem"]
 
 
 def test_controllers_with_and_without_ssh_lock_each_other_out(tmp_path: Path) -> None:
@@ -110,7 +110,7 @@ def test_controllers_with_and_without_ssh_lock_each_other_out(tmp_path: Path) ->
         lock(make_holder("1"), *first, store=store)
         with pytest.raises(RecoveryError, match="another recovery of this cluster is in progress"):
             lock(make_holder("2"), *second, store=store)
-        unlock_cluster(make_holder("1"), store, writes=True)
+        unlock_cluster(make_holder("1"), store)
 
 
 @pytest.mark.parametrize("changed", [{"since": "x"}, {"since": "2999-01-01T00:00:00+00:00"}, {"nodes": 1}, {"id": "y"}])

@@ -21,18 +21,21 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbook
     Holder,
     LockHeldError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.custom_playbook import Recovery
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.journal import (
     INIT_FILE,
     JOURNAL_FILE,
     Journal,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.builder import RunResult
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.files import (
+    require_canary_step,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.record import (
     CANARY_STEP,
     FAILED,
     RECOVERED,
 )
+from unit.vault.recovery.recorder import Recorder
 
 NODES = ["https://vault-1:8200", "https://vault-2:8200"]
 START = datetime(2026, 11, 24, 3, 0, tzinfo=timezone.utc)
@@ -56,8 +59,8 @@ def directory(tmp_path: Path) -> Path:
 
 
 @pytest.fixture
-def recovery(directory: Path) -> Recovery:
-    return Recovery(directory, writes=True)
+def recovery(directory: Path) -> Recorder:
+    return Recorder(directory, writes=True)
 
 
 class TestJournal:
@@ -131,13 +134,13 @@ class TestJournal:
 
 
 class TestStart:
-    def test_creates_a_private_directory(self, recovery: Recovery, directory: Path) -> None:
+    def test_creates_a_private_directory(self, recovery: Recorder, directory: Path) -> None:
         result = recovery.start(NODES, START)
-        assert (result["changed"], result["resumed"], result["journal"]["runs"]) == (True, False, 1)
+        assert (result["resumed"], result["journal"]["runs"]) == (False, 1)
         assert directory.stat().st_mode & 0o777 == 0o700
         assert read_json(directory / JOURNAL_FILE) == result["journal"]
 
-    def test_continues_a_killed_run(self, recovery: Recovery) -> None:
+    def test_continues_a_killed_run(self, recovery: Recorder) -> None:
         recovery.start(NODES, START)
         recovery.step("Restore", {}, {"restore": "begun"}, time_at(5))
         result = recovery.start(NODES, time_at(60))
@@ -156,10 +159,10 @@ class TestStart:
     )
     @pytest.mark.parametrize("writes", [True, False])
     def test_only_a_journal_that_has_changed_no_node_expires(self, directory, hours, facts, resumed, writes):
-        Recovery(directory, writes=True).start(NODES, START)
-        Recovery(directory, writes=True).step("Restore", {}, facts, time_at(60))
+        Recorder(directory, writes=True).start(NODES, START)
+        Recorder(directory, writes=True).step("Restore", {}, facts, time_at(60))
         (directory / INIT_FILE).write_text("{}")
-        result = Recovery(directory, writes=writes).start(NODES, time_at(60 + hours * 3600))
+        result = Recorder(directory, writes=writes).start(NODES, time_at(60 + hours * 3600))
         assert (result["resumed"], facts.items() <= result["journal"].items()) == (resumed, resumed)
         archived_journal = directory / "journal-20261124T030000Z.json"
         assert archived_journal.exists() is (writes and not resumed)
@@ -170,7 +173,7 @@ class TestStart:
 
     @pytest.mark.parametrize("nodes", [["https://vault-9:8200"], [*NODES, "https://vault-9:8200"], NODES[::-1], []])
     def test_refuses_the_journal_of_another_cluster(
-        self, recovery: Recovery, directory: Path, nodes: list[str]
+        self, recovery: Recorder, directory: Path, nodes: list[str]
     ) -> None:
         recovery.start(NODES, START)
         recovery.step("Initialize", {}, {"temporary_cluster_id": "id-1"}, time_at(1))
@@ -179,7 +182,7 @@ class TestStart:
             recovery.start(nodes, time_at(60))
         assert (directory / JOURNAL_FILE).read_bytes() == before
 
-    def test_run_without_changes_does_not_block_another_recovery(self, recovery: Recovery, directory: Path) -> None:
+    def test_run_without_changes_does_not_block_another_recovery(self, recovery: Recorder, directory: Path) -> None:
         recovery.start(NODES, START)
         recovery.step("Preflight", {}, {"checks": []}, time_at(1))
         result = recovery.start(["https://vault-9:8200"], time_at(60))
@@ -187,7 +190,7 @@ class TestStart:
 
     @pytest.mark.parametrize("facts", [{"restore": "begun"}, {"safety_snapshot": "/x"}, {"temporary_cluster_id": "i"}])
     def test_continues_without_a_node_that_failed(
-        self, recovery: Recovery, directory: Path, facts: dict[str, str]
+        self, recovery: Recorder, directory: Path, facts: dict[str, str]
     ) -> None:
         recovery.start(NODES, START)
         recovery.step("x", {}, facts, time_at(1))
@@ -197,14 +200,14 @@ class TestStart:
         with pytest.raises(RecoveryError, match="You may leave out nodes that have failed since"):
             recovery.start(NODES, time_at(120))
 
-    def test_initialization_counts_as_a_change(self, recovery: Recovery, directory: Path) -> None:
+    def test_initialization_counts_as_a_change(self, recovery: Recorder, directory: Path) -> None:
         recovery.start(NODES, START)
         recovery.step("Begin to initialize", {}, {"initializing": True}, time_at(1))
         with pytest.raises(RecoveryError, match="unfinished recovery"):
             recovery.start(["https://vault-9:8200"], time_at(60))
 
     def test_refuses_a_simultaneous_recovery(
-        self, recovery: Recovery, directory: Path, monkeypatch: pytest.MonkeyPatch
+        self, recovery: Recorder, directory: Path, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         recovery.start(NODES, START)
         monkeypatch.setattr(lock, "current_holder", lambda: Holder(os.getpid(), "now", "controller", "alice"))
@@ -212,7 +215,7 @@ class TestStart:
             recovery.start(NODES, time_at(1))
         assert read_json(directory / JOURNAL_FILE)["runs"] == 1
 
-    def test_refuses_a_damaged_journal(self, recovery: Recovery, directory: Path) -> None:
+    def test_refuses_a_damaged_journal(self, recovery: Recorder, directory: Path) -> None:
         directory.mkdir(parents=True)
         (directory / JOURNAL_FILE).write_text("{")
         with pytest.raises(FileError, match="is damaged"):
@@ -221,16 +224,11 @@ class TestStart:
     def test_fails_if_the_directory_cannot_be_created(self, tmp_path: Path) -> None:
         (tmp_path / "file").touch()
         with pytest.raises(FileError, match=r"Cannot create .*Choose another directory"):
-            Recovery(tmp_path / "file" / "x", writes=True).start(NODES, START)
+            Recorder(tmp_path / "file" / "x", writes=True).start(NODES, START)
 
 
 class TestStep:
-    def test_requires_a_started_recovery(self, recovery: Recovery, directory: Path) -> None:
-        directory.mkdir(parents=True)
-        with pytest.raises(RecoveryError, match="run the module with state 'started' first"):
-            recovery.step("One", {}, {}, START)
-
-    def test_records_when_the_canaries_were_readable(self, recovery: Recovery) -> None:
+    def test_records_when_the_canaries_were_readable(self, recovery: Recorder) -> None:
         recovery.start(NODES, START)
         journal = recovery.step("Read", {}, {"secrets": [READABLE_CANARY, READABLE_CANARY]}, time_at(14))["journal"]
         assert journal["readable_at"] == time_at(14).isoformat(timespec="milliseconds")
@@ -248,18 +246,18 @@ class TestStep:
         assert journal["readable_at"] == time_at(seconds).isoformat(timespec="milliseconds")
 
     @pytest.mark.parametrize("secrets", [[], [READABLE_CANARY, UNREADABLE_CANARY]])
-    def test_records_no_time_if_a_canary_is_missing(self, recovery: Recovery, secrets: list[Any]) -> None:
+    def test_records_no_time_if_a_canary_is_missing(self, recovery: Recorder, secrets: list[Any]) -> None:
         recovery.start(NODES, START)
         assert recovery.step("Read", {}, {"secrets": secrets}, time_at(14))["journal"]["readable_at"] is None
 
     @pytest.mark.parametrize("secrets", [[], [READABLE_CANARY, UNREADABLE_CANARY]])
-    def test_readable_at_is_cleared_if_a_later_read_fails(self, recovery: Recovery, secrets: list[Any]) -> None:
+    def test_readable_at_is_cleared_if_a_later_read_fails(self, recovery: Recorder, secrets: list[Any]) -> None:
         recovery.start(NODES, START)
         recovery.step("Read", {}, {"secrets": [READABLE_CANARY]}, time_at(14))
         assert recovery.step("Other", {}, {"restore": "done"}, time_at(15))["journal"]["readable_at"] is not None
         assert recovery.step("Read", {}, {"secrets": secrets}, time_at(16))["journal"]["readable_at"] is None
 
-    def test_reports_a_full_disk(self, recovery: Recovery, monkeypatch: pytest.MonkeyPatch) -> None:
+    def test_reports_a_full_disk(self, recovery: Recorder, monkeypatch: pytest.MonkeyPatch) -> None:
         def raise_disk_full(_handle: int) -> None:
             raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
 
@@ -270,12 +268,12 @@ class TestStep:
 
 
 class TestEnd:
-    def start(self, recovery: Recovery, directory: Path) -> None:
+    def start(self, recovery: Recorder, directory: Path) -> None:
         recovery.start(NODES, START)
         (directory / INIT_FILE).write_text('{"root_token": "hvs.t"}')
         recovery.step(CANARY_STEP, {}, {"secrets": [READABLE_CANARY], "initializing": True}, time_at(14.25))
 
-    def test_success_writes_the_record_and_removes_the_journal(self, recovery: Recovery, directory: Path) -> None:
+    def test_success_writes_the_record_and_removes_the_journal(self, recovery: Recorder, directory: Path) -> None:
         self.start(recovery, directory)
         result = recovery.end(RunResult(RECOVERED, 900, versions={"ansible": "2.19"}), time_at(20))
         names = [f"recovery-20261124T030020Z.{kind}" for kind in ("json", "md", "html")]
@@ -287,32 +285,32 @@ class TestEnd:
         assert (record["status"], record["rto_seconds"], record["rto_met"]) == ("recovered", 14.25, True)
         assert (directory / names[1]).read_text().startswith("# Vault recovery of ")
 
-    def test_failure_keeps_journal_and_keys_for_the_next_run(self, recovery: Recovery, directory: Path) -> None:
+    def test_failure_keeps_journal_and_keys_for_the_next_run(self, recovery: Recorder, directory: Path) -> None:
         self.start(recovery, directory)
         result = recovery.end(RunResult(FAILED, 900, problem="The leader refused."), time_at(20))
         assert (result["record"]["status"], result["record"]["problem"]) == ("failed", "The leader refused.")
         assert {JOURNAL_FILE, INIT_FILE} <= {path.name for path in directory.iterdir()}
         assert recovery.start(NODES, time_at(60))["resumed"] is True
 
-    def test_refuses_success_if_the_canaries_were_not_read(self, recovery: Recovery, directory: Path) -> None:
+    def test_refuses_success_if_the_canaries_were_not_read(self, recovery: Recorder, directory: Path) -> None:
         """This happens with --start-at-task, --tags and --skip-tags."""
         self.start(recovery, directory)
         recovery.start(NODES, time_at(16))
         with pytest.raises(RecoveryError, match="this run did not read the canaries"):
-            recovery.end(RunResult(RECOVERED, 900), time_at(20), require_canaries=True)
+            require_canary_step(recovery.load(time_at(20)))
         assert {JOURNAL_FILE, INIT_FILE} <= {path.name for path in directory.iterdir()}
 
     def test_refuses_success_of_a_run_that_was_not_started(
-        self, recovery: Recovery, directory: Path, monkeypatch: pytest.MonkeyPatch
+        self, recovery: Recorder, directory: Path, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         self.start(recovery, directory)
         monkeypatch.setattr(lock, "current_holder", lambda: Holder(os.getpid(), "later", "controller", "root"))
         with pytest.raises(RecoveryError, match="--start-at-task"):
-            recovery.end(RunResult(RECOVERED, 900), time_at(20), require_canaries=True)
+            require_canary_step(recovery.load(time_at(20)))
 
     @pytest.mark.parametrize("status", [RECOVERED, FAILED])
     def test_releases_the_lock(
-        self, recovery: Recovery, directory: Path, monkeypatch: pytest.MonkeyPatch, status: str
+        self, recovery: Recorder, directory: Path, monkeypatch: pytest.MonkeyPatch, status: str
     ) -> None:
         self.start(recovery, directory)
         recovery.end(RunResult(status, 900), time_at(20))
@@ -322,7 +320,7 @@ class TestEnd:
 
 class TestCheckMode:
     def test_complete_recovery_writes_nothing(self, directory: Path) -> None:
-        recovery = Recovery(directory, writes=False)
+        recovery = Recorder(directory, writes=False)
         assert recovery.start(NODES, START)["journal"]["nodes"] == NODES
         recovery.step("One", {}, {"restore": "begun", "secrets": [READABLE_CANARY]}, time_at(1))
         for status in (FAILED, RECOVERED):
@@ -332,9 +330,9 @@ class TestCheckMode:
         assert not directory.exists()
 
     def test_does_not_change_the_journal_of_a_killed_run(self, directory: Path) -> None:
-        Recovery(directory, writes=True).start(NODES, START)
+        Recorder(directory, writes=True).start(NODES, START)
         before = {path.name: path.read_bytes() for path in directory.iterdir()}
-        recovery = Recovery(directory, writes=False)
+        recovery = Recorder(directory, writes=False)
         assert recovery.start(NODES, time_at(60))["resumed"] is True
         recovery.step("One", {}, {"restore": "begun"}, time_at(61))
         recovery.end(RunResult(RECOVERED, 900), time_at(62))

@@ -17,7 +17,6 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import read_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks import playbook_lock as lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.frame import MAX_LENGTH, printable
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery import custom_playbook as process
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.journal import (
     JOURNAL_FILE,
     Journal,
@@ -38,6 +37,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 from hypothesis import given
 from hypothesis import strategies as st
 from unit.vault.recovery.forms import html
+from unit.vault.recovery.recorder import Recorder
 
 START = datetime(2026, 11, 24, 3, 0, tzinfo=timezone.utc)
 NODES = [f"https://vault-{number}:8200" for number in (1, 2, 3)]
@@ -366,19 +366,19 @@ def test_truncates_long_values() -> None:
 
 class TestUnwritablePage:
     @pytest.fixture
-    def recovery(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> process.Recovery:
+    def recovery(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Recorder:
         monkeypatch.setattr(lock, "current_holder", lambda: lock.Holder(os.getpid(), "now", "controller", "root"))
-        recovery = process.Recovery(tmp_path, writes=True)
+        recovery = Recorder(tmp_path, writes=True)
         recovery.start(NODES, START)
         return recovery
 
-    def end(self, recovery: process.Recovery, status: str) -> dict[str, Any]:
+    def end(self, recovery: Recorder, status: str) -> dict[str, Any]:
         recovery.step(CANARY_STEP, {}, {}, START + timedelta(seconds=10))
         return recovery.end(RunResult(status, 900, problem="a\ud800b"), START + timedelta(seconds=20))
 
     @pytest.mark.parametrize("status", [RECOVERED, FAILED])
     def test_does_not_change_the_outcome(
-        self, recovery: process.Recovery, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, status: str
+        self, recovery: Recorder, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, status: str
     ) -> None:
         (tmp_path / "recovery-20261124T030020Z.html").mkdir()
         result = self.end(recovery, status)
@@ -391,7 +391,7 @@ class TestUnwritablePage:
         monkeypatch.setattr(lock, "current_holder", lambda: lock.Holder(os.getpid(), "now", "controller", "alice"))
         recovery.start(NODES, START + timedelta(seconds=60))
 
-    def test_template_error_is_reported(self, recovery: process.Recovery, monkeypatch: pytest.MonkeyPatch) -> None:
+    def test_template_error_is_reported(self, recovery: Recorder, monkeypatch: pytest.MonkeyPatch) -> None:
         def fail_to_render(_report: Any) -> str:
             raise ImportError("No module named 'jinja2'")
 
@@ -400,7 +400,7 @@ class TestUnwritablePage:
         assert "No module named 'jinja2'" in result["unwritten"][0]
         assert not result.get("failed")
 
-    def test_replaces_values_that_are_not_unicode(self, recovery: process.Recovery) -> None:
+    def test_replaces_values_that_are_not_unicode(self, recovery: Recorder) -> None:
         result = self.end(recovery, FAILED)
         assert [Path(name).suffix for name in result["record_files"]] == [".json", ".md", ".html"]
         assert "unwritten" not in result

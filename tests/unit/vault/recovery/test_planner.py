@@ -84,8 +84,7 @@ class TestNewNodes:
     def test_plans_the_initialization(self, vault: FakeVault, run: Any, clock: Clock, tmp_path: Path) -> None:
         simulate_fresh_nodes(vault)
         result = run()
-        assert (result["changed"], result["action"], result["seal_type"]) == (False, "initialize", "shamir")
-        assert result["init_file"] == str(tmp_path / INIT_FILE)
+        assert (result["action"], result["seal_type"]) == ("initialize", "shamir")
         assert clock.slept == []
         assert list(tmp_path.iterdir()) == []
 

@@ -3,11 +3,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Test what the terminal and the record show of a recovery. The hosts and the nodes are simulated."""
 
-from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.action.internal import vault_recovery_request
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common import end_steps as end
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.context import Node
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.quorum import vote_steps
@@ -21,6 +19,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     NeedsRestart,
     RestoreRun,
 )
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery import requests
+from unit.door.controller import build_task, run_task
 from unit.vault.recovery.forms import screen
 from unit.vault.recovery.test_report import make_record
 from unit.vault_api.fake import URL
@@ -28,14 +28,12 @@ from unit.vault_api.fake import URL
 
 @pytest.mark.parametrize("stream", ["msg", "module_stdout", "module_stderr"])
 def test_failed_operation_is_shown_with_its_host_and_cause(monkeypatch, stream):
-    args = {"name": "read_data", "host": {"log_command": "logs --token=Sesame1234"}}
-    task = SimpleNamespace(args=args, check_mode=False, async_val=0, delegate_to="vault-2")
-    connection = SimpleNamespace(_shell=SimpleNamespace(tmpdir=None))
-    plugin = vault_recovery_request.ActionModule(task, connection, *[None] * 4)
+    task = build_task(delegate_to="vault-2")
+    host = {"lock_path": "/lock", "log_command": "logs --token=Sesame1234"}
     result = {"failed": True, "changed": True, "msg": "No JSON", stream: "python3: not found\nSesame1234"}
-    monkeypatch.setattr(plugin, "_execute_module", Mock(return_value=result))
-    monkeypatch.setattr(vault_recovery_request, "run_state", run_state := Mock())
-    answer = plugin.run(task_vars={})
+    monkeypatch.setattr(task, "call", Mock(return_value=result))
+    monkeypatch.setattr(requests, "run_state", run_state := Mock())
+    answer = run_task(task, "recovery.requests.perform", name="read_data", host=host)
     (note,), place = run_state.report.call_args
     assert (answer["failed"], answer["changed"]) == (False, False)
     assert "python3: not found" in answer["error"]
@@ -94,9 +92,9 @@ def test_absent_nodes_are_named_once_with_the_number_of_voters(start, known, cou
     ],
 )
 def test_a_start_lifts_the_start_limit_of_its_unit(monkeypatch, command, reset):
-    plugin = vault_recovery_request.ActionModule(*[None] * 6)
-    monkeypatch.setattr(plugin, "run_hidden", run := Mock())
-    plugin.perform("start", {}, {"start_command": command}, {})
+    task = build_task()
+    monkeypatch.setattr(task, "run_command", run := Mock(return_value={"rc": 0}))
+    run_task(task, "recovery.requests.perform", name="start", host={"lock_path": "/lock", "start_command": command})
     prefix = f"systemctl reset-failed {reset} 2> /dev/null; " if reset else ""
     run.assert_called_once_with(prefix + command)
 

@@ -14,7 +14,6 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RecoveryError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks import playbook_lock as lock
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.custom_playbook import Recovery
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.journal import JOURNAL_FILE
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.builder import RunResult
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.record import (
@@ -22,6 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     FAILED,
     RECOVERED,
 )
+from unit.vault.recovery.recorder import Recorder
 
 START = datetime(2026, 11, 24, 3, 0, tzinfo=timezone.utc)
 NODES = ["https://vault-1:8200", "https://vault-2:8200"]
@@ -42,7 +42,7 @@ def directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 def complete_recovery(directory: Path) -> dict[str, Any]:
     """Run a complete recovery that takes 20 seconds, and return its result."""
-    recovery = Recovery(directory, writes=True)
+    recovery = Recorder(directory, writes=True)
     recovery.start(NODES, time_at(0))
     recovery.step("Choose the snapshot", {}, {"snapshot": SNAPSHOT, "initializing": True}, time_at(2))
     recovery.step(CANARY_STEP, {}, {"secrets": [READABLE_CANARY]}, time_at(12))
@@ -56,19 +56,19 @@ class TestRun:
         assert (record["rto_seconds"], record["rpo_seconds"], record["rto_met"]) == (12, 3600, True)
 
     def test_continues_after_a_failure(self, directory: Path) -> None:
-        recovery = Recovery(directory, writes=True)
+        recovery = Recorder(directory, writes=True)
         recovery.start(NODES, time_at(0))
         recovery.step("Begin the restore", {}, {"restore": "begun"}, time_at(5))
         failed = recovery.end(RunResult(FAILED, 900, problem="the leader went away"), time_at(9))
         assert (failed["record"]["status"], failed["record"]["problem"]) == ("failed", "the leader went away")
-        resumed = Recovery(directory, writes=True).start(NODES, time_at(60))
+        resumed = Recorder(directory, writes=True).start(NODES, time_at(60))
         assert resumed["resumed"] is True
         assert resumed["journal"]["restore"] == "begun"
         assert resumed["journal"]["runs"] == 2
 
     def test_recovery_time_includes_the_time_between_runs(self, directory: Path) -> None:
-        Recovery(directory, writes=True).start(NODES, time_at(0))
-        recovery = Recovery(directory, writes=True)
+        Recorder(directory, writes=True).start(NODES, time_at(0))
+        recovery = Recorder(directory, writes=True)
         recovery.start(NODES, time_at(100))
         recovery.step(CANARY_STEP, {}, {"secrets": [READABLE_CANARY]}, time_at(103))
         record = recovery.end(RunResult(RECOVERED, 900), time_at(104))["record"]
@@ -77,13 +77,13 @@ class TestRun:
 
 
 def test_lock_id_in_the_journal_cannot_be_a_path(directory: Path) -> None:
-    journal = Recovery(directory, writes=True).start(NODES, time_at(0))["journal"]
+    journal = Recorder(directory, writes=True).start(NODES, time_at(0))["journal"]
     (directory / JOURNAL_FILE).write_text(json.dumps({**journal, "lock_id": "./../../opt/vault/data"}))
     with pytest.raises(RecoveryError, match="not a valid lock ID"):
-        Recovery(directory, writes=True).start(NODES, time_at(1))
+        Recorder(directory, writes=True).start(NODES, time_at(1))
 
 
 def test_directory_below_a_shared_parent_is_refused(directory: Path) -> None:
     directory.parent.chmod(0o777)
     with pytest.raises(FileError, match="one of its parent directories"):
-        Recovery(directory, writes=True).start(NODES, time_at(0))
+        Recorder(directory, writes=True).start(NODES, time_at(0))
