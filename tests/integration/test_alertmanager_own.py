@@ -82,7 +82,7 @@ class Site:
 
     def configure(self, **options: Any) -> dict[str, Any]:
         arguments = {**self.options, "dest": str(self.server.config_file), "replace": True, **options}
-        return self.ansible.one("alertmanager_config", **arguments)
+        return self.ansible.one("_call", on_host="monitoring.alertmanager.setup.configure", **arguments)
 
     def hook(self, name: str, *paths: str) -> dict[str, Any]:
         return {"name": name, "webhook_configs": [{"url": f"{self.hooks.http}/{path}"} for path in paths or [name]]}
@@ -103,7 +103,9 @@ class Site:
         return {alert["labels"]["alertname"] for item in self.hooks.arrived(path) for alert in item.body["alerts"]}
 
     def test(self, **options: Any) -> dict[str, Any]:
-        return self.ansible.one("alertmanager_delivery_test", url=self.server.url, **options)
+        return self.ansible.one(
+            "_call", on_host="monitoring.alertmanager.tasks.verify_delivery", url=self.server.url, **options
+        )
 
 
 @pytest.fixture
@@ -224,13 +226,13 @@ def test_each_receiver_gets_its_own_result(site: Site) -> None:
     site.post("silences", {"matchers": matchers, "createdBy": "a", "comment": "a", **times})
     site.send({"alertname": "Watchdog"})
     wait_for("the heartbeats", lambda: all(map(site.hooks.arrived, ("beat", "snitch"))), 30)
-    assert "No alert was sent. Set 'confirm: true'" in site.test()["msg"]
+    assert "planned" in verdicts(site.test(check=True)).values()
     assert len(site.get("alerts")) == 1
     verify = [
         {"receiver": "page", "type": "webhook", "url": f"{site.hooks.http}/control/page"},
         {"receiver": "db: 'ä' team", "type": "webhook", "url": f"{site.hooks.http}/control/page"},
     ]
-    result = site.test(confirm=True, verify=verify, wait=0)
+    result = site.test(verify=verify, wait=0)
     assert result["failed"]
     found = verdicts(result)
     # A heartbeat during the test makes the result inconclusive.
@@ -255,7 +257,7 @@ def test_the_second_instance_of_a_cluster_is_tested_after_its_delay(start: Calla
     wait_for("the cluster", lambda: all((c["status"], len(c["peers"])) == ("ready", 2) for c in clusters()), 90)
     for site in sites:
         site.configure()
-        result = site.test(confirm=True, receivers=["page"])
+        result = site.test(receivers=["page"])
         assert verdicts(result) == {"page": "accepted", "beat": "skipped"}
         assert result["receivers"][0]["marker"] in json.dumps([item.body for item in site.hooks.arrived("page")])
 
@@ -295,32 +297,6 @@ def test_the_role_keeps_go_templates_and_the_playbook_asks(start: Callable[..., 
     assert site.hooks.arrived("chat")[0].body["attachments"][0]["text"] == "Hello chat"
 
 
-BLIND = ("HostDetectionBlind", "HostDetectionBlindSpots")
-
-
-@pytest.mark.parametrize("name", BLIND)
-def test_routes_and_inhibit_rules_match_both_names_of_an_alert(site: Site, name: str) -> None:
-    matching = {
-        "quoted": {"matchers": [f'alertname="{name}"']},
-        "list": {"matchers": [f"{{id!=none, alertname = {name}}}"]},
-        "regex": {"matchers": [f'alertname=~"Unused|{name}"']},
-        "match": {"match": {"alertname": name}},
-        "match_re": {"match_re": {"alertname": rf"^(\d|{name})$"}},
-    }
-    others = {"not": {"matchers": [f"alertname!={name}"]}, "label": {"matchers": [f"my_alertname={name}"]}}
-    routes = [{**matchers, "receiver": key, "continue": True} for key, matchers in (matching | others).items()]
-    own = {
-        "route": {"routes": routes},
-        "receivers": [{"name": route["receiver"]} for route in routes],
-        "inhibit_rules": [{"source_matchers": ["alertname=Other"], "target_match": {"alertname": name}}],
-    }
-    assert site.configure(config=own)["changed"]
-    site.send(*({"alertname": sent, "id": sent} for sent in (*BLIND, "Other")))
-    routed = {alert["labels"]["id"]: {item["name"] for item in alert["receivers"]} for alert in site.get("alerts")}
-    assert routed == {**{sent: set(matching) for sent in BLIND}, "Other": {"not"}}
-    wait_for("the inhibition", lambda: site.inhibited() == set(BLIND), 30)
-
-
 def test_imported_alerts_page_as_before(site):
     route = {"receiver": "pager", "group_by": ["alertname"]}
     rule = {"source_match": {"severity": "critical"}, "target_match": {"severity": "warning"}, "equal": ["cluster"]}
@@ -347,7 +323,9 @@ def test_an_alert_is_accepted_only_if_the_service_takes_it(site):
 
     def send(name, objective=1):
         options = {"labels": {"alertname": name}, "annotations": {}, "objective": objective}
-        return site.ansible.one("_alert_acceptance", url=site.server.url, **options)
+        return site.ansible.one(
+            "_call", on_host="monitoring.alertmanager.tasks.follow_alert", url=site.server.url, **options
+        )
 
     assert send("chat", 30)["receivers"] == ["chat"]
     assert "webhook has failed or is not accepted" in send("dead")["msg"]

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The module alertmanager_config and its role, with amtool and a real Alertmanager."""
+"""The role alertmanager_routes and its function, with amtool and a real Alertmanager."""
 
 from __future__ import annotations
 
@@ -37,6 +37,7 @@ from lab.receiver import Receiver
 
 ROLE = "alertmanager_routes"
 GROUP = grp.getgrgid(os.getgid()).gr_name
+CONFIGURE = "monitoring.alertmanager.setup.configure"
 ALL_RECEIVERS = {
     "hook": {
         "type": "webhook",
@@ -156,7 +157,7 @@ def ansible(ansible: Ansible) -> Ansible:
 
 def test_module_checks_installs_and_removes_the_configuration(site: Site, ansible: Ansible) -> None:
     pid = site.server.pid
-    check_run, install_run, *rerun = ansible.run(check_and_apply_twice("alertmanager_config", **site.options()))
+    check_run, install_run, *rerun = ansible.run(check_and_apply_twice("_call", on_host=CONFIGURE, **site.options()))
     assert [check_run["changed"], install_run["changed"], *(result["changed"] for result in rerun)] == [
         True,
         True,
@@ -169,8 +170,8 @@ def test_module_checks_installs_and_removes_the_configuration(site: Site, ansibl
     new = site.options(secrets={**SECRETS, "og": "secret-replaced"})
     rotated, removed, second_removal = ansible.run(
         [
-            task("alertmanager_config", **new),
-            *(task("alertmanager_config", **site.options(state="absent")) for _time in range(2)),
+            task("_call", on_host=CONFIGURE, **new),
+            *(task("_call", on_host=CONFIGURE, **site.options(state="absent")) for _time in range(2)),
         ]
     )
     assert rotated["changed_files"] == [str(site.secrets / "og")]
@@ -190,13 +191,13 @@ def test_errors_are_reported_and_change_nothing(site: Site, ansible: Ansible, tm
     other_path = str(tmp_path / "alertmanager.yml")
     results = ansible.run(
         [
-            task("alertmanager_config", **site.options(secrets=incomplete_secrets)),
-            task("alertmanager_config", **site.options(smtp=smtp)),
-            task("alertmanager_config", check=True, **site.options(smtp=smtp)),
-            task("alertmanager_config", **site.options(dest=other_path)),
-            task("alertmanager_config", **site.options(amtool="/nowhere/amtool")),
-            task("alertmanager_config", **site.options(receivers=no_ca)),
-            task("alertmanager_config", **site.options(url=f"http://127.0.0.1:{free_port()}")),
+            task("_call", on_host=CONFIGURE, **site.options(secrets=incomplete_secrets)),
+            task("_call", on_host=CONFIGURE, **site.options(smtp=smtp)),
+            task("_call", on_host=CONFIGURE, check=True, **site.options(smtp=smtp)),
+            task("_call", on_host=CONFIGURE, **site.options(dest=other_path)),
+            task("_call", on_host=CONFIGURE, **site.options(amtool="/nowhere/amtool")),
+            task("_call", on_host=CONFIGURE, **site.options(receivers=no_ca)),
+            task("_call", on_host=CONFIGURE, **site.options(url=f"http://127.0.0.1:{free_port()}")),
         ]
     )
     messages = [result["msg"] for result in results]
@@ -221,7 +222,9 @@ def test_removal_checks_the_relative_templates_of_the_previous_configuration(ans
     original.chmod(0o644)
     (tmp_path / "broken.tmpl").write_text('{{ define "x" }')
     program = str(debian_program(PACKAGE, "amtool"))
-    removal = task("alertmanager_config", state="absent", dest=str(dest), group=GROUP, amtool=program, reload=False)
+    removal = task(
+        "_call", on_host=CONFIGURE, state="absent", dest=str(dest), group=GROUP, amtool=program, reload=False
+    )
     (result,) = ansible.run([removal])
     assert f"amtool rejects {original}" in result.get("msg", "")
     assert dest.read_bytes() == serialize_config({})
@@ -231,8 +234,8 @@ def test_missing_alertmanager_allows_removal_but_fails_installation_with_advice(
     options = {**OPTIONS, "secrets": SECRETS, "dest": "/nowhere/alertmanager.yml"}
     removed, install_run = ansible.run(
         [
-            task("alertmanager_config", state="absent", **options),
-            task("alertmanager_config", check=True, **options),
+            task("_call", on_host=CONFIGURE, state="absent", **options),
+            task("_call", on_host=CONFIGURE, check=True, **options),
         ]
     )
     assert (removed.get("msg", ""), removed["changed_files"]) == ("", [])
@@ -240,10 +243,10 @@ def test_missing_alertmanager_allows_removal_but_fails_installation_with_advice(
 
 
 def test_next_run_reloads_after_an_interrupted_run(site: Site, ansible: Ansible) -> None:
-    ansible.run([task("alertmanager_config", **site.options(reload=False))])
+    ansible.run([task("_call", on_host=CONFIGURE, **site.options(reload=False))])
     assert not site.uses(site.dest.read_bytes())
     check_run, install_run, rerun = ansible.run(
-        [task("alertmanager_config", check=check, **site.options()) for check in (True, False, False)]
+        [task("_call", on_host=CONFIGURE, check=check, **site.options()) for check in (True, False, False)]
     )
     assert [(result["changed"], result["reloaded"]) for result in (check_run, install_run, rerun)] == [
         (True, True),
@@ -369,7 +372,8 @@ def test_critical_alerts_take_the_second_path_when_the_first_fails(tmp_path: Pat
             (install_run,) = ansible.run(
                 [
                     task(
-                        "alertmanager_config",
+                        "_call",
+                        on_host=CONFIGURE,
                         **site.options(
                             receivers={
                                 "first": {"type": "webhook", "url": f"{receiver.http}/first"},

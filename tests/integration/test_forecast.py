@@ -35,16 +35,15 @@ RULES = [
     {"alert": "LokiLost", "expr": 'up{job="loki"} == 0'},
 ]
 ACTION = """
-from functools import partial
-from ansible.plugins.action import ActionBase
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import monitoring_input
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.door.task import Task
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring import settings
 
-class ActionModule(ActionBase):
+class ActionModule(Task):
     def run(self, tmp=None, task_vars=None):
-        execute = partial(self._execute_module, task_vars=task_vars)
+        self.variables = task_vars
         return {
-            "host": monitoring_input.choose_forecast_host(self._templar, task_vars),
-            "forecast": monitoring_input.read_forecast(execute, self._templar, task_vars, True),
+            "host": settings.choose_forecast_host(self.templar, task_vars),
+            "forecast": settings.read_forecast(self, predicts=True),
         }
 """
 

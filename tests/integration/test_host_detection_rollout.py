@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test the roll-out of host detection in batches. An action plugin simulates the only task that runs on a host."""
+"""Test the roll-out of host detection in batches. The functions that call a host are simulated."""
 
 from __future__ import annotations
 
@@ -12,35 +12,35 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 import pytest
-from lab.fleet import COLLECTION, replace_host_action
+from lab.fleet import COLLECTION, replace_host_calls
 from lab.playbook import Playbook
 
-SIMULATED_ACTION = """\
-from ansible.errors import AnsibleConnectionFailure
-from ansible.plugins.action import ActionBase
+SIMULATED_CALLS = """
+@on_controller
+def check(task, request: Flat[Request]):
+    outcome = task.variables.get("outcome", "good")
+    if outcome == "off":
+        raise AnsibleConnectionFailure("Connection timed out")
+    if outcome == "sudo":
+        return {"failed": True, "msg": "Missing sudo password"}
+    return {"needs_change": True, "was_failing": outcome == "failing"}
 
-class ActionModule(ActionBase):
-    TRANSFERS_FILES = False
 
-    def run(self, tmp=None, task_vars=None):
-        args = self._task.args.get("request")
-        outcome = task_vars.get("outcome", "good")
-        if self._task.args["step"] == "check" and outcome != "off":
-            if outcome == "sudo":
-                return {"failed": True, "msg": "Missing sudo password"}
-            return {"needs_change": True, "was_failing": outcome == "failing"}
-        if outcome in ("off", "unreachable"):
-            raise AnsibleConnectionFailure("Connection timed out")
-        if outcome in ("failed", "failing"):
-            return {"failed": True, "msg": "The first run failed: no room\\nEnd of the journal: x"}
-        assert "OnCalendar=*:0/5" in args["units"]["custodes-detection.timer"]
-        assert args["config"]["reminder_hours"] == 24 and args["config"]["accept_package_changes"] is True
-        assert "interpreter" not in args
-        return {
-            "changed": not self._task.check_mode, "version": "0.2.0", "baseline": {"state": "written"},
-            "blind_spots": [],
-            "counts": {"critical": 0, "high": 1, "medium": 0, "low": 0, "info": 1}, "findings": [],
-        }
+@on_controller
+def install(task, request: Flat[Request]):
+    outcome = task.variables.get("outcome", "good")
+    if outcome in ("off", "unreachable"):
+        raise AnsibleConnectionFailure("Connection timed out")
+    if outcome in ("failed", "failing"):
+        return {"failed": True, "msg": "The first run failed: no room\\nEnd of the journal: x"}
+    assert "OnCalendar=*:0/5" in request.units["custodes-detection.timer"]
+    assert request.config["reminder_hours"] == 24 and request.config["accept_package_changes"] is True
+    assert "interpreter" not in request.to_arguments()
+    return {
+        "changed": not task.check_mode, "version": "0.2.0", "baseline": {"state": "written"},
+        "blind_spots": [],
+        "counts": {"critical": 0, "high": 1, "medium": 0, "low": 0, "info": 1}, "findings": [],
+    }
 """
 
 
@@ -55,9 +55,9 @@ class Rollout(NamedTuple):
 
 @pytest.fixture(scope="module")
 def collections(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """Return a path with a copy of the collection, in which an action plugin replaces the task on a host."""
+    """Return a path with a copy of the collection, in which the calls of a host are simulated."""
     directory = tmp_path_factory.mktemp("collections")
-    replace_host_action(directory, SIMULATED_ACTION)
+    replace_host_calls(directory, SIMULATED_CALLS)
     return directory
 
 

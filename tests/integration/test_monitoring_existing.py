@@ -23,8 +23,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.al
     load_declarations,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import api as client
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.plan import make_plan
-from ansible_collections.custodes.security_dr.plugins.modules.internal._monitoring_plan import SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.plan import Request, make_plan
 from lab.alertmanager import Alertmanager
 from lab.debian import debian_program
 from lab.exporter import Exporter
@@ -106,9 +105,8 @@ def stack(tmp_path_factory):
 
 def plan(stack, report=print, changes=None, **options):
     server = client.Prometheus(client.Http(stack.prometheus.url), stack.prometheus.url)
-    defaults = {name: option.get("default") for name, option in SPEC.items()}
-    defaults["rules"] = monitoring_rules(load_declarations(), [], "", _for_trial=True, **changes or {})
-    return STANDARD | make_plan(server, {**defaults, "check_mode": False, **options}, None, report)
+    rules = monitoring_rules(load_declarations(), [], "", _for_trial=True, **changes or {})
+    return STANDARD | make_plan(server, Request(rules, **options), None, report)
 
 
 def list_alerts(planned, **options):

@@ -11,7 +11,6 @@ import stat
 import subprocess
 import sys
 from collections.abc import Iterator
-from contextlib import ExitStack
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
@@ -23,15 +22,10 @@ import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.config import GROUP_WAIT
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts import budget
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.targets import EXPECTED
-from lab.alertmanager import Alertmanager
 from lab.cases import refusals
 from lab.debian import debian_program
-from lab.exporter import Exporter
 from lab.playbook import Finished, Playbook
-from lab.processes import wait_for
 from lab.prometheus import Prometheus
-from lab.receiver import Receiver
-from tools.checkout import ROOT
 from unit.local_attacker import start_attacker
 
 find_promtool = partial(debian_program, "prometheus", "promtool")
@@ -398,79 +392,3 @@ def test_the_time_budget_uses_the_configured_intervals(rendered: Path) -> None:
     assert set(GROUP_WAIT.values()) == {f"{budget.GROUP_WAIT}s"}
     expected = {rule["labels"]["job"]: rule["expr"] for rule in group["rules"] if rule.get("record") == EXPECTED}
     assert (expected["prometheus"], expected["node"]) == ("vector(2)", "vector(0)")
-
-
-@pytest.mark.extra
-@pytest.mark.parametrize(
-    ("release", "name"),
-    [("fec4a4d", "HostDetectionBlind"), ("38bdca7f", "HostDetectionBlindSpots")],
-)
-def test_routes_and_silences_survive_an_upgrade(site: Site, tmp_path: Path, release: str, name: str) -> None:
-    """Upgrade the rule file that the role of a release wrote. The collection does not manage this Alertmanager."""
-    rules = tmp_path / "rules"
-    rules.mkdir()
-    sample = ROOT / "tests" / "released" / release / "alert_rules" / "host-detection.yml.txt"
-    (rules / "host-detection.yml").write_text(sample.read_text())
-    metrics: list[str] = []
-    with Receiver() as hooks, Exporter(lambda _path: "".join(metrics)) as exporter, ExitStack() as servers:
-        route = {"receiver": "rest", "group_by": ["..."], "group_wait": "0s"}
-        config = {
-            "route": {**route, "routes": [{"matchers": [f"alertname={name}"], "receiver": "named"}]},
-            "receivers": [
-                {"name": key, "webhook_configs": [{"url": f"{hooks.http}/{key}"}]} for key in ("named", "rest")
-            ],
-        }
-        alertmanager, prometheus = Alertmanager(tmp_path / "am", "", config), Prometheus(tmp_path / "prometheus")
-        jobs = {"hosts": {"honor_labels": True, "static_configs": [{"targets": [exporter.address]}]}}
-        prometheus.configure(
-            jobs, [rules / "*.yml"], [alertmanager.address], scrape_interval="1s", evaluation_interval="1s"
-        )
-        for server in (alertmanager, prometheus):
-            servers.callback(server.kill)
-            server.start()
-        matchers = [
-            {"name": key, "value": value, "isRegex": False}
-            for key, value in (("alertname", name), ("instance", "silenced"))
-        ]
-        silence = {
-            "startsAt": "2020-01-01T00:00:00Z",
-            "endsAt": "2200-01-01T00:00:00Z",
-            "createdBy": "a",
-            "comment": "a",
-        }
-        api = f"{alertmanager.url}/api/v2"
-        requests.post(f"{api}/silences", json={**silence, "matchers": matchers}, timeout=30).raise_for_status()
-        result = site.converge(
-            monitoring_rules_directory=str(rules),
-            monitoring_rules_url=prometheus.url,
-            monitoring_rules_components=["host_detection"],
-        )
-        assert result.rc == 0, result.output
-        # An override would select the name, so shorten the 15 minutes in the file.
-        content = yaml.safe_load((rules / "host-detection.yml").read_text())
-        assert content != yaml.safe_load(sample.read_text())
-        for rule in content["groups"][0]["rules"]:
-            rule["for"] = "0s"
-        (rules / "host-detection.yml").write_text(json.dumps(content))
-        requests.post(f"{prometheus.url}/-/reload", timeout=30).raise_for_status()
-        # After a reload, Prometheus drops alerts until it has discovered Alertmanager again.
-        discovery = f"{prometheus.url}/api/v1/alertmanagers"
-        wait_for("the discovery", lambda: requests.get(discovery, timeout=30).json()["data"]["activeAlertmanagers"])
-        # Simulate two hosts that export both names of the metric.
-        metrics += [
-            f'host_detection_{metric}{{instance="{instance}"}} 1\n'
-            for metric in ("blind", "blind_spots")
-            for instance in ("silenced", "routed")
-        ]
-
-        def read_states() -> list[tuple[str, str, str]]:
-            found = requests.get(f"{api}/alerts", params={"filter": 'alertname=~".*Blind.*"'}, timeout=30).json()
-            return sorted(
-                (one["labels"]["instance"], one["status"]["state"], one["receivers"][0]["name"]) for one in found
-            )
-
-        wait_for("the notification", lambda: hooks.arrived("named") and len(read_states()) >= 2, 60)
-        assert read_states() == [("routed", "active", "named"), ("silenced", "suppressed", "named")]
-        assert [alert["labels"]["instance"] for item in hooks.arrived("named") for alert in item.body["alerts"]] == [
-            "routed"
-        ]

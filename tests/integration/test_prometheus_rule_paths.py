@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Check with a real Prometheus that prometheus_reload judges the loaded rules, and not the spelling of their path.
+"""Check with a real Prometheus that the reload judges the loaded rules, and not the spelling of their path.
 
 A mount namespace with a bind mount simulates a container.
 """
@@ -17,7 +17,6 @@ from typing import Any
 import pytest
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import rule_files
-from lab.processes import wait_for
 from lab.prometheus import Prometheus
 from unit.modules.runner import Runner
 
@@ -68,7 +67,7 @@ def start(tmp_path: Path) -> Iterator[Start]:
 
 @pytest.fixture
 def reload(capsys: pytest.CaptureFixture[str], rules: Path) -> Runner:
-    return Runner(capsys, "prometheus_reload", method="http", rules=[str(rules)], timeout=1)
+    return Runner(capsys, "monitoring.prometheus.tasks.reload", method="http", rules=[str(rules)], timeout=1)
 
 
 @pytest.mark.parametrize(
@@ -137,20 +136,6 @@ def test_removed_file_is_unloaded_and_a_namesake_stays(start: Start, reload: Run
     rules.unlink()
     reload.check_and_apply_twice(url=server.url)
     assert {group["file"] for group in server.rules()} == {f"{foreign}/a.yml"}
-
-
-def test_targets_without_a_cluster_label_are_refused(start: Start, reload: Runner, rules: Path) -> None:
-    labels = [{"cluster": "a"}, {"namespace": "b"}, {"cluster": ""}, {}]
-    targets = [{"targets": [f"127.0.0.1:{port}"], "labels": item} for port, item in enumerate(labels, 1)]
-    jobs = {"vault": {"static_configs": targets}, "good": {"static_configs": targets[:2]}, "node": ["127.0.0.1:5"]}
-    server = start("rules/*.yml", jobs=jobs)
-    reload.options["url"] = server.url
-    wait_for("the targets are active", lambda: reload(check=True, cluster_jobs=["vault"]).get("failed"))
-    assert not reload(cluster_jobs=["good", "absent"]).get("failed")
-    write_rules(rules, alert="C")
-    message = reload.fails(cluster_jobs=["vault", "good"])["msg"]
-    assert "label: 127.0.0.1:3 (job vault), 127.0.0.1:4 (job vault). " in message
-    assert "C" not in [rule["name"] for group in server.rules() for rule in group["rules"]]
 
 
 def test_a_server_without_the_lifecycle_api_is_refused_in_check_mode(reload: Runner, tmp_path: Path) -> None:

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Simulated hosts for the playbooks of host detection. An action replaces the only task that runs on a host."""
+"""Simulated hosts for the playbooks of host detection. They replace the functions that call a host."""
 
 from __future__ import annotations
 
@@ -10,10 +10,10 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 COLLECTION = "ansible_collections/custodes/security_dr"
+_CALLS = Path("plugins/plugin_utils/detection/hosts.py")
 
 _ANSWERS = """
-import json, time
-from ansible.plugins.action import ActionBase
+import json
 
 
 def finding(rule, subject, content, now):
@@ -24,44 +24,37 @@ def finding(rule, subject, content, now):
     }
 
 
-class ActionModule(ActionBase):
-    def run(self, tmp=None, task_vars=None):
-        number, now = task_vars["number"], time.time()
-        if number % 100 == 1:
-            return {"unreachable": True, "msg": f"ssh: connect to host host-{number} port 22: No route to host"}
-        findings = [finding("schedule.cron", f"/etc/cron.d/job-{job}", "0 3 * * * root job", now) for job in range(5)]
-        if number % 10 == 0:
-            findings.append(finding("persistence.authorized_keys", "/root/.ssh/authorized_keys", f"key {number}", now))
-        answer = {
-            "now": now, "scanned_at": now, "problems": [], "can_notify": True, "findings": findings, "omitted": 0,
-            "gaps": [[now - 7200, now - 3600]] if number % 20 == 0 else [], "accepted": [],
-            "webhook_problems": [], "undelivered": [], "skipped_directories": [], "machine": str(number),
-        }
-        return {"answer": json.dumps(answer), "received": now}
+@on_controller
+def describe(task):
+    number, now = task.variables["number"], time.time()
+    if number % 100 == 1:
+        return {"unreachable": True, "msg": f"ssh: connect to host host-{number} port 22: No route to host"}
+    findings = [finding("schedule.cron", f"/etc/cron.d/job-{job}", "0 3 * * * root job", now) for job in range(5)]
+    if number % 10 == 0:
+        findings.append(finding("persistence.authorized_keys", "/root/.ssh/authorized_keys", f"key {number}", now))
+    answer = {
+        "now": now, "scanned_at": now, "problems": [], "can_notify": True, "findings": findings, "omitted": 0,
+        "gaps": [[now - 7200, now - 3600]] if number % 20 == 0 else [], "accepted": [],
+        "webhook_problems": [], "undelivered": [], "skipped_directories": [], "machine": str(number),
+    }
+    return {"answer": json.dumps(answer), "received": now}
 """
 
 
-def replace_host_action(directory: Path, source: str) -> None:
-    """Fill a collections path with links to this collection, except for the action _host_detection."""
+def replace_host_calls(directory: Path, source: str) -> None:
+    """Fill a collections path with links to this collection. The functions in `source` replace those of _CALLS."""
     collection = directory / COLLECTION
-    actions = collection / "plugins" / "action" / "internal"
-    actions.mkdir(parents=True)
-    for replaced in (
-        "plugins",
-        "plugins/action",
-        "plugins/action/internal",
-        "plugins/action/internal/_host_detection.py",
-    ):
-        parent, _slash, excluded = replaced.rpartition("/")
-        for path in (ROOT / parent).iterdir():
-            if path.name not in (excluded, ".venv", ".git", "__pycache__"):
-                (collection / parent / path.name).symlink_to(path)
-    (actions / "_host_detection.py").write_text(source)
+    (collection / _CALLS).parent.mkdir(parents=True)
+    for replaced in (_CALLS, *_CALLS.parents[:-1]):
+        for path in (ROOT / replaced.parent).iterdir():
+            if path.name not in (replaced.name, ".venv", ".git", "__pycache__"):
+                (collection / replaced.parent / path.name).symlink_to(path)
+    (collection / _CALLS).write_text((ROOT / _CALLS).read_text() + source)
 
 
 def simulate_fleet(directory: Path, count: int) -> dict[str, str]:
     """Write inventory.json, and return the environment in which its hosts answer assess_hosts."""
-    replace_host_action(directory, _ANSWERS)
+    replace_host_calls(directory, _ANSWERS)
     hosts = {f"host-{number}": {"number": number} for number in range(count)}
     inventory = {"all": {"hosts": hosts, "vars": {"ansible_connection": "local"}}}
     (directory / "inventory.json").write_text(json.dumps(inventory))

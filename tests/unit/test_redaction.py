@@ -156,7 +156,14 @@ def test_alertmanager_does_not_repeat_a_secret_in_place_of_its_name(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     options = {"receivers": {"pager": {"type": "pagerduty", "key_secret": SECRET}}, "critical": ["pager"]}
-    result = run("alertmanager_config", capsys, dest=str(tmp_path / "a.yml"), group="root", reload=False, **options)
+    result = run(
+        "monitoring.alertmanager.setup.configure",
+        capsys,
+        dest=str(tmp_path / "a.yml"),
+        group="root",
+        reload=False,
+        **options,
+    )
     assert "looks like a secret" in result["msg"]
     assert SECRET not in str(result)
 

@@ -135,7 +135,7 @@ class _Installer:
         settings = self._settings
         context = create_tls_context(pem=read_certificates(settings.ca_cert, "monitoring_ca_cert"))
         addresses = split_list(settings.prometheus), split_list(settings.alertmanager)
-        changes = {"labels": settings.labels, "overrides": settings.overrides}
+        changes: dict[str, Any] = {"labels": settings.labels, "overrides": settings.overrides}
         for_trial = partial(monitoring_rules, components=[], prometheus="", _for_trial=True, **changes)
         request = Request(
             Wishes(split_list(settings.components), settings.jobs, settings.expected_targets, for_trial),

@@ -19,12 +19,10 @@ import json
 import os
 import shutil
 import time
-from datetime import datetime, timezone
 from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
-from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.detect import Detect
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.watchdog import Watchdog
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, DetectionError
@@ -32,14 +30,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.times im
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import job, sweep
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.changes import baseline
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import Scan
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import history, rollout
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import history
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.state import scan_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import watchdog
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.transport import Response
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import delivery
 from unit.detection.test_detection_job import Host
-from unit.modules.runner import Runner
 
 RELEASED = Path(__file__).parents[2] / "released"
 NOW = 4_000_001_000.0
@@ -109,7 +106,7 @@ def test_changes_since_a_baseline_of_version_1_are_reported(host):
             "/var/spool/cron/crontabs/root": "high",
             str(host.baseline): "low",
         }
-    assert report["findings"][0]["evidence"]["what"] == ["added"]
+    assert report["findings"][0]["evidence"]["differences"] == ["added"]
 
 
 @as_root
@@ -299,34 +296,17 @@ def test_earlier_configuration_keys():
 
 @as_root
 @pytest.mark.parametrize(("command", "kind"), [(Detect, "detection"), (Watchdog, "watchdog")])
-def test_reports_have_their_earlier_keys(tmp_path, monkeypatch, command, kind):
+def test_the_last_report_of_a_release_has_the_keys_of_today(tmp_path, monkeypatch, command, kind):
     earlier = json.loads(install(tmp_path, f"fec4a4d/{kind}/memory.json").read_text())["memory"]["last_run"]
     path, out = tmp_path / "config.json", io.StringIO()
     path.write_text(json.dumps({**(WATCHDOG if command is Watchdog else {}), "state_directory": str(tmp_path)}))
     modes = dict.fromkeys(("run", "check_config", "rebaseline", "prepare_image", "sweep", "serve"), False)
     monkeypatch.setattr("gc.disable", lambda: None)
     command.run(SimpleNamespace(config=str(path), last=True, json=True, accept=None, **modes), {}, out)
-    assert json.loads(out.getvalue()).items() >= {**earlier, "blind_spots": []}.items()
-
-
-def test_metric_has_both_names(host):
-    host.run()
-    assert {"host_detection_blind 0", "host_detection_blind_spots 0"} <= set(host.metrics.read_text().splitlines())
-
-
-def test_module_accepts_and_returns_earlier_keys(monkeypatch, capsys):
-    monkeypatch.setattr(os, "geteuid", lambda: 0)
-    monkeypatch.setattr(job, "preview", lambda *_args: {"blind_spots": ["x"], "delivery": {}, "problem": None})
-    warnings = []
-    monkeypatch.setattr(AnsibleModule, "deprecate", lambda _self, message, **_kwargs: warnings.append(message))
-    run = Runner(capsys, "host_detection_info", config={"persistence": {"skip_folders": ["/b"]}})
-    assert run()["blind"] == ["x"]
-    assert "skip_directories" in warnings[0]
-
-
-def test_rollout_summary_has_the_earlier_key(tmp_path):
-    rollout.add_batch(tmp_path, rollout.Batch(["a"], ["a"], {"a": {"blind_spots": ["x"]}}), datetime.now(timezone.utc))
-    assert json.loads((tmp_path / "summary.json").read_text())["hosts"]["a"]["blind"] == ["x"]
+    names = {"blind": "blind_spots", "looked": "checked_at", "silent": "failure_seconds"}
+    report = json.loads(out.getvalue())
+    assert report.items() >= {names.get(name, name): value for name, value in earlier.items()}.items()
+    assert not names.keys() & report.keys()
 
 
 def test_blind_spot_from_a_scan_without_baseline_is_resolved(host):

@@ -4,6 +4,7 @@
 """The groups of an inventory give the unset variables, and an earlier installation gains nothing."""
 
 import re
+from types import SimpleNamespace
 
 import pytest
 import yaml
@@ -92,7 +93,7 @@ def test_a_ca_from_the_shell_of_an_earlier_run_stays():
     assert result.certificates == {}
 
 
-def test_an_inventory_of_an_earlier_release_gains_nothing():
+def test_an_inventory_with_its_own_targets_gains_nothing():
     typed = {
         "monitoring_rules_targets": {"prometheus": ["m1:9090"], "vault": {"prod": ["v1:8200"]}},
         "monitoring_rules_alertmanagers": ["m1:9093"],
@@ -101,13 +102,11 @@ def test_an_inventory_of_an_earlier_release_gains_nothing():
     assert scrape(inventory, **typed) == derived.Derived()
     assert derived.derive_metrics_address(inventory, list_defaults("fluent_bit"), "v1").settings == {}
     assert derived.derive_watchdog(inventory, list_defaults("watchdog", watchdog_alertmanager=[{}])).settings == {}
-    assert derived.derive_peers(inventory, list_defaults("alertmanager_routes"), keeps_no_peers=True).settings == {}
-    assert choose_checks({"vault": [{"name": "v1", "url": "https://v1:8200"}]}, {}, lambda _section: "")[0] == {}
 
 
 @pytest.mark.parametrize(("given", "peers"), [({}, ["m1:9094", "m2:9094"]), ({"alertmanager_routes_peers": []}, None)])
 def test_a_set_variable_wins_even_if_it_is_empty(given, peers):
-    result = derived.derive_peers(make_inventory(), list_defaults("alertmanager_routes", **given), keeps_no_peers=False)
+    result = derived.derive_peers(make_inventory(), list_defaults("alertmanager_routes", **given))
     assert result.settings.get("alertmanager_routes_peers") == peers
 
 
@@ -123,7 +122,7 @@ def test_a_new_check_must_pass_once_and_an_installed_one_outlasts_an_outage():
     def blocks_v2(section):
         return "It is unreachable." if "v2" in str(section) else ""
 
-    first, (note,) = choose_checks(proposed, None, blocks_v2)
+    first, (note,) = choose_checks(proposed, {}, blocks_v2)
     assert first == {
         "vault": [{"name": "v1", "url": "https://v1:8200", "ca_cert": VAULT_CA}],
         "log_store": {"url": "https://a:3100", "type": "loki"},
@@ -142,7 +141,7 @@ def test_check_mode_names_no_ca_file_that_it_has_not_written():
 def test_check_mode_keeps_a_ca_file_that_only_differs(tmp_path):
     old, new = tmp_path / "old.pem", tmp_path / "new.pem"
     old.write_text("the old root")
-    result = write_certificates({str(old): "the new root", str(new): "another root"}, check_mode=True)
+    result = write_certificates(SimpleNamespace(check_mode=True), {str(old): "the new root", str(new): "another root"})
     assert result == {"changed": True, "missing": [str(new)]}
     settings = {"checks": [{"ca_cert": str(old)}, {"ca_cert": str(new)}]}
     assert derived.omit_ca_files(settings, result["missing"]) == {"checks": [{"ca_cert": str(old)}, {}]}

@@ -12,8 +12,9 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager import tasks
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.delivery import DeliveryTest
-from ansible_collections.custodes.security_dr.plugins.modules.internal import alertmanager_delivery_test
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.endpoint import Endpoint
 
 WEBHOOK, SLACK = 'integration="webhook"', 'integration="slack"'
 COUNTERS = ("notifications", "notifications_failed", "notification_requests", "notification_requests_failed")
@@ -64,19 +65,18 @@ class Site:
 
 
 def run(site: Site, monkeypatch: pytest.MonkeyPatch) -> tuple[str, bool]:
-    """Return the result of the receiver, and whether the module passes."""
+    """Return the result of the receiver, and whether the task passes."""
     api = SimpleNamespace(find_alert=lambda *_marker: {"id": "a"} if site.in_api else None)
-    monkeypatch.setattr(alertmanager_delivery_test, "DeliveryTest", site.connect)
-    monkeypatch.setattr(alertmanager_delivery_test, "_connect", lambda *_options: api)
-    params = dict.fromkeys(("url_username", "url_password", "ca_cert", "receivers", "skip", "kubernetes"), "")
-    options = {"url": "http://a", "timeout": 1, "peer_timeout": 15, "wait": 0, "confirm": True}
-    verify, failures = [] if site.in_api is None else [{"receiver": site.api_of}], []
-    module: Any = SimpleNamespace(
-        params={**params, **options, "verify": verify},
-        check_mode=False,
-        fail_json=lambda message, **_result: failures.append(message),
-    )
-    return alertmanager_delivery_test._test(module)["receivers"][0]["result"], not failures
+    monkeypatch.setattr(tasks, "DeliveryTest", site.connect)
+    monkeypatch.setattr(tasks, "_connect", lambda *_options: api)
+    verify = [] if site.in_api is None else [tasks.ReceiverApi(site.api_of, "webhook")]
+    try:
+        result = tasks.verify_delivery(SimpleNamespace(check_mode=False), Endpoint("http://a"), verify=verify, wait=0)
+    except AlertingError as error:
+        if not error.fields:
+            raise
+        return error.fields["receivers"][0]["result"], False
+    return result["receivers"][0]["result"], True
 
 
 CASES: dict[str, tuple[dict[str, Any], str]] = {

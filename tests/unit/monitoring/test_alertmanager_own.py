@@ -9,6 +9,7 @@ import grp
 import os
 from collections.abc import Callable
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -17,7 +18,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.files import (
     AlertmanagerServer,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.setup import configure
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.setup import (
+    Settings,
+    configure,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent, RiskError
 
 Install = Callable[..., tuple[dict[str, Any], str]]
@@ -45,7 +49,11 @@ def install(tmp_path: Path) -> Install:
             "reload": False,
         }
         consent = Consent(read={"custodes_accept_risks": accepted}.get)
-        configure({**options, **changed}, lambda _command: (0, f"version 0.{minor}.0"), remarks.append, consent, False)
+        version = (0, f"version 0.{minor}.0", "")
+        task = SimpleNamespace(
+            run_with=lambda *_command: version, report=remarks.append, consent=consent, check_mode=False
+        )
+        configure(task, Settings(**{**options, **changed}))
         return yaml.safe_load(dest.read_text()), " ".join(map(str, remarks))
 
     return run

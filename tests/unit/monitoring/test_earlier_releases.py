@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test the Alertmanager files, alert names and annotations of earlier releases.
+"""Test the Alertmanager files, rule files and records of earlier releases.
 
 The samples are the output of each release's alertmanager_config (one webhook in `critical`, reload=false), and of its
 role monitoring_rules (monitoring_rules_components=[host_detection]). a6cb43ae has only the rule files. Its Prometheus
@@ -15,9 +15,7 @@ from types import SimpleNamespace
 
 import pytest
 import yaml
-from ansible.errors import AnsibleFilterError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import parse_exact_time
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.api import Alertmanager
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.counters import read_counters
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.routing import route_alert
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.receivers import Receivers
@@ -29,20 +27,20 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pr
 from tools.checkout import ROOT
 from unit.modules.runner import Runner
 from unit.monitoring.test_alertmanager_files import GROUP, Site
-from unit.monitoring.test_overrides import customize, find
 from unit.monitoring.test_receivers import configure, to
 
 RELEASED = ROOT / "tests" / "released"
-NAMES = {"fec4a4d": "HostDetectionBlind", "38bdca7f": "HostDetectionBlindSpots"}
 
 
 @pytest.mark.parametrize("state", ["present", "absent"])
-@pytest.mark.parametrize("release", NAMES)
+@pytest.mark.parametrize("release", ["fec4a4d", "38bdca7f"])
 def test_the_file_of_a_release_is_recognized(release, state, tmp_path, capsys):
     site = Site(tmp_path)
     site.dest.write_bytes((RELEASED / release / "alertmanager" / "alertmanager.yml.txt").read_bytes())
     site.original.write_text("theirs")
-    module = Runner(capsys, "alertmanager_config", dest=str(site.dest), group=GROUP, reload=False, amtool="true")
+    module = Runner(
+        capsys, "monitoring.alertmanager.setup.configure", dest=str(site.dest), group=GROUP, reload=False, amtool="true"
+    )
     result = module(state=state, receivers={"new": {"type": "webhook", "url": "https://a.example"}}, critical=["new"])
     assert not result.get("failed"), result
     assert "hooks.example.com" in result["diff"][0]["before"]
@@ -62,19 +60,6 @@ def test_no_backup_is_overwritten(tmp_path):
     assert site.dest.read_text() == "first"
 
 
-def blind_rules(**options):
-    return [rule for name in NAMES.values() for rule in find(customize(**options), name)]
-
-
-def read_installed(release):
-    return (RELEASED / release / "alert_rules" / "host-detection.yml.txt").read_text()
-
-
-@pytest.mark.parametrize(("release", "name"), [*NAMES.items(), ("a6cb43ae", "HostDetectionBlind")])
-def test_an_upgraded_server_keeps_the_name_of_its_alert(release, name):
-    assert [rule["alert"] for rule in blind_rules(installed=read_installed(release))] == [name]
-
-
 def test_the_installed_rules_give_their_jobs_components_and_alerts():
     files = {file.stem: file.read_text() for file in (RELEASED / "a6cb43ae/alert_rules").iterdir()}
     installed = parse_installed(files)
@@ -83,27 +68,6 @@ def test_the_installed_rules_give_their_jobs_components_and_alerts():
     groups = [group for text in files.values() for group in yaml.safe_load(text)["groups"]]
     alerts = [rule for group in groups for rule in group["rules"] if "alert" in rule]
     assert installed.alerts == {(rule["alert"], rule["labels"]["severity"]) for rule in alerts}
-
-
-@pytest.mark.parametrize("name", NAMES.values())
-@pytest.mark.parametrize("release", [*NAMES, None])
-def test_an_override_applies_under_either_name_and_selects_it(release, name):
-    installed = read_installed(release) if release else ""
-    (rule,) = blind_rules(installed=installed, overrides={name: {"threshold": 3}})
-    assert (rule["alert"], rule["expr"][-5:]) == (name, "> (3)")
-    assert blind_rules(installed=installed, overrides={name: {"enabled": False}}) == []
-
-
-def test_overrides_under_both_names_are_refused():
-    with pytest.raises(AnsibleFilterError, match="one alert"):
-        customize(overrides={name: {} for name in NAMES.values()})
-
-
-def test_lasts_sets_the_duration(capsys, monkeypatch):
-    ends = []
-    monkeypatch.setattr(Alertmanager, "post", lambda *arguments: ends.append(arguments[-1]))
-    result = Runner(capsys, "alertmanager_alert")(url="https://a.example", labels={"alertname": "A"}, lasts=7)
-    assert ends == [result["sent"] + 7]
 
 
 def test_the_record_of_the_watched_workloads_opens_whole():

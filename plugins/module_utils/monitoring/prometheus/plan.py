@@ -92,7 +92,7 @@ def make_plan(
     patterns = rule_paths.read_patterns(config, working_directory)
     if directory == AUTO:
         directory = rule_paths.choose_directory(patterns, config_file if pid else "")
-    plan = {
+    plan: dict[str, Any] = {
         "directory": directory,
         "has_directory": os.path.isdir(directory),
         "reload": choose_reload(pid, service_pid, server.is_lifecycle_enabled()),

@@ -7,16 +7,13 @@ from __future__ import annotations
 
 from datetime import datetime, timezone
 from pathlib import Path
-from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.action.internal import host_detection_summary as plugin
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import read_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import rollout as summary
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.outcome import Outcome
-from ansible_collections.custodes.security_dr.plugins.modules.internal import host_detection_summary as documented
-from unit.modules.runner import accepted_options, documented_options, validated_spec
+from unit.door.controller import build_task, run_task
 
 NOW = datetime(2026, 3, 1, 10, 0, tzinfo=timezone.utc)
 ALL_HOSTS = ["app-1", "app-2", "app-3", "app-4"]
@@ -140,32 +137,23 @@ def test_only_a_sound_host_is_first_and_only_its_failure_counts(tmp_path: Path) 
     assert read_unfinished_hosts(tmp_path) == ["full", "failing", "sound"]
 
 
-def run_task(check: bool = False, **options: Any) -> dict[str, Any]:
-    fake = SimpleNamespace(args=options, check_mode=check, async_val=0, diff=False)
-    connection = SimpleNamespace(_shell=SimpleNamespace(tmpdir=None))
+def add_batch(check: bool, directory: str) -> dict[str, Any]:
     variables = {
         "ansible_play_batch": ["app-1", "app-2"],
         "ansible_play_hosts_all": ALL_HOSTS,
         "groups": {"all": ALL_HOSTS},
         "hostvars": {host: {"__host_detection_result": result} for host, result in RESULTS.items()},
     }
-    result: dict[str, Any] = plugin.ActionModule(fake, connection, None, None, None, None).run(task_vars=variables)
-    return result
+    return run_task(build_task(variables, check_mode=check), "detection.rollouts.add_batch", directory=directory)
 
 
 @pytest.mark.parametrize("check", [True, False])
-def test_action_plugin(tmp_path: Path, check: bool) -> None:
-    result = run_task(check, directory=str(tmp_path / "rollout"))
+def test_the_task_returns_the_reasons_of_its_batch(tmp_path: Path, check: bool) -> None:
+    result = add_batch(check, directory=str(tmp_path / "rollout"))
     assert result["changed"] is False
     assert "failed" not in result, "Ansible would treat the task as failed"
     assert result["reasons"] == {"app-2": "The first run failed: no room"}
     assert (tmp_path / "rollout").exists() is not check
-
-
-def test_options_match_the_documentation(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    validated = validated_spec(monkeypatch)
-    run_task(True, directory=str(tmp_path))
-    assert documented_options(documented.DOCUMENTATION) == accepted_options(validated)
 
 
 def test_table_marks_a_truncated_list_of_blind_spots() -> None:

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test the module agent_service on a simulated host."""
+"""Install an agent's service on a simulated host."""
 
 from __future__ import annotations
 
@@ -10,8 +10,7 @@ from typing import Any
 
 import pytest
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
-from ansible_collections.custodes.security_dr.plugins.modules.internal import agent_service
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent import tasks, zipapp
 from unit.modules.runner import Runner
 from unit.services.fake_host import CONFIG, CREDENTIALS, SERVICE, UNITS, FakeHost
 
@@ -22,21 +21,25 @@ SECRET = CREDENTIALS["chat-url"]
 def host(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FakeHost:
     fake = FakeHost(tmp_path)
 
-    def run_command(_module: Any, command: list[str], environ_update: Any, handle_exceptions: bool) -> Any:
+    def run_command(
+        _module: Any, command: list[str], environ_update: Any, handle_exceptions: bool, **_options: Any
+    ) -> Any:
         assert handle_exceptions is False
         if command[0] == "/no/python":
             raise FileNotFoundError(2, "No such file or directory")
         return fake.run(command, environ_update)
 
     monkeypatch.setattr(zipapp, "build", lambda interpreter: f"#!{interpreter} -IS\nagent".encode())
-    monkeypatch.setattr(agent_service, "ROOT", str(tmp_path))
+    monkeypatch.setattr(tasks, "ROOT", str(tmp_path))
     monkeypatch.setattr(AnsibleModule, "run_command", run_command)
     return fake
 
 
 @pytest.fixture
 def run(host: FakeHost, capsys: pytest.CaptureFixture[str]) -> Runner:
-    return Runner(capsys, "agent_service", command="detect", config=CONFIG, credentials=CREDENTIALS, units=UNITS)
+    return Runner(
+        capsys, "agent.tasks.ensure_service", command="detect", config=CONFIG, credentials=CREDENTIALS, units=UNITS
+    )
 
 
 def test_check_mode_predicts_the_installation(run: Runner) -> None:
@@ -95,37 +98,8 @@ def test_refuses_a_missing_python_interpreter(run: Runner, host: FakeHost) -> No
     assert host.tree() == before
 
 
-def install_earlier_units(host, command="/usr/local/bin/custodes detect --run --config /etc/custodes/detect.json"):
-    units = host.file("/etc/systemd/system")
-    (units / "degraded-detection.service").write_text(f"[Service]\nExecStart={command}\n")
-    (units / "degraded-detection.timer").write_text(UNITS["custodes-detection.timer"])
-    return units
-
-
-def test_an_upgrade_replaces_the_earlier_units_and_moves_their_overrides(run, host):
-    units = install_earlier_units(host)
-    (units / "degraded-detection.service.d").mkdir()
-    (units / "degraded-detection.service.d/proxy.conf").touch()
-    predicted, applied, _again, _last = run.check_and_apply_twice()
-    assert predicted["changes"] == applied["changes"]
-    assert applied["blind"] == []
-    assert list(units.glob("degraded-*")) == []
-    assert (units / f"{SERVICE}.d/proxy.conf").exists()
-    assert "systemctl disable --now degraded-detection.timer" in host.calls
-    assert (host.enabled, host.active) == (True, True)
-
-
-def test_an_uninstallation_removes_the_earlier_units_and_purges_their_state(run, host):
-    install_earlier_units(host)
+def test_a_purge_removes_the_state_of_an_earlier_release(run, host):
     host.file(CONFIG["state_directory"]).mkdir(parents=True)
     host.file(f"{CONFIG['state_directory']}/memory.json").touch()
     run.check_and_apply_twice(state="absent", purge=True)
     assert host.tree() == {}
-
-
-@pytest.mark.parametrize("state", ["present", "absent"])
-def test_keeps_a_foreign_unit_with_the_earlier_name(run, host, state):
-    units = install_earlier_units(host, "/usr/local/bin/own-script")
-    assert "failed" not in run(state=state)
-    assert len(list(units.glob("degraded-*"))) == 2
-    assert [call for call in host.calls if "degraded" in call] == []
