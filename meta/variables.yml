@@ -347,6 +347,7 @@ playbooks:
         `read` on sys/storage/raft/snapshot.
       vault_snapshot_dest: Output file or directory on the controller. A missing directory must end with a slash.
       vault_snapshot_max_age: Reuse an existing verified snapshot if it is no older than this number of seconds.
+      vault_snapshot_accept_flagged: "Accept a snapshot that has lost more than half of its lasting keys, instead of flagging it. Default: false."
   test_alert_delivery:
     also: [monitoring_ca_cert, monitoring_username, monitoring_password]
     variables:

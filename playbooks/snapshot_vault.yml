@@ -84,6 +84,7 @@
         url: "{{ (__vault_snapshot_cluster.nodes | selectattr('serving') | sort(attribute='http_status') | first).url }}"
         dest: "{{ vault_snapshot_dest | custodes.security_dr.controller_path }}"
         max_age: "{{ vault_snapshot_max_age | default(0) }}"
+        accept_flagged: "{{ vault_snapshot_accept_flagged | default(false) }}"
       register: __vault_snapshot_result
 
     - name: Show the snapshot

@@ -2,6 +2,8 @@
 breaking_changes:
   - The role ``vault_snapshot`` now moves an agent from ``/var/backups/vault`` to ``vault_store``, if that variable is
     set. To keep the directory, name it in ``vault_snapshot_destinations``.
+  - The playbook ``snapshot_vault`` and the module ``vault_raft_snapshot`` flag a snapshot after a mass deletion, and
+    then fail. If the deletion was intended, set ``vault_snapshot_accept_flagged`` or ``accept_flagged`` for one run.
 removed_features:
   - The role ``vault_snapshot`` no longer replaces the units ``vault-snapshot.service`` and ``vault-snapshot.timer``.
     If a host still has them, disable and delete them, and move their drop-ins to ``custodes-snapshot``.

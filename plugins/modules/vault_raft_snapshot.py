@@ -16,6 +16,8 @@ description:
   - Also writes a manifest, C(<name>.json), with metadata that the snapshot does not contain (cluster, version and
     seal).
   - If O(max_age) is set and a verified snapshot is recent enough, the module reuses it and reports no change.
+  - If more than half of the lasting keys are lost since the cluster's last valid snapshot in the same directory, the
+    module stores and flags the snapshot, and fails. A recovery does not use a flagged snapshot as the latest one.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.connection
@@ -53,6 +55,13 @@ options:
       - Also accepts a duration, such as V(15m).
     type: raw
     default: 600.0
+  accept_flagged:
+    description:
+      - Whether to accept a snapshot that would otherwise be flagged. Set this option for a single run only, when the
+        loss of keys is expected.
+    type: bool
+    default: false
+    version_added: 2.0.0
 """
 
 EXAMPLES = r"""
@@ -69,7 +78,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 remarks:
-  description: The notes. Each item has C(kind), C(text), C(advice) and C(command).
+  description: The open points and the notes. Each item has C(kind), C(text), C(advice) and C(command).
   returned: when there is one
   type: list
   elements: dict
@@ -138,11 +147,13 @@ duration:
 """
 
 from datetime import datetime, timedelta, timezone
+from functools import partial
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS, WHOLE_SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note, OpenPoint
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.defaults import FIRST_BYTE_TIMEOUT
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.directory_loss import describe_loss
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.download import (
     SnapshotFile,
     find_recent,
@@ -174,6 +185,7 @@ def main() -> None:
             "dest": {"type": "path", "required": True},
             "max_age": {"type": WHOLE_SECONDS, "default": 0},
             "first_byte_timeout": {"type": SECONDS, "default": float(FIRST_BYTE_TIMEOUT)},
+            "accept_flagged": {"type": "bool", "default": False},
         }
     )
 
@@ -194,7 +206,16 @@ def main() -> None:
             if module.check_mode:
                 client.for_leader()
                 return {"changed": True, "path": str(dest)}
-            return describe(take_snapshot(client, dest, module.params["first_byte_timeout"]))
+            take = partial(take_snapshot, client, dest, module.params["first_byte_timeout"])
+            snapshot = take() if module.params["accept_flagged"] else take(flag=describe_loss)
+        if reason := snapshot.manifest.get("flagged"):
+            text = (
+                f"{snapshot.path} was stored, but flagged: {reason}. A recovery does not use it as the latest "
+                "snapshot. Find out what happened to Vault. If the change was intended, take a snapshot once with the "
+                "accept_flagged option (snapshot_vault: -e vault_snapshot_accept_flagged=true)."
+            )
+            module.report(OpenPoint(text))
+        return describe(snapshot)
 
     module.run(action)
 

@@ -54,6 +54,32 @@ class TestTake:
         assert len(cluster.sent("GET", API)) == 1
         assert "theSecretId" not in run.output
 
+    @pytest.mark.parametrize("is_accepted", [False, True])
+    def test_a_mass_deletion_becomes_the_latest_snapshot_only_if_it_is_accepted(
+        self, run: Runner, cluster: FakeVault, capsys: Capture, tmp_path: Path, is_accepted: bool
+    ) -> None:
+        full = run(dest=str(tmp_path / "a.snap"))["path"]
+        # Without a time in the name, the manifest dates a snapshot.
+        manifest = Path(f"{full}.json")
+        manifest.write_text(json.dumps({**json.loads(manifest.read_text()), "taken_at": "2025-11-25T00:00:00+00:00"}))
+        one_key = archives.archive(archives.members(archives.encode_entry(*next(iter(archives.SMALL)))))
+        cluster.clear("GET", API).on("GET", API, call=lambda _request: Answer(200, Stream([one_key])))
+        # A flagged snapshot must not be the baseline of the next one.
+        first = run(dest=str(tmp_path / "b.snap"), **({"accept_flagged": True} if is_accepted else {}))
+        second = run(dest=str(tmp_path / "c.snap"))
+        latest = Runner(capsys, "vault_raft_snapshot_find")(path=str(tmp_path))["path"]
+        assert (latest == full) != is_accepted
+        for result in (first, second):
+            assert Path(result["path"]).read_bytes() == one_key
+            assert ("was stored, but flagged" in result.get("msg", "")) != is_accepted
+
+    def test_another_cluster_in_the_directory_flags_nothing(self, run: Runner, tmp_path: Path) -> None:
+        manifest = Path(f"{run(dest=str(tmp_path / 'other.snap'))['path']}.json")
+        other = json.loads(manifest.read_text())
+        other["passport"]["lasting_keys"] *= 10
+        manifest.write_text(json.dumps({**other, "cluster_id": "other"}))
+        assert not run().get("failed")
+
     def test_trailing_slash_means_a_directory(self, run: Runner, tmp_path: Path) -> None:
         run(dest=f"{tmp_path}/new/", check=True)
         assert not (tmp_path / "new").exists()

@@ -176,6 +176,7 @@ def take_snapshot(
     first_byte_timeout: float,
     now: Callable[[], datetime] = lambda: datetime.now(timezone.utc),
     monotonic: Callable[[], float] = time.monotonic,
+    flag: Callable[[Path, SnapshotInfo, Origin], str | None] = lambda _path, _info, _origin: None,
 ) -> SnapshotFile:
     """Download a snapshot from the leader to `dest`. The file is moved into place only after verification.
 
@@ -183,6 +184,7 @@ def take_snapshot(
         client: a client for any node of the cluster, with a token.
         dest: file to replace, or a directory for a new file.
         first_byte_timeout: seconds to wait for the first byte. The server reads its whole database first.
+        flag: returns the reason to flag the new snapshot, before that replaces a file.
 
     Raises:
         VaultError: there is no leader, or the download failed.
@@ -195,10 +197,11 @@ def take_snapshot(
         path = dest / file_name(source.origin, taken_at) if dest.is_dir() else dest
         with new_file(path) as file:
             info = download.verify(file.write)
+            flagged = flag(path, info, source.origin)
             remove_stale_manifest(path, file)
     origin = replace(source.complete_origin(), dependencies=read_dependencies(Survey(source.leader), info.passport))
     try:
-        manifest = write_manifest(path, info, origin, taken_at)
+        manifest = write_manifest(path, info, origin, taken_at, flagged)
     except FileError as error:
         raise FileError(f"{path} was written and verified, but its manifest could not be written: {error}") from error
     return SnapshotFile(path, info, manifest, taken_at, monotonic() - started, False)

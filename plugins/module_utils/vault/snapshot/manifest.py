@@ -219,9 +219,11 @@ def _to_text(value: str | None) -> str | None:
     return value if value is None or _is_text(value) else sanitize(value, str)
 
 
-def write_manifest(snapshot: Path, info: SnapshotInfo, origin: Origin, taken_at: datetime) -> Manifest:
+def write_manifest(
+    snapshot: Path, info: SnapshotInfo, origin: Origin, taken_at: datetime, flagged: str | None = None
+) -> Manifest:
     """Write the manifest of a verified snapshot and return it. Raises FileError."""
-    manifest = build_manifest(snapshot.name, info, origin, taken_at)
+    manifest = build_manifest(snapshot.name, info, origin, taken_at, flagged)
     write_json(manifest_path(snapshot), manifest)
     return manifest
 

@@ -1,0 +1,35 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Flag a single snapshot after a mass deletion, because ``latest`` also chooses among such files."""
+
+from __future__ import annotations
+
+from datetime import datetime, timezone
+from pathlib import Path
+
+from ...base.errors import FileError
+from ..catalog.copies import iter_valid_copies, list_store
+from ..snapshot.archive import SnapshotInfo
+from ..snapshot.manifest import Origin
+from ..snapshot.names import is_snapshot_name
+from ..stores import open_store
+from .defaults import MAX_KEY_LOSS_PERCENT
+from .key_loss import KeyComparison
+
+
+def describe_loss(path: Path, info: SnapshotInfo, origin: Origin) -> str | None:
+    """Compare a new snapshot with its cluster's last valid one in the directory. Return the reason to flag it."""
+    if not is_snapshot_name(path.name):
+        return None
+    try:
+        copies = list_store(open_store(str(path.parent.absolute())))
+        manifests = (manifest for _copy, manifest in iter_valid_copies(copies, datetime.now(timezone.utc)))
+        earlier = next((one for one in manifests if one.get("cluster_id") == origin.cluster_id), None)
+    except FileError:
+        # A directory may accept files, and still refuse a listing. The download must not be lost for that.
+        return None
+    if earlier is None:
+        return None
+    loss = KeyComparison([], MAX_KEY_LOSS_PERCENT).describe_loss(info, earlier)
+    return f"compared with {earlier.get('name')}, it has {loss}" if loss else None
