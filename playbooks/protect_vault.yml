@@ -201,11 +201,9 @@
           register: __vault_protect_proof
           no_log: true
 
+    # This ends the job: it shows the remarks, and fails if a point is open.
     - name: Write the recovery kit, and show the result
       custodes.security_dr._call:
         on_controller: protection.summary.finish
         hosts: "{{ __vault_protect_prepared.hosts | default({}) | list }}"
         proof: "{{ __vault_protect_proof }}"
-
-- name: Report the open points and the notes
-  ansible.builtin.import_playbook: plays/_end_job.yml

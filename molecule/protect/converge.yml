@@ -47,7 +47,7 @@
 
     - name: Verify the number of Ansible's own lines, without the empty ones
       ansible.builtin.assert:
-        that: protected.output.splitlines() | select('match', of_ansible) | list | length <= 71
+        that: protected.output.splitlines() | select('match', of_ansible) | list | length <= 68
         fail_msg: "{{ protected.output }}"
       vars:
         of_ansible: 'PLAY |TASK |(ok|changed|skipping|included): |\S+ +: ok='

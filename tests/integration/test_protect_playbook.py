@@ -21,6 +21,13 @@ ADVISE = """
     - set_fact: {lacks: "{{ lookup('custodes.security_dr._call', 'logs.audit_sources.advise_on_kit') }}"}
     - custodes.security_dr._call: {on_controller: terminal.remarks.end_job}
 """
+WITH_OPEN_POINT = """
+- hosts: localhost
+  gather_facts: false
+  tasks:
+    - custodes.security_dr._call: {on_controller: terminal.remarks.open_point, text: A part is not done.}
+- import_playbook: custodes.security_dr.protect_vault
+"""
 
 
 class Operator:
@@ -83,6 +90,14 @@ def test_the_printed_command_adds_the_log_backends_to_the_kit(operator):
     operator.run(command)
     assert len(operator.list_backends()) == 1
     assert "protect_vault" not in operator.run(advise)
+
+
+def test_an_open_point_fails_the_run_without_a_closing_play(operator):
+    (operator.home / "open.yml").write_text(WITH_OPEN_POINT)
+    command = """ansible-playbook -i inventory.yml open.yml -e '{"vault_kit_directory": "the kit"}'"""
+    for options in ("", "--check"):
+        assert operator.run(f"{command} {options}", exit_code=2).count("- A part is not done.") == 1
+    assert "PLAY [Finish]" not in operator.first_screen
 
 
 def test_a_removal_without_a_terminal_prints_the_setting_that_works(operator):

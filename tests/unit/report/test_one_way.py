@@ -109,4 +109,8 @@ def test_an_action_passes_on_what_a_module_reports(nodes, tasks):
 def test_each_playbook_that_changes_something_ends_with_its_open_points(tasks):
     declared = yaml.safe_load((ROOT / "meta/variables.yml").read_text())["playbooks"]
     changing = [f"playbooks/{name}.yml" for name, entry in declared.items() if not entry.get("only_reads")]
-    assert [name for name in changing if not tasks[name].endswith("import_playbook: plays/_end_job.yml\n")] == []
+    others = [name for name in changing if not tasks[name].endswith("import_playbook: plays/_end_job.yml\n")]
+    assert others == ["playbooks/protect_vault.yml"]
+    last_task = yaml.safe_load(tasks[others[0]])[-1]["tasks"][-1]
+    assert last_task["custodes.security_dr._call"]["on_controller"] == "protection.summary.finish"
+    assert "when" not in last_task
