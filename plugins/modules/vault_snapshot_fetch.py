@@ -247,7 +247,7 @@ def main() -> None:
             options["seal_type"],
         )
         module.report(*fetched.list_remarks())
-        return fetched.to_dict()
+        return dict(fetched.to_dict())
 
     module.run(action)
 

@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 from ansible.errors import AnsibleError
 from ansible.template import Templar
@@ -44,6 +44,7 @@ from ...module_utils.vault_api.pods.selection import (
     SHORT,
     select_pods,
 )
+from ...module_utils.vault_api.sites.active import Sites
 from .. import run_state
 from ..ansible_core import as_template
 from ..inputs.paths import controller_connection
@@ -166,7 +167,7 @@ class RunReader:
             variables["vault_kit_password"] = kit.find_password() or variables.get("vault_kit_password")
         nodes, second, kit_hosts = list_inspected(names.nodes), None, read_kit_hosts(kit.path)
         if sites and names.nodes:
-            second = SecondSite(sites, {name: hosts[name] for name in names.nodes}, kit_hosts)
+            second = SecondSite(cast(Sites, sites), {name: hosts[name] for name in names.nodes}, kit_hosts)
             second.check()
             nodes = second.running
         admin = _read_admin(variables, nodes)
