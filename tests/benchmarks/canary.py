@@ -22,9 +22,9 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
-from ansible_collections.custodes.security_dr.plugins.module_utils.services import program
 from benchmarks._measure import BenchmarkError, Row, Run, cpu_ratio, main, note, ratio, run, vault_version
 from lab import Lab
+from lab.agent_file import write_agent
 from lab.alertmanager import Alertmanager
 from lab.canary import enable_audit, follow_guide, write_config
 from lab.debian import debian_program
@@ -130,7 +130,7 @@ def measure(parts: list[str]) -> Iterator[Row]:
         cluster = lab.cluster(nodes=1, awskms=False)
         cluster.initialize()
         audit_log, config = enable_audit(cluster, lab.directory), follow_guide(cluster)
-        program.write(lab.directory / "custodes", zipapp.build(sys.executable))
+        write_agent(lab.directory / "custodes", zipapp.build(sys.executable))
         canary = [str(lab.directory / "custodes"), *write_config(config, lab.directory)]
         run(canary)
         if "cost" in parts:

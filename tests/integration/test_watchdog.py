@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 import pytest
 import requests
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
-from ansible_collections.custodes.security_dr.plugins.module_utils.services import program
+from lab.agent_file import write_agent
 from lab.alertmanager import Alertmanager
 from lab.processes import wait_for
 from lab.prometheus import Prometheus
@@ -73,7 +73,7 @@ def site(tmp_path: Path) -> Iterator[Site]:
             external_labels={"prometheus": "primary"},
         )
         agent, config = tmp_path / "custodes", tmp_path / "watchdog.json"
-        program.write(agent, zipapp.build(sys.executable))
+        write_agent(agent, zipapp.build(sys.executable))
         settings = {
             "state_directory": str(tmp_path / "state"),
             "prometheus": [{"name": "primary", "url": prometheus.url}],

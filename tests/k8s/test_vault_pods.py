@@ -14,7 +14,11 @@ from unittest import mock
 
 import pytest
 import yaml
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.pod_locks import lock_pods
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.pod_locks import (
+    check_pods,
+    lock_pods,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.manifest import known_dependencies
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.statefulset import open_statefulset
 from integration.run_ansible import Ansible, task
 from lab import Lab
@@ -218,7 +222,7 @@ def test_restarts_and_unseals_and_stops_at_a_pod_that_stays_sealed(
 
 
 def test_replaces_the_data_of_running_pods_and_refuses_what_would_get_stuck(
-    kubernetes: Kubernetes, namespace: str, tmp_path: Path, ansible: Ansible
+    kubernetes: Kubernetes, namespace: str, tmp_path: Path
 ) -> None:
     site = Site(kubernetes, namespace, tmp_path, OPENBAO, shamir=False)
     pods = site.pods
@@ -228,18 +232,21 @@ def test_replaces_the_data_of_running_pods_and_refuses_what_would_get_stuck(
     name = pods.status("vault-0")["cluster_name"]
     replace = {"vault_recovery_confirm": name, "vault_recovery_target_token": pods.root_token}
 
+    selected = {"namespace": namespace, "statefulset": "vault"}
     holder = {"id": "0a1b2c3d", "user": "alice", "host": "laptop"}
     with mock.patch.dict(os.environ, site.env):
-        assert lock_pods(open_statefulset(site.connection["kubernetes"]), holder, "", writes=True)[0]["locked"]
+        assert lock_pods(open_statefulset(selected), holder, "", writes=True)[0]["locked"]
     site.run("recover_vault", fails="started by alice on the controller laptop", **replace)
     assert pods.kubectl("get", "lease", "vault-recovery", "--output=jsonpath={.spec.holderIdentity}") == holder["id"]
     site.run("recover_vault", vault_recovery_force_unlock=holder["id"], **replace)
     assert site.read() == {"before the snapshot"}
 
     devices = [{"type": "file", "path": "a/", "file_path": path} for path in ("/vault/audit/log", "/vault/data/log")]
-    snapshot = {"manifest": {"dependencies": {"audit_devices": devices}}}
-    [info] = ansible.run([task("vault_pods_info", **site.connection, snapshot=snapshot)], env=site.env)
-    assert info["node_checks"][0]["audit_devices"] == ["/vault/audit does not exist in the pod", ""]
+    with mock.patch.dict(os.environ, site.env):
+        checks = check_pods(
+            open_statefulset(selected), known_dependencies({"dependencies": {"audit_devices": devices}})
+        )
+    assert checks[0]["audit_devices"] == ["/vault/audit does not exist in the pod", ""]
 
     # Two pods cannot start, but still have their data.
     patch = json.dumps({"spec": {"template": {"spec": {"nodeSelector": {"zone": "lost"}}}}})

@@ -10,10 +10,10 @@ import sys
 import time
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
-from ansible_collections.custodes.security_dr.plugins.module_utils.services import program as agent_program
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log import metrics
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.approle import snapshot_policy
 
+from .agent_file import write_agent
 from .backup import RECOVERY_ROLE
 from .pki import write_private
 from .processes import LabError, Server, wait_for
@@ -122,7 +122,7 @@ class Agents:
         self._cluster = cluster
         directory = cluster.directory / f"agents-{secrets.token_hex(4)}"
         directory.mkdir(mode=0o700)
-        agent_program.write(directory / "custodes", program or zipapp.build(sys.executable, compiled=False))
+        write_agent(directory / "custodes", program or zipapp.build(sys.executable, compiled=False))
         self.by_node = {}
         for node in cluster.nodes:
             own = {

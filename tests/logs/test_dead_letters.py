@@ -19,7 +19,7 @@ import msgpack
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.dead_letters import chunks
-from ansible_collections.custodes.security_dr.plugins.module_utils.services import program
+from lab.agent_file import write_agent
 from lab.local_pipeline import LocalPipeline
 from lab.log_backends import Backend, HttpBackend, SearchBackend, count_numbers, create_backend
 from lab.log_backlog import DROPPED, number_lines
@@ -37,7 +37,7 @@ class Host:
         self.pipeline = LocalPipeline(directory, **settings)
         self.queue, self.metrics = directory / "storage/.rejected", directory / "dead_letters.prom"
         self._agent, self._config = directory / "custodes", directory / "dead-letters.json"
-        program.write(self._agent, zipapp.build(sys.executable))
+        write_agent(self._agent, zipapp.build(sys.executable))
         config = {
             "storage_path": str(directory / "storage"), "max_bytes": settings["dead_letter_max_bytes"],
             "binary": self.pipeline.params["binary"], "fluent_bit_config": str(self.pipeline.config),

@@ -18,8 +18,8 @@ RESOLVERS = {
     "_operator_path",
     "controller_path",
     "controller_connection",
-    "_pods",
-    "_pod_route",
+    "pods",
+    "pod_route",
     "stores",
     "snapshot_source",
 }

@@ -10,11 +10,7 @@ import io
 import os
 import re
 import zipfile
-from pathlib import Path
 from typing import Optional, Protocol
-
-from ..base.disk.files import new_file
-from ..base.host import receipts
 
 AGENT = "/usr/local/bin/custodes"
 HOME = "/opt/custodes"
@@ -43,11 +39,3 @@ def describe(content: bytes) -> str:
     except zipfile.BadZipFile:
         return f"{len(content)} bytes, not an agent\n" if content else ""
     return "\n".join([content.split(b"\n", 1)[0].decode(errors="replace"), *files]) + "\n"
-
-
-def write(dest: Path, content: bytes) -> None:
-    """Write the executable file atomically. Raises FileError."""
-    with new_file(dest) as file:
-        file.write(content)
-        os.fchmod(file.fileno(), MODE)
-    receipts.record(str(dest))

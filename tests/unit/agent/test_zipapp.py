@@ -17,6 +17,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.services import program
+from lab.agent_file import write_agent
 
 Build = Callable[..., bytes]
 
@@ -150,7 +151,7 @@ def test_imports_in_nested_blocks_are_included(template: str) -> None:
 def test_runs_isolated_from_an_empty_directory(content: bytes, tmp_path: Path) -> None:
     agent = tmp_path / "bin" / "custodes"
     agent.parent.mkdir()
-    program.write(agent, content)
+    write_agent(agent, content)
     assert agent.stat().st_mode & 0o7777 == 0o755
     (tmp_path / "empty").mkdir()
 

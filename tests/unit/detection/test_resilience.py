@@ -28,7 +28,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.sca
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import delivery
 from ansible_collections.custodes.security_dr.plugins.module_utils.proc.procfs import Proc
-from ansible_collections.custodes.security_dr.plugins.module_utils.services import program
+from lab.agent_file import write_agent
 from lab.processes import wait_for
 from unit.detection.proc_tree import Tree
 from unit.detection.test_detection_job import Host, get_rules
@@ -144,7 +144,7 @@ def test_an_idle_process_is_skipped_until_it_runs_or_loses_its_file(
 @pytest.fixture(scope="module")
 def agent(tmp_path_factory: pytest.TempPathFactory) -> Path:
     path = tmp_path_factory.mktemp("agent") / "custodes"
-    program.write(path, zipapp.build(sys.executable))
+    write_agent(path, zipapp.build(sys.executable))
     return path
 
 
