@@ -1,4 +1,9 @@
 ---
+breaking_changes:
+  - >-
+    Drill: a drill or a rehearsal fails at its end, and reports that to its heartbeat, if a part passes with a finding. Examples are an unusable snapshot or
+    archived log, a wrong key share, a missed ``vault_rpo``, a defect on a host that the part has not covered, and a failed cleanup. Repair the cause that
+    the run names. The verdict in the record is unchanged.
 removed_features:
   - The drill part and tag ``watchers`` is removed, and a drill refuses that name. Use ``monitoring`` in ``dr_drill_parts``, ``--tags`` and ``--skip-tags``.
     Records with the earlier name still verify.

@@ -155,7 +155,7 @@ def full_drill(site: DrillLab, tmp_path_factory: pytest.TempPathFactory) -> Full
     hooks = {name: {"url": f"{site.lab.receiver.http}/hook-{name}"} for name in ("start", "end")}
     with _damaged_newest_snapshot(site) as damaged:
         run = drill.run(timeout=1800, dr_drill_metrics_file=str(metrics), dr_drill_hooks=hooks)
-    assert run.rc == 0, run.output
+    assert "Hash for the ticket" in run.flat_output, run.output
     return FullDrill(run, directory, metrics, damaged, [node.health() for node in site.dr.nodes])
 
 
@@ -199,3 +199,9 @@ def test_drill_leaves_no_secrets_behind(site: DrillLab, full_drill: FullDrill) -
 def test_drill_skips_a_damaged_snapshot(full_drill: FullDrill) -> None:
     findings = join_findings(read_newest_record(full_drill.directory))
     assert f"Snapshot {full_drill.damaged_snapshot} cannot be used" in findings
+
+
+@pytest.mark.extra
+def test_the_damaged_snapshot_is_the_only_open_point(full_drill: FullDrill) -> None:
+    assert full_drill.run.rc == 2
+    assert "The run has 1 open point" in full_drill.run.flat_output, full_drill.run.output

@@ -16,7 +16,7 @@ from .coverage import format_title
 from .data_loss import judge_loss
 from .fields import Part
 from .part import NOT_ROLLED_BACK, list_obstacles
-from .record import FAILED, PASSED
+from .record import FAILED, PASSED, describe_missed_rpo
 from .settings import Json, Settings
 
 MAX_FAILED_LINES = 10
@@ -54,9 +54,11 @@ def conclude(settings: Settings, results: Json, remarks: Sequence[Remark], check
     if results["report"].get("changed"):
         summary.append(f"Report: {settings.records}/report.html")
     summary += [f"Hash for the ticket: {record['sha256']}", file]
-    obstacles = [point for part in record["parts"] for point in list_obstacles(part)]
+    open_points = [point for part in record["parts"] for point in list_obstacles(part)]
+    if missed := describe_missed_rpo(record):
+        open_points.append(OpenPoint(missed, Fix("Find out why the backups lag, with assess_vault.")))
     failure = "" if record["verdict"] == PASSED else _explain(record, results["summaries"], file)
-    outcome = Outcome([*obstacles, *remarks, *_list_missing_outputs(results)], failure)
+    outcome = Outcome([*open_points, *remarks, *_list_missing_outputs(results)], failure)
     # A run that --tags limits to some parts must not hide that the other parts are overdue.
     has_all_parts = set(settings.wanted_parts) <= set(settings.scope)
     return Conclusion(summary, outcome, has_heartbeat and (has_all_parts or not outcome.is_success))

@@ -9,6 +9,7 @@ import re
 
 from ..base.errors import DrillError
 from ..base.hiding.command_output import hide_in_output
+from ..report.model import OpenPoint
 from .fields import ACCEPTED, DELIVERY
 from .procedure import Code, Step
 from .receivers import await_delivery, get_receiver
@@ -57,7 +58,7 @@ def _remove_miner(part: RunningPart, step: Step, _outcome: Json) -> None:
             "drill.hosts.tasks.remove_miner", directory=directory, pid=miner["pid"], pid_started=miner["pid_started"]
         )
     except DrillError as error:
-        part.record({"findings": [f"Cannot delete {directory} on {step.host}: {error} Delete it."]})
+        part.add_finding(OpenPoint(f"Cannot delete {directory} on {step.host}: {error} Delete it."))
 
 
 def _check_forced_scan(part: RunningPart, step: Step, outcome: Json) -> None:

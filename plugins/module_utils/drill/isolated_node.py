@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 from ..base.errors import DrillError
+from ..report.model import OpenPoint
 from ..vault.catalog.proven import ESCROW, LOGIN, RESTORE, SECRET, SHARES
 from ..vault.proof.checks import FAILED, NOT_TESTED, PROVEN
 from . import vault_steps
@@ -23,11 +24,13 @@ def record_proof(part: RunningPart, _step: Step, outcome: Json) -> None:
     snapshot = "snapshot {name} (snapshot taken at {taken_at}, SHA-256 {sha256})".format(**source)
     evidence = [snapshot, *lines.values(), *outcome["proof"]["notes"]]
     part.record({"measurements": {RESTORED_ON: ISOLATED_NODE}, "evidence": evidence})
-    part.record({"findings": ["Snapshot {name} cannot be used: {problem}".format(**one) for one in source["rejected"]]})
-    part.record({"findings": source.get("skipped_logs", [])})
+    for rejection in source["rejected"]:
+        part.add_finding(OpenPoint("Snapshot {name} cannot be used: {problem}".format(**rejection)))
+    for text in source.get("skipped_logs", ()):
+        part.add_finding(OpenPoint(text))
     if part.progress.has_leftovers:
         file = vault_steps.state_file(part)
-        part.record({"findings": [f"A killed drill may have left data on the hosts in {file}. Run a drill with them."]})
+        part.add_finding(OpenPoint(f"A killed drill may have left data on the hosts in {file}. Run a drill with them."))
     lacks_shares = source["needs_key_shares"] and results[SHARES] == NOT_TESTED
     if lacks_shares and part.progress.dry_run:
         # A scheduled rehearsal has no key holders.
@@ -43,6 +46,7 @@ def record_proof(part: RunningPart, _step: Step, outcome: Json) -> None:
     if {RESTORE, LOGIN, SECRET}.intersection(failed):
         raise DrillError(" ".join(lines[name] for name in failed))
     # One wrong share or a missing escrow snapshot has not prevented this restore.
-    part.record({"findings": [lines[name] for name in failed]})
+    for name in failed:
+        part.add_finding(OpenPoint(lines[name]))
     if not part.progress.dry_run:
         part.record({"measured": source["seconds"], "measurements": {"rpo_seconds": source["age_seconds"]}})

@@ -10,6 +10,7 @@ limit. A pipeline drops a line only after its last retry, so a shorter outage wo
 from __future__ import annotations
 
 from ..base.errors import DrillError
+from ..report.model import Note, OpenPoint
 from . import results
 from .procedure import Code, Step
 from .running_part import RunningPart, StepTable, require_success
@@ -36,7 +37,7 @@ def _log_line(part: RunningPart, step: Step, _outcome: Json) -> None:
             f"Fluent Bit on {step.host} drops lines after at most three retries of these outputs: "
             f"{', '.join(lossy):.500}. Set their retry_limit to no_limits."
         )
-        part.record({"findings": [finding]})
+        part.add_finding(Note(finding))
     line = part.progress.lines[step.host] = {"item": step.host, "marker": logged["marker"], "since": since}
     if part.progress.dry_run:
         _search_logs(part, line, [settings.logs_secondary, settings.logs_primary], settings.logs_objective)
@@ -53,7 +54,8 @@ def _judge_inputs(part: RunningPart, host: str, rows: list[Json]) -> None:
         if row["is_wrong"]:
             errors.append(row["problem"])
         elif row["problem"]:
-            part.record({"findings": [f"Fluent Bit on {host} may miss lines. {row['problem']:.500}"]})
+            # A healthy host can have an input whose files do not exist yet.
+            part.add_finding(Note(f"Fluent Bit on {host} may miss lines. {row['problem']:.500}"))
     if errors:
         raise DrillError(" ".join(errors))
 
@@ -69,7 +71,7 @@ def _hold_fault(part: RunningPart, _step: Step, _outcome: Json) -> None:
             "The rollback timer leaves less time than dr_drill_logs_outage, so the drill may miss a pipeline that "
             "loses lines. Raise dr_drill_rollback_after."
         )
-        part.record({"findings": [finding]})
+        part.add_finding(OpenPoint(finding))
     if not progress.dry_run:
         part.sleep(seconds)
         part.record({"evidence": [f"the rollback was requested {seconds:.0f} s after the last line"]})

@@ -189,7 +189,7 @@ class Drill:
         if result.get("skip_reason"):
             part["deviations"].append(f"{SKIP_NOTE}{result['skip_reason']}")
         assignment = Assignment(result.get("owner"), result.get("due_days"))
-        for text in [failure, _describe_missed_rpo(drill) if name == "vault" else "", *(result.get("findings") or [])]:
+        for text in [failure, describe_missed_rpo(drill) if name == "vault" else "", *(result.get("findings") or [])]:
             if text:
                 add_finding(drill, name, text, assignment, now)
         self._save_journal(drill)
@@ -290,7 +290,8 @@ def _get_failure_reason(part: Part, result: Mapping[str, Any], mode: str) -> Opt
     return None
 
 
-def _describe_missed_rpo(drill: DrillRecord) -> str:
+def describe_missed_rpo(drill: DrillRecord) -> str:
+    """Return the finding about a loss of data that is above its objective, or ""."""
     loss = judge_loss(drill)
     if loss and loss.verdict == MISSED:
         return f"Objective missed: loss of data (vault_rpo), at most {loss.objective:g} s."

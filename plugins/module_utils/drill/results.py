@@ -9,14 +9,15 @@ All times are from the controller's clock.
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
+from ..report.model import Note, OpenPoint, Remark
 from ..vault.catalog import passed_over
 from ..vault.recovery.report.record import RecoveryRecord
 
 Result = dict[str, Any]
-"""Measured value, measurements, evidence and findings of a drill part."""
+"""Measured value, measurements and evidence of a drill part."""
 
 
 def vault_result(record: RecoveryRecord, file: str, attempts: int) -> Result:
@@ -45,14 +46,20 @@ def vault_result(record: RecoveryRecord, file: str, attempts: int) -> Result:
             *(f"not checked: {subject}" for subject in record.get("postcheck", {}).get("unchecked", ())),
             f"recovery record {os.path.basename(file)}",
         ],
-        "findings": [
-            f"Snapshot {os.path.basename(rejection['path'])} cannot be used: {rejection['problem']}"
-            for rejection in record["rejected_snapshots"]
-        ]
-        + passed_over.describe_logs(snapshot)
-        # Expired leases and sealed namespaces are normal in a drill, so they do not become findings.
-        + [action for action in record.get("required_actions", ()) if "audit device" in action or "plugin" in action],
     }
+
+
+def iter_vault_findings(record: RecoveryRecord) -> Iterator[Remark]:
+    """Yield the findings of a Vault recovery. Expired leases and sealed namespaces are normal in a drill."""
+    for rejection in record["rejected_snapshots"]:
+        yield OpenPoint(f"Snapshot {os.path.basename(rejection['path'])} cannot be used: {rejection['problem']}")
+    yield from map(OpenPoint, passed_over.describe_logs(record["snapshot"]))
+    for action in record.get("required_actions", ()):
+        if "audit device" in action:
+            # The DR cluster must not reach production, where the socket of a healthy device can be.
+            yield Note(action)
+        elif "plugin" in action:
+            yield OpenPoint(action)
 
 
 def logs_result(markers: Sequence[Mapping[str, Any]], searches: Sequence[Mapping[str, Any]], backend: str) -> Result:

@@ -71,6 +71,11 @@ class RunningPart:
         """Add values to the result of the part."""
         self.result = merge(self.result, values)
 
+    def add_finding(self, finding: Remark) -> None:
+        """Add a finding to the record, and to the result of the run. An open point fails the run, but not the part."""
+        self.record({"findings": [finding.text]})
+        self.report(finding)
+
     def measure(self, seconds: float) -> None:
         """Add the time of one subject. The slowest one counts."""
         self.record({"measured": max(seconds, self.result.get("measured") or 0)})

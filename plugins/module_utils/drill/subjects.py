@@ -9,6 +9,7 @@ from collections.abc import Sequence
 
 from ..base.hiding.redaction import hide_url
 from ..base.text import join_names
+from ..report.model import OpenPoint
 from .fields import COVERED, FOUND, SUBJECTS
 from .running_part import RunningPart
 from .settings import Settings, get_address
@@ -79,8 +80,8 @@ def _record_coverage(part: RunningPart) -> None:
         part.record({"evidence": [f"not covered: {join_names(others, _MAX_LISTED)}"]})
     judged = {*part.progress.failures, *part.progress.notes}
     defects = {host: text for host, text in estate.defects.get(part.name, {}).items() if host not in judged}
-    findings = [f"{host}, which this part has not covered: {text}" for host, text in defects.items()]
-    part.record({"findings": findings[:_MAX_LISTED]})
+    for host in list(defects)[:_MAX_LISTED]:
+        part.add_finding(OpenPoint(f"{host}, which this part has not covered: {defects[host]}"))
 
 
 def _list_covered(name: str, settings: Settings) -> Sequence[str]:

@@ -17,12 +17,13 @@ from ..base.disk.paths import remove_file
 from ..base.errors import DrillError, FileError
 from ..base.playbooks.playbook_lock import current_holder
 from ..base.untrusted import MAX_BYTES
+from ..report.model import OpenPoint
 from ..vault.recovery.engine.cluster_lock import lock_cluster
 from ..vault.recovery.engine.journal import INIT_FILE, Journal
 from ..vault.recovery.restore.plan import INITIALIZE
 from .dr_cluster import STATE_FILE, Node, State, list_drill_clusters, may_wipe, read_state
 from .procedure import Code, Step
-from .results import vault_result
+from .results import iter_vault_findings, vault_result
 from .running_part import RunningPart
 from .settings import Json
 from .versions import SCHEMA_VERSION
@@ -128,6 +129,8 @@ def _save_state(part: RunningPart, cluster_id: str) -> None:
 
 def _record_recovery(part: RunningPart, _step: Step, outcome: Json) -> None:
     part.record(vault_result(outcome["record"], outcome["record_files"][0], part.progress.connection_attempts))
+    for finding in iter_vault_findings(outcome["record"]):
+        part.add_finding(finding)
 
 
 def _delete_snapshots(part: RunningPart, _step: Step, _outcome: Json) -> None:
@@ -137,7 +140,7 @@ def _delete_snapshots(part: RunningPart, _step: Step, _outcome: Json) -> None:
             try:
                 remove_file(file)
             except OSError as error:
-                part.record({"findings": [f"Cannot delete the copy of a snapshot, {file}: {explain(error)}."]})
+                part.add_finding(OpenPoint(f"Cannot delete the copy of a snapshot, {file}: {explain(error)}."))
 
 
 def _read_node(part: RunningPart, url: str, token: str = _NO_TOKEN) -> Node:

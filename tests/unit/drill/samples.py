@@ -86,11 +86,16 @@ class Calls(list):
 
 
 def running(name, answer=None, progress=None, **changes):
-    """Return a part whose `calls` return `answer(name, options)`."""
+    """Return a part whose `calls` return `answer(name, options)`. Its `remarks` are those that it has reported."""
     now = [NOW]
 
     def sleep(seconds):
         now[0] += seconds
 
     state = Progress(**{"drill_id": "1", "dry_run": False, **(progress or {})})
-    return RunningPart(name, settings(**changes), state, {}, Calls(answer), lambda: now[0], sleep)
+    remarks = []
+    part = RunningPart(
+        name, settings(**changes), state, {}, Calls(answer), lambda: now[0], sleep, report=remarks.append
+    )
+    part.remarks = remarks
+    return part

@@ -29,7 +29,6 @@ def test_vault_recovery_result() -> None:
         "snapshot prod-b.snap of 2026-11-27T08:00:00+00:00, SHA-256 ab",
         "1 of 2 canary reads succeeded",
     ]
-    assert result["findings"] == ["Snapshot prod-c.snap cannot be used: SHA256SUMS do not match."]
 
 
 def test_vault_result_lists_the_checks_that_did_not_run() -> None:
