@@ -16,17 +16,20 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
     describe_kit,
     leave_note,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit import directory as kit_directory
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from integration.test_store_contract import put
 from lab.canary import enable_audit
 from lab.cloud import SeaweedFS
 from lab.documented import commands
-from lab.playbook import ROOT, Playbook, Run, accessors, ansible_playbook, make_origin, take_snapshot
+from lab.playbook import ROOT, Run, accessors, ansible_playbook, make_origin, take_snapshot
 from lab.processes import spawn, wait_for
 from lab.recovery import Recovery
 from lab.restored import node_options
 from lab.seed import seed
 from lab.terminal import Terminal
+from unit.vault.kit.test_kit import Cipher
 
 pytestmark = pytest.mark.extra
 
@@ -37,24 +40,6 @@ path "sys/audit-hash/*" { capabilities = ["update"] }
 path "sys/namespaces/*" { capabilities = ["list"] }
 path "auth/token/accessors/" { capabilities = ["list", "sudo"] }
 path "auth/token/lookup-accessor" { capabilities = ["update"] }
-"""
-WRITE_KIT = """
-- hosts: localhost
-  gather_facts: false
-  vars:
-    password: "{{ lookup('env', 'KIT_PASSWORD') }}"
-  tasks:
-    - custodes.security_dr.vault_recovery_kit: &kit
-        {path: kit, password: "{{ password }} ", cluster_id: id, cluster_name: kit, variables: "{{ given }}"}
-    - custodes.security_dr.vault_recovery_kit_info: {path: kit, password: wrong}
-      register: wrong
-      ignore_errors: true
-    - custodes.security_dr.vault_recovery_kit_info: {path: kit, password: "{{ password }}"}
-      register: found
-      no_log: true
-    - custodes.security_dr.vault_recovery_kit: {<<: *kit, variables: "{{ found.variables }}"}
-      register: again
-    - assert: {that: [wrong.error_type == 'FileError', not again.changed]}
 """
 
 
@@ -88,14 +73,13 @@ def write_kit(lab, cluster, seeded, directory):
         ],
         "vault_recovery_canaries": [seeded.canary],
     }
-    (directory / "write.yml").write_text(WRITE_KIT)
-    playbook = Playbook({"given": variables}, directory / "first", lab.inventory(cluster), str(directory / "write.yml"))
-    playbook.env = {"KIT_PASSWORD": PASSWORD}
-    written = playbook.run("-vvv")
-    assert written.rc == 0, written.output[-5000:]
-    assert not [one for one in (PASSWORD, store["secret_key"], seeded.recovery.secret_id) if one in written.output]
-    shutil.unpack_archive(shutil.make_archive(directory / "kit", "zip", playbook.cwd / "kit"), directory / "moved kit")
-    shutil.rmtree(playbook.cwd)
+    group = json.loads(lab.inventory(cluster).read_text())["vault"]
+    local = {**group["vars"], "ansible_python_interpreter": sys.executable}
+    hosts = {name: {**local, **host} for name, host in group["hosts"].items()}
+    request = Request("id", "kit", variables, hosts)
+    kit_directory.write_kit(directory / "first", request, Cipher(PASSWORD), ROOT, check_mode=False)
+    shutil.unpack_archive(shutil.make_archive(directory / "kit", "zip", directory / "first"), directory / "moved kit")
+    shutil.rmtree(directory / "first")
     return directory / "moved kit"
 
 

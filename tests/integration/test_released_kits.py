@@ -4,9 +4,11 @@
 """Ansible loads each released kit, unchanged, with today's collection. No server is needed."""
 
 import os
+import shutil
 import subprocess
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import COLLECTION
 from lab.playbook import ansible_playbook
 from tools.checkout import ROOT
 from unit.vault.kit.test_names_in_kits import COMMITS
@@ -23,12 +25,12 @@ RENDER = """
 @pytest.mark.parametrize("commit", COMMITS)
 def test_ansible_finds_the_playbooks_and_renders_the_variables(commit, tmp_path):
     sample = plant_sample(kit := tmp_path / "kit", commit)
-    (collection := tmp_path / "ansible_collections/custodes/security_dr").parent.mkdir(parents=True)
+    shutil.rmtree(collection := kit / "collections" / COLLECTION)
     collection.symlink_to(ROOT)
     (kit / "render.yml").write_text(RENDER)
     (tmp_path / "password").write_text(get_password(commit))
     env = {name: value for name, value in os.environ.items() if not name.startswith("ANSIBLE_")}
-    env |= {"ANSIBLE_COLLECTIONS_PATH": str(tmp_path), "ANSIBLE_ASK_VAULT_PASS": "false"}
+    env["ANSIBLE_ASK_VAULT_PASS"] = "false"
     playbooks = [name for name in sample if name.endswith(".yml") and "-" in name]
 
     for arguments in (["--syntax-check", *playbooks], ["render.yml"]):
