@@ -107,7 +107,8 @@ def test_recovery_needs_the_audit_stanzas_and_the_key_of_a_sealed_namespace(
     origin = start("stanzas", nodes=1)
     cluster, client = origin.cluster, origin.cluster.client()
     connection = {"url": cluster.addresses[0], "ca_cert": str(cluster.ca_file)}
-    refusal = ansible.one("vault_audit_file", **connection, token=origin.root_token, file_path="stdout")
+    function = "vault.node.api_tasks.enable_audit_file"
+    refusal = ansible.one("_call", on_host=function, **connection, token=origin.root_token, file_path="stdout")
     assert "OpenBao needs an audit stanza" in refusal["msg"]
     cluster.configure(audit=audit_stanza(tmp_path))
     cluster.restart()

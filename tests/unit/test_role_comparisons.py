@@ -14,8 +14,7 @@ from typing import Any
 import pytest
 from ansible.parsing.dataloader import DataLoader
 from ansible.template import Templar
-from ansible_collections.custodes.security_dr.plugins.filter._server_settings import server_settings
-from ansible_collections.custodes.security_dr.plugins.filter.spelled_as import spelled_as
+from ansible_collections.custodes.security_dr.plugins.filter._call import call
 
 ROLES = Path(__file__).parents[2] / "roles"
 NODE = "https://vault-1.example.com:443"
@@ -30,8 +29,7 @@ def load(file: str) -> Any:
 def make_templar(variables: dict[str, Any]) -> Templar:
     templar = Templar(DataLoader(), variables)
     # Ansible's collection loader is not installed in this process.
-    templar._engine.environment.filters["custodes.security_dr.spelled_as"] = spelled_as
-    templar._engine.environment.filters["custodes.security_dr._server_settings"] = server_settings
+    templar._engine.environment.filters["custodes.security_dr._call"] = call
     return templar
 
 

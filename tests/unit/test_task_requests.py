@@ -9,6 +9,7 @@ from functools import cache
 from typing import Any
 
 import yaml
+from ansible_collections.custodes.security_dr.plugins.module_utils.door import host
 from unit.test_skeleton import COLLECTION, MODULES, ROOT, fragments, tasks
 
 # These tasks need a login. The operator or the role sets it with module_defaults or with a dictionary of options.
@@ -18,10 +19,10 @@ NEEDS_LOGIN = {
     "playbooks/verify_drill_records.yml": {"drill_signature"},
     "roles/ca_rotation/tasks/probe.yml": {"ca_issue_probe"},
     "roles/dr_drill/tasks/finish.yml": {"drill_signature"},
-    "roles/vault_server/tasks/check_mounts.yml": {"_vault_mounts_info"},
-    "roles/vault_server/tasks/restart.yml": {"vault_step_down"},
-    "roles/vault_server/tasks/audit.yml": {"vault_audit_file"},
-    "roles/vault_server/tasks/votes.yml": {"_vault_standby_votes"},
+    "roles/vault_server/tasks/check_mounts.yml": {"vault.node.api_tasks.check_mounts"},
+    "roles/vault_server/tasks/restart.yml": {"vault.node.api_tasks.step_down"},
+    "roles/vault_server/tasks/audit.yml": {"vault.node.api_tasks.enable_audit_file"},
+    "roles/vault_server/tasks/votes.yml": {"vault.node.api_tasks.demote_voters"},
     "roles/vault_server/tasks/wait.yml": {"vault_cluster_info"},
 }
 
@@ -54,6 +55,9 @@ def test_only_tasks_that_need_a_login_can_send_an_ambient_token() -> None:
         for name in modules.keys() & task.keys():
             if may_send_ambient_token(modules[name], task[name]):
                 found.setdefault(file, set()).add(modules[name])
+        function = task.get(f"{COLLECTION}._call", {}).get("on_host")
+        if function and host.get_task_type(host.load(function)) == "LoginTask":
+            found.setdefault(file, set()).add(function)
     assert found == NEEDS_LOGIN
 
 
