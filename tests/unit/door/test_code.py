@@ -1,0 +1,18 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A host gets only the code that its function can reach."""
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.door.code import find_files
+
+CLIENT = "vault_api/client.py"
+
+
+@pytest.mark.parametrize("module", ["detection.fleet.finding_tasks", "detection.fleet.rollout_tasks"])
+def test_a_host_of_a_fleet_gets_neither_vaults_client_nor_the_agent(module):
+    assert {CLIENT, "agent/cli.py"}.isdisjoint(find_files(module))
+
+
+def test_a_task_that_connects_to_vault_gets_the_client_and_the_login():
+    assert {CLIENT, "vault_api/login/auth.py"} <= set(find_files("vault.recovery.node_tasks"))
