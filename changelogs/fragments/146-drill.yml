@@ -14,3 +14,5 @@ removed_features:
   - The internal modules ``drill_fault``, ``drill_part``, ``drill_record`` and ``drill_step`` are removed, and so are the filters ``drill_cluster_state``,
     ``drill_fault_options``, ``drill_part_names``, ``drill_result``, ``drill_told``, ``resolved`` and ``vault_ports``. Use the playbooks ``dr_drill`` and
     ``verify_drill_records``. ``ansible-doc -t role custodes.security_dr.dr_drill`` describes the keys of a fault.
+  - schedule_dr_drill - the playbook no longer removes the units ``dr-drill-rehearsal.timer`` and ``dr-drill-rehearsal.service`` of release 1.0.0.
+    If the controller still has them, run ``systemctl disable --now dr-drill-rehearsal.timer``, and delete both files from ``/etc/systemd/system``.

@@ -32,9 +32,6 @@
   diff: false
   register: __dr_drill_units
 
-- name: Remove the units of earlier releases
-  ansible.builtin.import_tasks: earlier_units.yml
-
 - name: Start and enable the timer
   ansible.builtin.systemd_service:
     name: custodes-drill-rehearsal.timer

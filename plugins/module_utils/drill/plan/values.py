@@ -42,7 +42,7 @@ def read_settings(values: Mapping[str, Any], hostvars: Mapping[str, Mapping[str,
     parts = [part for part in _PARTS if plan.get(part) is not None]
     planned = {name: plan[name] for name in _SHARED if plan.get(name) is not None}
     planned.update({f"{part}_{name}": value for part in parts for name, value in plan[part].items()})
-    # The lookup _log_backends has turned the backends into searches.
+    # The role's variables have turned the backends into searches.
     planned.pop("logs_backends", None)
     used = {name: value for name, value in planned.items() if value is not None and not _is_set(own, name)}
     if "alertmanager_options" in planned:
