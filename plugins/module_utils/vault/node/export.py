@@ -9,7 +9,7 @@ The file belongs to the user of the connection, because Ansible copies root's fi
 from __future__ import annotations
 
 import shutil
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import IO, Any
@@ -71,21 +71,21 @@ def export_staged(name: str, uid: int) -> list[str]:
     return files
 
 
-def export_last(options: Mapping[str, Any], uid: int) -> list[str]:
+def export_last(url: str, token: str, ca_certificates: str | None, tls_server_name: str | None, uid: int) -> list[str]:
     """Take a snapshot of this node, and return its path. The controller verifies it. Raises CustodesError."""
     files: list[str] = []
-    peer = transport.parse_url(f"{options['url']}/v1/sys/storage/raft/snapshot", "url")
+    peer = transport.parse_url(f"{url}/v1/sys/storage/raft/snapshot", "url")
 
     def download(sock: transport.TimedSocket, _peer: transport.Url) -> transport.Response:
-        response = transport.start_request(sock, peer, "GET", {"X-Vault-Token": options["token"]})
+        response = transport.start_request(sock, peer, "GET", {"X-Vault-Token": token})
         if response.status == 200:
             with _export(uid, files) as add:
                 add(LAST_SNAPSHOT, response)
         return transport.Response(response.status)
 
-    context = create_tls_context(pem=options["ca_certificates"]) if peer.scheme == "https" else None
+    context = create_tls_context(pem=ca_certificates) if peer.scheme == "https" else None
     deadline = transport.Deadline(3600, 600)
-    status = transport.exchange(peer, download, context, deadline, None, options["tls_server_name"]).status
+    status = transport.exchange(peer, download, context, deadline, None, tls_server_name).status
     if status != 200:
-        raise RecoveryError(f"{options['url']} answered the request for a snapshot with HTTP {status}")
+        raise RecoveryError(f"{url} answered the request for a snapshot with HTTP {status}")
     return files

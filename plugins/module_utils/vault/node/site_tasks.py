@@ -287,8 +287,11 @@ class SiteNode:
 
     def export_last(self) -> bool:
         """Take a snapshot for the controller."""
+        work = self.work
         if self.writes:
-            self.result["files"] = export.export_last(vars(self.work), self.work.uid)
+            self.result["files"] = export.export_last(
+                work.url, work.token, work.ca_certificates, work.tls_server_name, work.uid
+            )
         return True
 
     def start_agent(self) -> bool:
