@@ -21,3 +21,6 @@ breaking_changes:
   - >-
     recover_vault_secrets - ``vault_secrets_confirm`` must have the number of all restorable objects, with keys, mounts and settings.
     A smaller number stops the run, which prints the right value. To restore fewer objects, select fewer paths.
+  - >-
+    recover_vault - a second run within 24 hours reads the canaries before it reports that there is nothing to do. It fails with an open point
+    if it cannot read them. Give that run the canaries, and the login or the key shares, of the first one.

@@ -52,3 +52,26 @@ def test_a_terminal_confirms_a_replacement_before_its_token(lab, tmp_path, reque
     assert (finished.rc, bool(finished.record["safety_snapshot"])) == (0, True), finished.output
     rerun = recovery.run()
     assert (rerun.rc, "Nothing to do" in rerun.output, "REPLACES" in rerun.output) == (0, True, False), rerun.output
+
+
+def test_a_second_run_succeeds_only_if_it_reads_the_canaries(lab, tmp_path, request):
+    origin = make_origin(lab, "again", nodes=1, awskms=False, database=False)
+    request.addfinalizer(origin.cluster.stop)
+    origin.cluster.wipe_and_start()
+    recovery = Recovery.of(origin, tmp_path)
+    assert recovery.run().rc == 0
+    intact = recovery.run()
+    assert (intact.rc, "Nothing to do" in intact.output) == (0, True), intact.output
+
+    for lacking in ({"canaries": []}, {"auth": {}, "key_shares": []}):
+        unchecked = recovery.run(**lacking)
+        assert (unchecked.rc, "Not checked: whether the cluster" in unchecked.flat_output) == (2, True), (
+            unchecked.output
+        )
+
+    client = origin.cluster.client(token=origin.root_token)
+    client.request("DELETE", "secret/metadata/dr/canary")
+    damaged = recovery.run(wait_timeout=1)
+    assert (damaged.rc, "Nothing to do" in damaged.output) == (2, False), damaged.output
+    assert "dr/canary" in damaged.flat_output
+    assert recovery.run(check=True).rc == 0

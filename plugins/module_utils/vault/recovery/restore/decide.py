@@ -51,6 +51,8 @@ def _recover(journal: Journal, settings: Settings, observe: Observe) -> Iterator
     if journal.get(RestoreRun).asks_for_state:
         yield Step.ASK_STATE
     yield from _preflight(journal, settings, observe)
+    if journal.run.action == NOTHING and not journal.run.check_mode:
+        yield Step.RECHECK
     if journal.run.action == NOTHING or journal.run.check_mode:
         yield Step.DISCARD
         return

@@ -99,8 +99,8 @@ def describe_plan(inputs: PlanInputs, plan: Plan, now: datetime, check_mode: boo
 def describe_recovered(record: RecoveryRecord, now: datetime) -> list[str]:
     """Return the message for an operator who reruns the completed recovery described by this record."""
     message = (
-        f"Nothing to do: this cluster was recovered from this snapshot {_format_age(record['finished_at'], now)}, "
-        f"by {record['operator']}. Every node serves requests. This run did not check the data. To restore the "
+        f"This cluster was recovered from this snapshot {_format_age(record['finished_at'], now)}, "
+        f"by {record['operator']}, so this run restores nothing. Every node serves requests. To restore the "
         "snapshot again and lose all newer data, set vault_recovery_confirm to the name of the cluster."
     )
     return [message]

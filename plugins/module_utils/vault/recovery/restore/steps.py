@@ -18,6 +18,7 @@ from . import (
     newer_state,
     pod_steps,
     preflight_steps,
+    recheck_steps,
     succession,
     verify_steps,
 )
@@ -78,6 +79,7 @@ class Step(BaseStep):
     SET_ASIDE = Work(
         2, host_steps.note_set_aside, OnHosts("Set the data of the interrupted run aside", host_steps.request_set_aside)
     )
+    RECHECK = Work(2, recheck_steps.check_data, title="Read the canaries")
     DISCARD = Work(2, end_steps.discard)
 
     STOP_OTHERS = Work(
