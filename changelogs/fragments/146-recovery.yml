@@ -24,3 +24,6 @@ breaking_changes:
   - >-
     recover_vault - a second run within 24 hours reads the canaries before it reports that there is nothing to do. It fails with an open point
     if it cannot read them. Give that run the canaries, and the login or the key shares, of the first one.
+  - >-
+    recover_vault - a damaged newer snapshot or log, or an unreachable store, is a risk if the run may restore older data because of it.
+    A run without a terminal stops before any change. To go on, add the printed ``custodes_accept_risks=older_state:NAME``, or name the snapshot.

@@ -132,8 +132,8 @@ def total(
     playbook = origin.playbook(
         directory, login=origin.seed.recovery, vault_recovery_snapshot="latest", vault_recovery_store=store
     )
-    misspelled = {"vault_recover_snapshot": "previous", "custodes_accept_risks": "ignored:vault_recover_snapshot"}
-    playbook.variables = {**playbook.variables, **misspelled}
+    risks = ["ignored:vault_recover_snapshot", f"older_state:{origin.snapshot.name}"]
+    playbook.variables = {**playbook.variables, "vault_recover_snapshot": "previous", "custodes_accept_risks": risks}
     check_run = playbook.run("--check", "-vvv")
     checked_health, checked_left = [node.health() for node in origin.cluster.nodes], playbook.directory.exists()
 

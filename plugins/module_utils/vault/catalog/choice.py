@@ -60,6 +60,8 @@ NEEDS_DECISION = (Reason.FLAGGED, Reason.MASS_DELETION, Reason.MAY_BE_LATER)
 """Only the operator knows whether such a state is the right one."""
 NEEDS_KEY = (Reason.ENCRYPTED, Reason.LOG_UNAUTHENTICATED)
 """Nothing is known to be wrong with such a state. A run with another setting can restore it."""
+NEEDS_REPAIR = (Reason.DAMAGED, Reason.UNREACHABLE, Reason.LOG_UNUSABLE)
+"""No run can read such a state until its store works again, or another copy is found."""
 
 _ALLOWED_BY_NAME = (Reason.FLAGGED, Reason.OTHER_SEAL)
 _NO_MANIFEST = "it is newer, but it has no manifest, so its cluster is unknown"

@@ -12,7 +12,7 @@ from typing import Any
 from ...base.text import escape_line
 from ...base.times import format_exact_time, format_time, parse_exact_time, parse_time
 from ..snapshot.chosen import PassedOver
-from .choice import BY_REQUEST, NEEDS_DECISION, NEEDS_KEY, Reason, State
+from .choice import BY_REQUEST, NEEDS_DECISION, NEEDS_KEY, NEEDS_REPAIR, Reason, State
 
 _MAX_RECORDED = 100
 """The number of states for each reason. The journal of a recovery has a size limit."""
@@ -66,6 +66,12 @@ def list_offered(snapshot: Mapping[str, Any]) -> list[PassedOver]:
 def list_needing_key(snapshot: Mapping[str, Any]) -> list[PassedOver]:
     """Return the states that only a missing key keeps from a restore, newest first."""
     reasons = [reason.value for reason in NEEDS_KEY]
+    return [one for one in snapshot.get("passed_over", ()) if one["reason"] in reasons]
+
+
+def list_needing_repair(snapshot: Mapping[str, Any]) -> list[PassedOver]:
+    """Return the states that are damaged or unreachable, newest first."""
+    reasons = [reason.value for reason in NEEDS_REPAIR]
     return [one for one in snapshot.get("passed_over", ()) if one["reason"] in reasons]
 
 

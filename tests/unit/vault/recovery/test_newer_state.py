@@ -5,6 +5,7 @@
 
 import re
 import shlex
+import shutil
 from datetime import datetime, timezone
 from unittest import mock
 
@@ -161,14 +162,6 @@ def test_a_newer_state_that_only_lacks_its_key_is_a_risk(recover, keyless):
         preflight_steps.judge_risks(recover(**keyless, **options)[0], [])
 
 
-@pytest.mark.parametrize("cluster", [False], indirect=True)
-def test_a_damaged_newer_state_is_no_risk(recover, cluster):
-    (cluster.path / cluster.back_up(named=False)).write_bytes(b"damaged")
-    context, _has_asked = recover("older")
-    assert "damaged" in [one["reason"] for one in context.state["chosen"]["passed_over"]]
-    preflight_steps.judge_risks(context, [])
-
-
 def test_the_result_has_a_command_that_restores_the_newer_state_on_the_same_nodes(recover, cluster):
     context, _has_asked = recover("older", inventories=["/kit/new hosts"], is_in_kit=True)
     context.state["snapshot"] = context.state["chosen"]
@@ -183,3 +176,48 @@ def test_the_result_has_a_command_that_restores_the_newer_state_on_the_same_node
     assert cluster.has(cluster.fetch(words[5].removeprefix("vault_recovery_snapshot=")), cluster.index)
     assert (words[7], URL in words[9]) == ("vault_recovery_confirm=prod", True)
     assert verdict(record, "rpo") != "met"
+
+
+@pytest.fixture(params=["damaged", "unreachable"])
+def obstacle(request, tmp_path):
+    """Return the options of a recovery whose stores may have a newer state that it cannot use."""
+    healthy = Cluster(tmp_path / "healthy")
+    healthy.back_up(named=False)
+    if request.param == "unreachable":
+        (tmp_path / "no directory").touch()
+        return {
+            "store": healthy.options,
+            "other_stores": [{"type": "filesystem", "path": str(tmp_path / "no directory")}],
+        }
+    healthy.apply(healthy.put("logical/b/later"))
+    (healthy.path / healthy.back_up(named=False)).write_bytes(b"damaged")
+    return {"store": healthy.options}
+
+
+@pytest.mark.parametrize("cluster", [False], indirect=True)
+@pytest.mark.parametrize("snapshot", ["latest", "2099-01-01T00:00:00Z"])
+def test_a_newer_state_that_cannot_be_read_is_a_risk(recover, obstacle, snapshot):
+    context, _has_asked = recover(snapshot=snapshot, **obstacle)
+    name = context.state["chosen"]["name"]
+    with pytest.raises(RiskError, match=f"custodes_accept_risks=older_state:{name}"):
+        preflight_steps.judge_risks(context, [])
+    for options in ({"accept_risks": [f"older_state:{name}"]}, {"snapshot": name}, {"takeover": False}):
+        preflight_steps.judge_risks(recover(**obstacle, **options)[0], [])
+
+
+@pytest.mark.parametrize("cluster", [False], indirect=True)
+@pytest.mark.parametrize("has_log", [False, True])
+def test_damage_that_costs_no_write_is_no_risk(recover, tmp_path, has_log):
+    healthy = Cluster(tmp_path / "healthy")
+    name = healthy.back_up(named=has_log)
+    if has_log:
+        healthy.ship(healthy.put("logical/b/later"))
+    preflight_steps.judge_risks(recover(store=healthy.options)[0], [])
+
+    shutil.copytree(healthy.path, tmp_path / "copy")
+    (tmp_path / "copy" / name).write_bytes(b"damaged")
+    context, _has_asked = recover(
+        store={**healthy.options, "path": str(tmp_path / "copy")}, other_stores=[healthy.options]
+    )
+    assert context.state["chosen"]["index"] == healthy.index
+    preflight_steps.judge_risks(context, [])

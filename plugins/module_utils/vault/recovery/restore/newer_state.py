@@ -15,6 +15,7 @@ from ....report.model import Fix
 from ....report.risks import Risk
 from ...catalog import passed_over
 from ...catalog.choice import Reason
+from ...catalog.request import Kind
 from ...snapshot.chosen import ChosenSnapshot, PassedOver, get_moment
 from ..common.newer_command import spell_request
 from ..engine.context import Context
@@ -58,11 +59,31 @@ def _describe_risk(settings: Settings, older: ChosenSnapshot) -> Risk:
     return Risk(_name_risk(older), text, fix)
 
 
-def find_missing_keys(context: Context) -> list[Risk]:
-    """Return the same risk if the run could have restored a newer state with one more key."""
+def find_obstacles(context: Context) -> list[Risk]:
+    """Return the same risk if the run cannot use a newer state. A rehearsal or a copy loses no write."""
+    if context.takes_over is False:
+        return []
+    return _find_missing_keys(context) or _find_unreadable(context)
+
+
+def _find_unreadable(context: Context) -> list[Risk]:
+    older, request = context.state["chosen"], context.settings.request
+    states = passed_over.list_needing_repair(older)
+    has_named_state = not (request.wants_newest or request.kind is Kind.TIME)
+    # The operator has confirmed the loss of writes with the plan of a failover. Its store may be lost with the site.
+    if not states or has_named_state or context.settings.is_failover:
+        return []
+    newer = passed_over.name_state(states[0])
+    reason = states[0]["detail"].rstrip(".")
+    text = f"The state {older['name']} may lack writes, because the run cannot use {newer}: {reason}."
+    advice = "To restore more, repair that store, or add one with an intact copy to vault_recovery_other_stores."
+    return [Risk(_name_risk(older), context.hide(text), Fix(advice))]
+
+
+def _find_missing_keys(context: Context) -> list[Risk]:
     older = context.state["chosen"]
     states = passed_over.list_needing_key(older)
-    if not states or not context.settings.request.wants_newest or context.takes_over is False:
+    if not states or not context.settings.request.wants_newest:
         return []
     text = f"The older state {older['name']} lacks {passed_over.name_state(states[0])}, for which this run has no key."
     advice = "To restore the newer state, add its private age key to vault_recovery_age_identity."

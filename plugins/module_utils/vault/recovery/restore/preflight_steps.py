@@ -405,7 +405,7 @@ def judge_risks(context: Context, findings: Sequence[Finding]) -> None:
         # The nodes of a drill cannot reach the databases, so they revoke nothing.
         risks = [risk for risk in risks if risk.name != LEASES]
     if context.run.action != VERIFY:
-        risks += newer_state.find_missing_keys(context)
+        risks += newer_state.find_obstacles(context)
     # The question shows the risks.
     asked = [risk.text for risk in risks]
     show_findings(context, [finding for finding in findings if finding.text not in asked])
