@@ -70,7 +70,7 @@ def test_a_second_run_succeeds_only_if_it_reads_the_canaries(lab, tmp_path, requ
         )
 
     client = origin.cluster.client(token=origin.root_token)
-    client.request("DELETE", "secret/metadata/dr/canary")
+    client.delete("secret/metadata/dr/canary")
     damaged = recovery.run(wait_timeout=1)
     assert (damaged.rc, "Nothing to do" in damaged.output) == (2, False), damaged.output
     assert "dr/canary" in damaged.flat_output
