@@ -47,7 +47,7 @@ class RebuildHost:
             "survey": self._survey,
             "install": self._install,
             "start": self._start,
-            "capture": partial(self._call, "capture"),
+            "capture": partial(self._call, "vault.node.server_tasks.capture"),
         }
         try:
             return steps[options["step"]](dict(options))
@@ -55,7 +55,7 @@ class RebuildHost:
             return {"failed": True, "msg": str(error)}
 
     def _call(self, function: str, job: Mapping[str, Any]) -> Result:
-        return self.task.call(f"vault.node.server_tasks.{function}", {"job": job})
+        return self.task.call(function, {"job": job})
 
     @property
     def _variables(self) -> Mapping[str, Any]:
@@ -63,7 +63,9 @@ class RebuildHost:
         return variables
 
     def _survey(self, options: Result) -> Result:
-        result = self._call("survey", {**options, "address": self._read_ssh_address() or self.task.host})
+        result = self._call(
+            "vault.node.server_tasks.survey", {**options, "address": self._read_ssh_address() or self.task.host}
+        )
         if result.get("failed"):
             return result
         survey = result["survey"]
@@ -97,7 +99,10 @@ class RebuildHost:
         plan = options["plan"]
         job = {**plan, **fill_secrets(plan, self._read_secrets(plan), options["secret_files"]), "key": options["key"]}
         with uploaded(self.task.connection, self.task.host, options["files"]) as uploads:
-            return self._call("install", {**job, **options["lock"], "lock_path": self.lock_path, "uploads": uploads})
+            return self._call(
+                "vault.node.server_tasks.install",
+                {**job, **options["lock"], "lock_path": self.lock_path, "uploads": uploads},
+            )
 
     def _start(self, options: Result) -> Result:
         plan, chain = options["plan"], options["chain"]

@@ -30,7 +30,6 @@ from .rebuild_host import RebuildHost
 
 Options = Mapping[str, Any]
 
-_NODE = "vault.recovery.node_tasks"
 _OPEN_SECONDS = 30.0
 """Seconds for Vault to open its database after its start command has returned."""
 _MAX_OUTPUT_LENGTH = 500
@@ -118,9 +117,8 @@ def remove_lock(task: Task, lock_path: str, lock_id: str) -> Result:
 
 def _inspect(task: Task, host: HostSettings, options: Options) -> Result:
     stop_problem = _check_stop(task, host.stop_command.strip())
-    result = call_with(
-        task, f"{_NODE}.inspect", options, lock_path=host.lock_path, data_path=host.data_path, service=host.service
-    )
+    settings = {"lock_path": host.lock_path, "data_path": host.data_path, "service": host.service}
+    result = call_with(task, "vault.recovery.node_tasks.inspect", options, **settings)
     return {**result, "stop_problem": stop_problem}
 
 
@@ -146,16 +144,16 @@ def _start(task: Task, host: HostSettings, _options: Options) -> Result:
 
 
 def _lock(task: Task, host: HostSettings, options: Options) -> Result:
-    return call_with(task, f"{_NODE}.lock", options, path=host.lock_path, data_path=host.data_path)
+    return call_with(task, "vault.recovery.node_tasks.lock", options, path=host.lock_path, data_path=host.data_path)
 
 
 def _read_log(task: Task, host: HostSettings, _options: Options) -> Result:
     journal = f"journalctl --quiet --output=cat --lines=5000 --unit={shlex.quote(host.service)}"
-    return task.call(f"{_NODE}.read_log", {"command": host.log_command or journal})
+    return task.call("vault.recovery.node_tasks.read_log", {"command": host.log_command or journal})
 
 
 def _read_data(task: Task, host: HostSettings, options: Options) -> Result:
-    return call_with(task, f"{_NODE}.read_peers", options, path=host.data_path)
+    return call_with(task, "vault.recovery.node_tasks.read_peers", options, path=host.data_path)
 
 
 def _await_data(task: Task, host: HostSettings, options: Options) -> Result:
@@ -168,7 +166,9 @@ def _await_data(task: Task, host: HostSettings, options: Options) -> Result:
 
 
 def _copy(task: Task, host: HostSettings, options: Options) -> Result:
-    return call_with(task, f"{_NODE}.back_up_data", options, path=host.data_path, wait_timeout=host.stop_timeout)
+    return call_with(
+        task, "vault.recovery.node_tasks.back_up_data", options, path=host.data_path, wait_timeout=host.stop_timeout
+    )
 
 
 def _set_aside(task: Task, host: HostSettings, options: Options) -> Result:
@@ -176,7 +176,7 @@ def _set_aside(task: Task, host: HostSettings, options: Options) -> Result:
 
 
 def _write_peers(task: Task, host: HostSettings, options: Options) -> Result:
-    return call_with(task, f"{_NODE}.write_peers", options, path=host.data_path)
+    return call_with(task, "vault.recovery.node_tasks.write_peers", options, path=host.data_path)
 
 
 def _replace_certificate(task: Task, host: HostSettings, options: Options) -> Result:
@@ -201,7 +201,7 @@ def _forward_to(function: str) -> _Operation:
 _OPERATIONS: dict[str, _Operation] = {
     "discover": _forward_to("vault.protection.tasks.inspect_host"),
     "check_backup": _forward_to("vault.protection.tasks.check_recovered_backup"),
-    "query": _forward_to(f"{_NODE}.query_origin"),
+    "query": _forward_to("vault.recovery.node_tasks.query_origin"),
     "inspect": _inspect,
     "lock": _lock,
     "stop": _stop,

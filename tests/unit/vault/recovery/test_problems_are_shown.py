@@ -6,6 +6,7 @@
 from unittest.mock import Mock
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common import end_steps as end
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.context import Node
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.quorum import vote_steps
@@ -104,3 +105,22 @@ def test_the_restart_after_the_restore_also_counts_as_the_repair(start):
     context.journal.put(progress := RestoreRun(fault=NeedsRestart("MISSED_KEYS")))
     hosts.note_restart(context)
     assert progress.fault is None
+
+
+@pytest.mark.parametrize("node", ["https://bob:Sesame@vault-1:8200", "https://vault-1:8200/?token=Sesame"])
+def test_a_node_with_credentials_is_refused_before_a_file_has_it(start, tmp_path, node):
+    with pytest.raises(RecoveryError, match="vault-1:8200") as refusal:
+        start(nodes=[node])
+    assert "Sesame" not in str(refusal.value)
+    assert not list(tmp_path.iterdir())
+
+
+@pytest.mark.parametrize("is_writable", [True, False])
+def test_a_run_writes_its_metric_or_reports_why_it_cannot(start, tmp_path, monkeypatch, is_writable):
+    file = tmp_path / ("recovery.prom" if is_writable else "missing/recovery.prom")
+    context = start(metrics_file=str(file))
+    monkeypatch.setattr(context, "note", note := Mock())
+    end.end_run(context, "failed", "The leader refused.")
+    assert note.called is not is_writable
+    if is_writable:
+        assert f'custodes_recovery_last_run_timestamp_seconds{{result="failed",node="{URL}"}} ' in file.read_text()
