@@ -117,7 +117,15 @@ def test_reader_rejects_invalid_documents() -> None:
 
 
 def test_timestamps() -> None:
-    assert parse_timestamp("2026-11-24T03:00:00.123456789+01:00") == NOW.timestamp()
+    assert parse_timestamp("2026-11-24T03:00:00.123456789+01:00") == NOW.timestamp() + 0.123456
+    for value in [
+        "2026-11-24 02:00:00 UTC",
+        "20261124T020000Z",
+        "2026-11-24 01:30-00:30",
+        "2026-11-24T03:00+0100",
+        NOW,
+    ]:
+        assert parse_timestamp(value) == NOW.timestamp()
     for value in [
         *WRONG,
         "0001-01-01T00:00:00Z",

@@ -10,7 +10,7 @@ from contextlib import suppress
 from typing import Any
 
 from .errors import ConfigError
-from .times import normalize_time, parse_timestamp
+from .times import parse_timestamp
 
 _SECONDS = {
     **dict.fromkeys(("ms", "msec"), 0.001),
@@ -111,7 +111,7 @@ def parse_start(variable: str, since: object, now: float) -> float | None:
     with suppress(ValueError):
         start = now - parse_duration(since, None)
     with suppress(ValueError):
-        start = parse_timestamp(normalize_time(since))
+        start = parse_timestamp(since)
     if not 0 < start < now:
         raise ConfigError(
             f"Cannot use {variable}={since!s:.60}. Set a duration such as 4h, or a past time with its zone, "

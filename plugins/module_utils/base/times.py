@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import re
 import time
-from functools import lru_cache
 from typing import TYPE_CHECKING
 
 from .untrusted import MAX_TIME, DataError
@@ -21,69 +20,45 @@ if TYPE_CHECKING:
 CLOCK_TOLERANCE = 10
 """Seconds by which the clocks that label one Raft log may differ."""
 
-_RFC_3339 = r"(?a)(\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d)(\.\d+)?(Z|[+-]\d\d:\d\d)"
+_TIME = r"(?ai)(\d{4})-?(\d\d)-?(\d\d)[T ](\d\d):?(\d\d)(?::?(\d\d)(?:\.(\d{1,9}))?)? ?(?:UTC|Z|([+-]\d\d):?(\d\d))"
+_INVALID = "it has an invalid timestamp"
 
 
-def normalize_time(value: object) -> str:
-    """Return an option's time as RFC 3339, from any form that this collection prints. Other text stays."""
-    match = re.fullmatch(
-        r"(?ai)(\d{4})-?(\d\d)-?(\d\d)[T ](\d\d):?(\d\d)(?::?(\d\d)(\.\d+)?)? ?(?:UTC|Z|([+-]\d\d:\d\d))",
-        str(value).strip(),
-    )
-    if match is None:
-        return str(value)
-    year, month, day, hour, minute, second, fraction, zone = match.groups("")
-    # Python 3.9 accepts only three or six decimals.
-    return (
-        f"{year}-{month}-{day}T{hour}:{minute}:{second or '00'}{fraction and fraction.ljust(7, '0')[:7]}{zone or 'Z'}"
-    )
-
-
-def parse_datetime(text: str) -> datetime:
-    """Return an ISO 8601 time, also with the suffix Z, which Python 3.9 does not support. Raises ValueError."""
+def parse_datetime(value: object) -> datetime:
+    """Return a time with a zone, from RFC 3339 or any other form that this collection prints. Raises DataError."""
     from datetime import datetime  # noqa: PLC0415 - see above
 
-    return datetime.fromisoformat(f"{text[:-1]}+00:00" if text.endswith("Z") else text)
-
-
-@lru_cache(maxsize=256)
-def to_unix_time(text: str) -> float:
-    """Return the Unix time of a timestamp that this collection wrote. Raises ValueError."""
-    return parse_datetime(text).timestamp()
-
-
-def parse_time(text: object) -> int:
-    """Return the Unix time of an ISO 8601 time in whole seconds, or 0 if it is invalid or is Go's zero time."""
+    match = re.fullmatch(_TIME, str(value).strip())
+    if match is None:
+        raise DataError(_INVALID)
+    year, month, day, hour, minute, second, fraction, zone_hours, zone_minutes = match.groups("00")
+    # Python 3.9 accepts only the form that it prints itself.
+    zone = f"{zone_hours:+>3}:{zone_minutes}"
     try:
-        # Python 3.9 does not support nanoseconds.
-        return max(0, int(to_unix_time(re.sub(r"\.\d+", "", str(text)))))
-    except (ValueError, OverflowError):
-        return 0
+        return datetime.fromisoformat(f"{year}-{month}-{day}T{hour}:{minute}:{second}.{fraction:0<6.6}{zone}")
+    except ValueError:
+        raise DataError(_INVALID) from None
 
 
 def parse_timestamp(value: object) -> float:
-    """Return the Unix time of an RFC 3339 timestamp, in whole seconds.
-
-    Raises:
-        DataError: the value is not a timestamp with a time zone, or is before 1970 or after MAX_TIME.
-    """
-    match = re.fullmatch(_RFC_3339, value) if isinstance(value, str) else None
-    try:
-        seconds = to_unix_time(match[1] + match[3]) if match else -1
-    except (ValueError, OverflowError):
-        seconds = -1
+    """Return the Unix time of `parse_datetime`. Raises DataError, also before 1970 and after MAX_TIME."""
+    seconds = parse_datetime(value).timestamp()
     if not 0 <= seconds < MAX_TIME:
-        raise DataError("it has an invalid timestamp")
+        raise DataError(_INVALID)
     return seconds
 
 
-def parse_exact_time(text: object) -> float:
-    """Return the Unix time of an RFC 3339 timestamp with T and up to nine decimals, or 0 if it is invalid."""
-    match = re.fullmatch(_RFC_3339, text) if isinstance(text, str) and " " not in text else None
+def parse_exact_time(value: object) -> float:
+    """Return the Unix time of `parse_datetime`, or 0 if the value is invalid or is Go's zero time."""
     try:
-        return to_unix_time(match[1] + match[3]) + float(match[2] or 0) if match and len(match[2] or "") <= 10 else 0
-    except (ValueError, OverflowError):
+        return max(0, parse_datetime(value).timestamp())
+    except DataError:
         return 0
+
+
+def parse_time(value: object) -> int:
+    """Return `parse_exact_time` in whole seconds."""
+    return int(parse_exact_time(value))
 
 
 def format_time(unix_time: float) -> str:

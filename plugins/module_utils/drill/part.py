@@ -12,7 +12,7 @@ from typing import Any, Optional
 from ..base.hiding.command_output import hide_in_output
 from ..base.hiding.redaction import Redactor
 from ..base.text import escape_line, shorten_output
-from ..base.times import format_exact_time, normalize_time, parse_exact_time
+from ..base.times import format_exact_time, parse_exact_time
 from ..report.model import Fix, OpenPoint, Remark
 
 Result = dict[str, Any]
@@ -45,7 +45,7 @@ def skip_reason(window_end: Optional[str], firing: Mapping[str, Any], now: datet
     if window_end is None:
         return ""
     prefix_length = len("2026-11-27T22:00")
-    end = parse_exact_time(normalize_time(window_end))
+    end = parse_exact_time(window_end)
     if format_exact_time(now)[:prefix_length] >= (format_exact_time(end) if end else window_end)[:prefix_length]:
         return f"the maintenance window ended at {window_end}"
     return describe_real_alerts(firing)

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping
 from datetime import datetime, timezone
 
 from ..base.errors import DrillError
-from ..base.times import normalize_time, parse_exact_time
+from ..base.times import parse_exact_time
 from ..report.model import Fix
 from ..report.risks import Consent, Risk, Setting
 from ..vault.catalog.request import LATEST
@@ -101,7 +101,7 @@ def _check_safeguards(settings: Settings, now: datetime) -> Iterator[str]:
     if not settings.environment:
         yield "Set dr_drill_environment to the name of the environment in which a drill stops services."
     window, minute = settings.window, f"{now.astimezone(timezone.utc):%Y-%m-%dT%H:%MZ}"
-    times = {name: parse_exact_time(normalize_time(time)) for name, time in window.items()}
+    times = {name: parse_exact_time(time) for name, time in window.items()}
     if not all(times.values()):
         yield "dr_drill_window has an invalid time. Use UTC times such as 2026-11-27T20:00Z."
     elif settings.affects_production and not (

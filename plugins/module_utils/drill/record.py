@@ -23,7 +23,7 @@ from ..base.disk.service_paths import make_work_directory
 from ..base.errors import DrillError, FileError
 from ..base.host import textfile
 from ..base.playbooks import playbook_lock
-from ..base.times import format_exact_time, to_unix_time
+from ..base.times import format_exact_time, parse_timestamp
 from ..base.untrusted import MAX_BYTES
 from . import chain, earlier
 from .coverage import PART_LABELS, History
@@ -304,7 +304,7 @@ def render_metrics(records: Sequence[tuple[str, Mapping[str, Any]]]) -> str:
     Only real drills update the last-passed timestamp. A drill part that has only been rehearsed reports 0.
     """
     upgraded = [earlier.upgrade_record(record) for _name, record in records]
-    by_time = [(to_unix_time(record["finished_at"]), record) for record in upgraded]
+    by_time = [(parse_timestamp(record["finished_at"]), record) for record in upgraded]
     drills = [(finished_at, record) for finished_at, record in by_time if record["mode"] == "drill"]
     newest = max((finished_at for finished_at, _record in by_time), default=0.0)
     parts = {

@@ -15,7 +15,7 @@ from typing import Optional
 
 from ..base.errors import DrillError
 from ..base.text import escape_markdown, markdown_row
-from ..base.times import to_unix_time
+from ..base.times import parse_timestamp
 from ..report import charts
 from ..report.charts import Bar, duration
 from ..report.frame import Page, svg_markup
@@ -96,21 +96,21 @@ def render_html(stored: StoredRecords, problems: Sequence[str], today: str) -> s
         rehearsals=[record for _name, record in records if record["mode"] != "drill"],
         timeline=svg_markup(timeline(drill)) if drill else None,
         today=today,
-        elapsed_seconds=to_unix_time(drill["finished_at"]) - to_unix_time(drill["started_at"]) if drill else None,
+        elapsed_seconds=parse_timestamp(drill["finished_at"]) - parse_timestamp(drill["started_at"]) if drill else None,
         trends=[(title, svg_markup(chart)) for title, chart in _draw_trends(drills)],
     )
 
 
 def timeline(record: DrillRecord) -> str:
     """Draw each part of a drill as a bar, and mark the period during which its fault was in effect."""
-    started = to_unix_time(record["started_at"])
+    started = parse_timestamp(record["started_at"])
     bars = []
     for part in record["parts"]:
-        begin, end = to_unix_time(part["started_at"]) - started, to_unix_time(str(part["finished_at"])) - started
+        begin, end = parse_timestamp(part["started_at"]) - started, parse_timestamp(str(part["finished_at"])) - started
         label = get_label(part["name"])
         tooltip = f"{label}: {duration(end - begin)}, {part['verdict']}"
         bars.append(Bar(label, begin, end, part["verdict"], tooltip, _get_fault_span(part, started)))
-    total_seconds = to_unix_time(record["finished_at"]) - started
+    total_seconds = parse_timestamp(record["finished_at"]) - started
     return charts.timeline(bars, total_seconds, f"Timeline of {len(bars)} parts over {duration(total_seconds)}")
 
 
@@ -118,7 +118,10 @@ def _get_fault_span(part: Part, started: float) -> Optional[tuple[float, float, 
     fault = part.get("fault")
     if not fault or not fault.get("injected_at"):
         return None
-    begin, end = to_unix_time(fault["injected_at"]), to_unix_time(fault["rolled_back_at"] or str(part["finished_at"]))
+    begin, end = (
+        parse_timestamp(fault["injected_at"]),
+        parse_timestamp(fault["rolled_back_at"] or str(part["finished_at"])),
+    )
     return begin - started, end - started, f"{fault['description']}: active for {duration(end - begin)}"
 
 

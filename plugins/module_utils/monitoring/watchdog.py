@@ -198,7 +198,7 @@ def _check_heartbeat(title: str, body: bytes, settings: Settings, now: float) ->
 def _parse_alert(alert: Any, latest: float) -> _Alert:
     """Return the fields of an alert. Raises DataError if it is invalid or updated after the Unix time `latest`."""
     check_types(alert, {"status": {"state": str}, "labels": {"prometheus": str}})
-    state, updated = (alert.get("status") or {}).get("state"), parse_timestamp(alert.get("updatedAt"))
+    state, updated = (alert.get("status") or {}).get("state"), int(parse_timestamp(alert.get("updatedAt")))
     if state not in ("unprocessed", "active", "suppressed"):
         raise DataError("its state is unknown")
     # An alert that is dated in the future would count as recent until that date.

@@ -10,7 +10,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from ..base.times import to_unix_time
+from ..base.times import parse_timestamp
 from ..base.untrusted import load_json
 from .events import RULES_OF_ANY_USER, SEVERITIES, Event
 
@@ -78,7 +78,7 @@ class Spool:
                 continue
             seen_ids.add(event["id"])
             self.value["seq"] += 1
-            since = min(to_unix_time(event["time"]), now)
+            since = min(parse_timestamp(event["time"]), now)
             queue.append(
                 {
                     "event": _limit_event_size(event),

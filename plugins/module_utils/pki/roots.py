@@ -21,6 +21,7 @@ from typing import Any, NamedTuple, Optional
 
 from ..base.errors import TlsError
 from ..base.text_files import UTF_16_ADVICE
+from ..base.times import parse_datetime
 
 _STORED_KEYS = {"looked_at": "checked_at", "why": "reason"}
 """The keys in a scan that an earlier release has made, and their present names."""
@@ -229,7 +230,7 @@ def check_endpoint_scan(
             name, anchor, checked_at = (
                 str(result["name"]),
                 result.get("anchor"),
-                datetime.fromisoformat(result["checked_at"]),
+                parse_datetime(result["checked_at"]),
             )
             age = abs((now - checked_at).total_seconds())
             anchors = {anchor["fingerprint_sha256"], *result.get("anchors", ())} if anchor else set()

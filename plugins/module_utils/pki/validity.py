@@ -11,9 +11,10 @@ from __future__ import annotations
 import base64
 import re
 from collections.abc import Iterator
-from datetime import datetime, timezone
 from itertools import islice
 from typing import NamedTuple
+
+from ..base.times import parse_datetime
 
 _INTEGER, _UTC_TIME, _GENERALIZED_TIME, _SEQUENCE, _VERSION = 0x02, 0x17, 0x18, 0x30, 0xA0
 _CRL_EXTENSIONS = 0xA0
@@ -194,4 +195,4 @@ def _parse_time(element: _Element) -> float:
         text = ("20" if text < "50" else "19") + text
     if element.tag not in (_UTC_TIME, _GENERALIZED_TIME) or not re.fullmatch(r"[0-9]{14}Z", text):
         raise ValueError("a date is not a valid DER time")
-    return datetime.strptime(text, "%Y%m%d%H%M%SZ").replace(tzinfo=timezone.utc).timestamp()
+    return parse_datetime(f"{text[:8]}T{text[8:]}").timestamp()

@@ -33,7 +33,7 @@ from ..base.errors import ServiceError
 from ..base.host import receipts
 from ..base.host.journal import read_last_run
 from ..base.host.python_version import has_python
-from ..base.times import to_unix_time
+from ..base.times import parse_timestamp
 from ..base.untrusted import load_json
 from ..report.model import Note, Remark
 from . import needs as agent_needs
@@ -412,7 +412,7 @@ class Service:
     def _is_report_current(self, report: Mapping[str, Any], all_files: Sequence[File]) -> bool:
         """Return whether the run started after the last file was written. The resolution is one second."""
         with suppress(ValueError, OSError):
-            started = to_unix_time(str(report.get("started")))
+            started = parse_timestamp(str(report.get("started")))
             return all(int(self.host.path(file.path).lstat().st_mtime) <= started for file in all_files)
         return False
 

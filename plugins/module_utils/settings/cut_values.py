@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterable
 
 from ..base.errors import ConfigError
-from ..base.times import normalize_time
+from ..base.times import parse_datetime, parse_time
 from .declaration import Variables
 
 _REST = "_raw_params"
@@ -31,7 +31,8 @@ def check_cut_values(variables: Variables, own: Iterable[str]) -> list[str]:
     if len(names) == 1:
         [name] = names
         typed = f"{texts[name]} {variables[_REST]}"
-        if (time := normalize_time(typed)) != typed:
+        if parse_time(typed):
+            time = parse_datetime(typed).isoformat().replace("+00:00", "Z")
             raise ConfigError(
                 f"Cannot use {name}: Ansible has cut its time at the blank. Use -e {name}={time} instead."
             )

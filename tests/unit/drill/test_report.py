@@ -14,7 +14,7 @@ from xml.etree import ElementTree
 
 import jsonschema
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import to_unix_time
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import parse_timestamp
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.report import (
     list_findings,
@@ -138,9 +138,9 @@ def test_timeline_is_to_scale() -> None:
     record = RECORDS[-1][1]
     root = ElementTree.fromstring(timeline(record))  # noqa: S314
     bars = [element for element in root if element.get("class") in ("passed", "failed")]
-    total_seconds = to_unix_time(record["finished_at"]) - to_unix_time(record["started_at"])
+    total_seconds = parse_timestamp(record["finished_at"]) - parse_timestamp(record["started_at"])
     for part, rect in zip(record["parts"], bars, strict=True):
-        part_seconds = to_unix_time(part["finished_at"]) - to_unix_time(part["started_at"])
+        part_seconds = parse_timestamp(part["finished_at"]) - parse_timestamp(part["started_at"])
         assert float(rect.get("width", "0")) == pytest.approx(part_seconds / total_seconds * 730, abs=0.2)
     assert len([element for element in root if element.get("class") == "fault"]) == 4
 

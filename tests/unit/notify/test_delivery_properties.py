@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import to_unix_time
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import parse_timestamp
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from unit.notify.deliveries import Crashed, World, get_delivery_findings
@@ -114,7 +114,7 @@ class Host:
             }
 
     def get_event_time(self, event_id: str) -> float:
-        return to_unix_time(self.events[event_id]["time"])
+        return parse_timestamp(self.events[event_id]["time"])
 
 
 @settings(max_examples=2 * settings().max_examples, deadline=None)

@@ -16,6 +16,7 @@ from datetime import datetime, timedelta, timezone
 from typing import NamedTuple
 
 from ...base.text_files import decode_text
+from ...base.times import parse_datetime
 from ...net.peer_chain import PeerChain
 from ..findings import Finding, create_finding
 
@@ -127,8 +128,7 @@ def _parse_time(tag: int, value: bytes) -> datetime:
         raise ValueError("it contains a certificate with a date that RFC 5280 does not allow")
     if tag == _UTC_TIME:
         digits = ("19" if digits >= "50" else "20") + digits
-    year, rest = int(digits[:4]), [int(digits[offset : offset + 2]) for offset in range(4, 14, 2)]
-    return datetime(year, *rest, tzinfo=timezone.utc)  # type: ignore[misc,arg-type]  # five numbers
+    return parse_datetime(f"{digits[:8]}T{digits[8:]}Z")
 
 
 def check_expiry(name: str, times: Sequence[datetime], now: datetime, days: float) -> list[Finding]:

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from ...base.host.textfile import Family, render_gauges
-from ...base.times import to_unix_time
+from ...base.times import parse_timestamp
 from ..rules import SEVERITIES
 
 PREFIX = "host_detection_"
@@ -47,7 +47,7 @@ def render(report: Mapping[str, Any], ended: float) -> str:
         (
             "baseline_timestamp_seconds",
             "Time at which the baseline was written.",
-            [({}, to_unix_time(baseline["written"]) if baseline.get("written") else None)],
+            [({}, parse_timestamp(baseline["written"]) if baseline.get("written") else None)],
         ),
         (
             "log_store_ready",

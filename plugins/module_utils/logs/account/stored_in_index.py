@@ -5,14 +5,13 @@
 
 from __future__ import annotations
 
-import calendar
 import re
-import time
 from collections.abc import Iterator, Mapping
 from functools import cached_property, lru_cache
 from typing import Any, Optional
 
 from ...base.errors import HttpError, LogsError, ResponseTooLargeError
+from ...base.times import parse_datetime
 from ..backends.export import PAUSES, is_complete, read_documents
 from ..backends.search import Backend, call_api, format_index_path
 from .keys import TEXT_FIELDS, Key, make_key
@@ -133,4 +132,4 @@ def _refuse(problem: str) -> None:
 
 @lru_cache(maxsize=1024)
 def _parse_second(text: str) -> int:
-    return calendar.timegm(time.strptime(text, "%Y-%m-%dT%H:%M:%S"))
+    return int(parse_datetime(f"{text}Z").timestamp())

@@ -16,8 +16,8 @@ from urllib.parse import parse_qs, urlencode, urlsplit
 from ...base import durations
 from ...base.errors import AlertingError
 from ...base.hiding.redaction import HIDDEN, hide_url
-from ...base.times import parse_timestamp
-from ...base.untrusted import DataError, load_json
+from ...base.times import parse_time
+from ...base.untrusted import load_json
 from ...net import http_api, transport
 from ...net.addresses import normalize_address
 from ...net.tls import create_tls_context
@@ -259,7 +259,7 @@ class Prometheus:
         for group in self.list_groups():
             rules.setdefault(group.get("file") or "", []).extend(map(_parse_rule, group.get("rules") or []))
         return ConfigStatus(
-            _parse_timestamp(runtime.get("lastConfigTime")), bool(runtime.get("reloadConfigSuccess")), rules
+            parse_time(runtime.get("lastConfigTime")) or None, bool(runtime.get("reloadConfigSuccess")), rules
         )
 
     def format_query(self, query: str) -> str:
@@ -374,7 +374,7 @@ def _name_discovery(labels: Mapping[str, str]) -> str:
 def _parse_target(target: Mapping[str, Any]) -> Target:
     # The error can quote the URL, whose parameters may contain a secret.
     error = re.sub(r'\?[^\s"]+', "", target.get("lastError") or "")
-    scraped_at = _parse_timestamp(target.get("lastScrape")) or 0
+    scraped_at = parse_time(target.get("lastScrape"))
     labels = target.get("labels") or {}
     return Target(
         *_identify(labels),
@@ -387,10 +387,3 @@ def _parse_target(target: Mapping[str, Any]) -> Target:
         labels=labels,
         discovery=_name_discovery(target.get("discoveredLabels") or {}),
     )
-
-
-def _parse_timestamp(text: str | None) -> float | None:
-    try:
-        return parse_timestamp(text)
-    except DataError:
-        return None

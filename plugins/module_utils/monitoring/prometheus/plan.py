@@ -16,6 +16,7 @@ from typing import Any, Literal
 from ...base.disk.service_paths import resolve
 from ...base.errors import AlertingError
 from ...base.untrusted import load_json
+from ...base.waiting import poll
 from ...door.marks import FilePath
 from ...report.model import Note, Remark
 from ..alertmanager.routing import select_routing
@@ -193,9 +194,7 @@ def describe_selection(
 def _list_alertmanagers(server: Prometheus) -> list[str]:
     """Return the Alertmanagers. For some seconds after a reload, Prometheus lists none."""
     loaded_at = min(server.get_config_status().loaded_at or 0, time.time())
-    while not (addresses := server.list_alertmanagers()) and time.time() < loaded_at + coverage.DISCOVERY_SECONDS:
-        time.sleep(1)
-    return addresses
+    return poll(server.list_alertmanagers, loaded_at + coverage.DISCOVERY_SECONDS - time.time(), 1)
 
 
 def _read_routes(

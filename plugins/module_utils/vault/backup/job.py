@@ -29,6 +29,7 @@ from ...base.errors import (
     VaultConfigError,
 )
 from ...base.host import textfile
+from ...base.times import parse_exact_time
 from ...base.untrusted import MAX_ITEMS, sanitize
 from ...report.model import Note, OpenPoint, Remark
 from ...report.outcome import REMARKS, Outcome
@@ -650,8 +651,4 @@ def _write_metrics(
 
 
 def _parse_taken_at(manifest: Manifest | None) -> datetime:
-    try:
-        timestamp = datetime.fromisoformat(str((manifest or {}).get("taken_at")))
-    except ValueError:
-        return datetime.fromtimestamp(0, timezone.utc)
-    return timestamp if timestamp.tzinfo else timestamp.replace(tzinfo=timezone.utc)
+    return datetime.fromtimestamp(parse_exact_time((manifest or {}).get("taken_at")), timezone.utc)

@@ -19,7 +19,7 @@ from typing import Any
 from ...base.durations import DAYS
 from ...base.errors import ConfigError
 from ...base.settings import read_duration
-from ...base.times import normalize_time, parse_datetime
+from ...base.times import parse_datetime
 from ..stores.base import StoredSnapshot
 
 _PERIODS: Mapping[str, Callable[[datetime], object]] = {
@@ -89,8 +89,7 @@ class Retention:
 
 def _read_time(value: object) -> datetime:
     with suppress(ValueError):
-        if (time := parse_datetime(normalize_time(value))).tzinfo:
-            return time
+        return parse_datetime(value)
     raise ConfigError(f"retention: keep_before is {value!r}, not a time with a zone, such as 2026-11-24T05:30:00Z.")
 
 

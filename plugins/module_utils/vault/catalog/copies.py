@@ -160,7 +160,7 @@ def flag_if_misdated(entry: StoredSnapshot, manifest: Manifest | None) -> Manife
 
 def get_recorded_time(manifest: Manifest) -> datetime | None:
     try:
-        return datetime.fromtimestamp(parse_timestamp(manifest.get("taken_at")), timezone.utc)
+        return datetime.fromtimestamp(int(parse_timestamp(manifest.get("taken_at"))), timezone.utc)
     except DataError:
         return time_in_name(manifest.get("name") or "")
 

@@ -16,7 +16,7 @@ from contextlib import suppress
 from typing import Any, cast
 
 from ...base.errors import FileError, ManifestError, NewerFormatError, RefusedError
-from ...base.times import format_exact_time, format_utc, parse_time, to_unix_time
+from ...base.times import format_exact_time, format_utc, parse_time, parse_timestamp
 from ...base.untrusted import sanitize
 from ..snapshot.manifest import Manifest
 from ..snapshot.names import format_taken_at, taken_at
@@ -140,7 +140,7 @@ def _read_fields(store: Store) -> Any:
 
 def _parse_trials(store: Store, trials: Sequence[dict[str, Any]]) -> list[Trial]:
     try:
-        return [cast("Trial", {**trial, "ended_at": to_unix_time(trial["ended_at"])}) for trial in trials]
+        return [cast("Trial", {**trial, "ended_at": parse_timestamp(trial["ended_at"])}) for trial in trials]
     except (ValueError, OverflowError):
         raise ManifestError(f"{store.label}/{EVIDENCE}{MANIFEST_SUFFIX} is damaged: it has an invalid time.") from None
 

@@ -16,7 +16,7 @@ from typing import IO
 
 from ...base.disk.files import explain, new_file, write_json
 from ...base.errors import Code, FileError, SnapshotError, StoreError
-from ...base.times import parse_datetime
+from ...base.times import parse_datetime, parse_time
 from ...report.model import Note, Remark
 from ..snapshot.archive import SnapshotInfo, SnapshotReader, verify_file
 from ..snapshot.chosen import ChosenSnapshot, Replay, RestoreTest, describe_content
@@ -42,7 +42,7 @@ from .copies import (
 from .generations import describe_later_rekey
 from .inventory import MAX_HEADERS, Inventory, take_inventory
 from .lineage import get_source_index
-from .request import LATEST, NEWEST, PREVIOUS, Request, parse_cutoff
+from .request import LATEST, NEWEST, PREVIOUS, Request
 from .search import Candidate, RejectedError, Search
 
 _MAX_REJECTED = 100
@@ -53,7 +53,7 @@ def _check_name(inventory: Inventory, name: str) -> None:
     """Raise SnapshotError for a word that is no snapshot, and may be a mistyped keyword or time."""
     if is_snapshot_name(name) or "/" in name or any(copy.entry.name == name for copy in inventory.copies):
         return
-    if parse_cutoff(name):
+    if parse_time(f"{name}Z") or parse_time(f"{name}T00:00Z"):
         raise SnapshotError(
             f"The time '{name}' has no time zone. Write the date, the time and the zone without a blank, such as "
             "2026-11-24T05:30:00Z for UTC, because -e NAME=VALUE ends a value at its first blank."

@@ -11,6 +11,7 @@ from typing import Any
 
 from ...base.errors import FileError, SnapshotError
 from ...base.text import escape_line
+from ...base.times import parse_datetime
 from ..snapshot.names import UNKNOWN_TIME, format_taken_at
 from ..stores.base import Store
 from . import edition
@@ -107,7 +108,7 @@ def _format_table(descriptions: Sequence[dict[str, Any]], total: int, now: datet
     """Return one line for each copy, newest first. The name of a snapshot contains its cluster and its time."""
     rows = [["SNAPSHOT", "AGE", "SIZE", "SEAL", "STATUS", "STORE"]]
     for snapshot in sorted(descriptions, key=lambda snapshot: snapshot["taken_at"] or "", reverse=True):
-        age = _format_age(now - datetime.fromisoformat(snapshot["taken_at"])) if snapshot["taken_at"] else "unknown"
+        age = _format_age(now - parse_datetime(snapshot["taken_at"])) if snapshot["taken_at"] else "unknown"
         size = (
             f"{snapshot['size'] / 2**20:.1f} MiB"
             if snapshot["size"] >= 2**20

@@ -13,7 +13,7 @@ from typing import Any
 
 from ...base.errors import ConfigError, SnapshotError
 from ...base.text import escape_line
-from ...base.times import format_utc, normalize_time, parse_timestamp
+from ...base.times import format_utc, parse_timestamp
 from ...base.untrusted import DataError
 from ..raft_log.archive import open_archive
 from ..raft_log.events import find_events
@@ -30,8 +30,8 @@ def parse_span(text: str) -> tuple[float, float]:
     """Return the Unix times of START/END, or of START alone. END includes its whole second. Raises ConfigError."""
     start, _slash, end = text.partition("/")
     try:
-        since = parse_timestamp(normalize_time(start))
-        until = parse_timestamp(normalize_time(end)) + 1 if end else math.inf
+        since = int(parse_timestamp(start))
+        until = int(parse_timestamp(end)) + 1 if end else math.inf
     except DataError:
         raise ConfigError(
             f"Cannot list the events of {text!r}. Use START or START/END, with times such as 2027-01-04T14:00:00Z."

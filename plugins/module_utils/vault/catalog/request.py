@@ -7,11 +7,13 @@ from __future__ import annotations
 
 import math
 import os
+from contextlib import suppress
 from datetime import datetime
 from enum import Enum, auto
 from typing import NamedTuple
 
-from ...base.times import normalize_time, parse_datetime
+from ...base.times import parse_datetime
+from ...base.untrusted import DataError
 
 LATEST, PREVIOUS = "latest", "previous"
 
@@ -41,9 +43,8 @@ class Request(NamedTuple):
             return cls(Kind.LATEST, text)
         if text == PREVIOUS:
             return cls(Kind.PREVIOUS, text)
-        time = parse_cutoff(text)
-        if time and time.tzinfo:
-            return cls(Kind.TIME, text, time)
+        with suppress(DataError):
+            return cls(Kind.TIME, text, parse_datetime(text))
         return cls(Kind.NAME, text)
 
     @classmethod
@@ -83,11 +84,3 @@ class Request(NamedTuple):
 
 
 NEWEST = Request(Kind.LATEST, LATEST)
-
-
-def parse_cutoff(text: str) -> datetime | None:
-    """Return the time in a text, with or without a zone, or None."""
-    try:
-        return parse_datetime(normalize_time(text))
-    except ValueError:
-        return None

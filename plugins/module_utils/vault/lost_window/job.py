@@ -21,7 +21,7 @@ from ...base.disk.files import append_line, new_file, read_own_json, write_json
 from ...base.errors import AuditError, CustodesError, FileError, NewerFormatError
 from ...base.formats import check_format
 from ...base.text import escape_line
-from ...base.times import format_exact_time, normalize_time, parse_exact_time
+from ...base.times import format_exact_time, parse_exact_time
 from ...base.untrusted import DataError, check_types
 from ...report.model import Note
 from ...vault_api.client import VaultClient
@@ -80,8 +80,7 @@ def _read_recovery(*places: Optional[str]) -> dict[str, Any]:
 
 
 def _parse_option(name: str, value: object) -> float:
-    # A time from the audit log keeps its nanoseconds, so that it is exactly that of its entry.
-    if (result := parse_exact_time(value) or parse_exact_time(normalize_time(value))) < 1:
+    if (result := parse_exact_time(value)) < 1:
         raise AuditError(
             f"Cannot review the lost window: the option {name} is {value!r:.40}. Nothing was changed. Give a date, a "
             "time, and a time zone, such as 2026-11-24T14:00:00Z."

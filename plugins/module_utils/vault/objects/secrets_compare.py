@@ -15,7 +15,7 @@ from typing import Any, NamedTuple, Optional, Protocol
 
 from ...base.errors import SecretsError, VaultApiError, VaultConfigError, VaultPermissionError
 from ...base.text import escape_line
-from ...base.times import format_time, normalize_time, parse_time
+from ...base.times import format_time, parse_time
 from . import secrets_objects
 from .description import Description
 from .secrets_objects import (
@@ -107,7 +107,7 @@ class Selection:
     def __init__(self, patterns: Sequence[str], since: Optional[str] = None, *, only_missing: bool = False) -> None:
         self._patterns = [f"{one}*".lstrip("/") if one.endswith("/") else one.lstrip("/") for one in patterns]
         self._regex = re.compile("|".join(re.escape(one).replace(r"\*", ".*") for one in self._patterns), re.DOTALL)
-        self._since, self._only_missing = parse_time(normalize_time(since)), only_missing
+        self._since, self._only_missing = parse_time(since), only_missing
         if since and not self._since:
             raise SecretsError(f"'{since}' in since is not a time with a time zone, such as 2026-11-24T14:00:00Z.")
 

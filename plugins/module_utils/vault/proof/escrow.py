@@ -16,12 +16,13 @@ import socket
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
-from datetime import datetime, timezone
+from datetime import timezone
 from pathlib import Path
 from typing import Any, Optional
 
 from ...base.disk.files import new_file
 from ...base.errors import CustodesError, EscrowError, FileError, RestoredNodeError, SnapshotError
+from ...base.times import parse_datetime
 from ...net.ports import probe_ports
 from ...report.model import Remark
 from ...report.outcome import REMARKS
@@ -300,7 +301,7 @@ def _create(nodes: _Nodes, stores: Sequence[Store], failures: list[CustodesError
             secrets = verify_escrow(node, escrow_file, request.shares, request.canaries, request.timeout, steps)
         with steps.step("Store the escrow snapshot and verify every copy"):
             # The name and taken_at come from the source snapshot, because the escrow snapshot has no newer data.
-            recorded = datetime.fromisoformat(str(source["taken_at"])).astimezone(timezone.utc)
+            recorded = parse_datetime(str(source["taken_at"])).astimezone(timezone.utc)
             taken_at = min(recorded, time_in_name(request.source.name) or recorded) if source["manifest"] else recorded
             manifest = {
                 **manifest,

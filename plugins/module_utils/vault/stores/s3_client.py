@@ -315,10 +315,9 @@ def timestamp(value: Any) -> datetime:
     # dateutil takes quadratic time for a long number, and blocks all threads meanwhile, so no deadline would apply.
     if isinstance(value, str) and len(value) > _MAX_TIMESTAMP_LENGTH:
         raise ValueError(f"a timestamp is longer than {_MAX_TIMESTAMP_LENGTH} characters")
-    # S3's XML has ISO 8601 times with Z.
-    if isinstance(value, str) and value.endswith("Z"):
-        with suppress(ValueError):
-            return parse_datetime(value)
+    # S3's XML has ISO 8601 times, but its headers have HTTP dates.
+    with suppress(ValueError):
+        return parse_datetime(value)
     parsed: datetime = parse_timestamp(value)
     return parsed
 

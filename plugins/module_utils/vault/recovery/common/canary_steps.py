@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from ....base.errors import Code, CustodesError, RecoveryError, VaultAuthError
-from ....base.times import to_unix_time
+from ....base.times import parse_timestamp
 from ....vault_api.mounts.canaries import Reads, read_secrets
 from ...snapshot.chosen import ChosenSnapshot
 from ..engine.context import Context
@@ -71,7 +71,7 @@ def _describe_service(context: Context) -> str:
     readable_at = state.get("readable_at")
     return describe_service(
         state.get("product") or "Vault",
-        to_unix_time(readable_at) if readable_at else None,
+        parse_timestamp(readable_at) if readable_at else None,
         has_temporary_certificates=bool(state.get("rebuild", {}).get("temporary_ca")),
     )
 

@@ -20,6 +20,7 @@ from typing import Any
 
 from ....base.errors import FileError, RecoveryError
 from ....base.text import escape_line
+from ....base.times import parse_datetime
 from ....base.untrusted import sanitize
 from ...catalog.copies import isolate_store
 from ...snapshot.manifest import FORMAT
@@ -135,7 +136,7 @@ def _refuse_if_locked(
             continue
         # Ignore invalid lock files. Anyone with the backup credentials can write one, and it must not block a recovery.
         with suppress(LookupError, TypeError, ValueError):
-            valid = name == _get_lock_name(other) and abs(now - datetime.fromisoformat(other["since"])) < EXPIRES_AFTER
+            valid = name == _get_lock_name(other) and abs(now - parse_datetime(other["since"])) < EXPIRES_AFTER
             # Ignore a lock without a usable ID, because the operator could not remove it with force_unlock.
             valid = valid and _is_lock_id(other["id"])
             if valid and other["id"] not in (holder["id"], force_unlock) and set(nodes) & set(other["nodes"]):

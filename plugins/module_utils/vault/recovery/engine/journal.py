@@ -17,6 +17,7 @@ from ....base.disk.files import explain, write_json
 from ....base.disk.paths import remove_file, rename
 from ....base.errors import FileError
 from ....base.playbooks.playbook_lock import is_alive
+from ....base.times import parse_datetime
 from .facts import State
 from .journal_formats import JOURNAL_FORMAT, read_journal
 from .run import Run
@@ -112,7 +113,7 @@ class Journal:
 
     def is_old(self, now: datetime) -> bool:
         """Return whether the journal was idle for so long that it may belong to another incident."""
-        return now - datetime.fromisoformat(self.data["last_at"]) > ABANDONED_AFTER
+        return now - parse_datetime(self.data["last_at"]) > ABANDONED_AFTER
 
     def is_abandoned(self, now: datetime) -> bool:
         """Return whether the journal can go. Only the journal can finish a change of the nodes, however old it is."""
@@ -125,7 +126,7 @@ class Journal:
     def archive(self) -> None:
         """Rename the journal, to keep it for the incident records. Raises FileError."""
         path = self.directory / JOURNAL_FILE
-        start_time = datetime.fromisoformat(self.data["started_at"])
+        start_time = parse_datetime(self.data["started_at"])
         try:
             rename(path, f"journal-{start_time:%Y%m%dT%H%M%SZ}.json")
         except OSError as error:
@@ -152,7 +153,7 @@ class Journal:
         self.data.update(facts or {})
         if "secrets" in (facts or {}):
             self.data["readable_at"] = self._find_readable_time(name, now)
-        start_time = datetime.fromisoformat(self.data["last_at"])
+        start_time = parse_datetime(self.data["last_at"])
         step = {
             "name": name,
             "run": self.data["runs"],

@@ -10,12 +10,12 @@ progress is not part of the format: only discovery.py reads it in a later run, a
 
 from __future__ import annotations
 
-from datetime import datetime
 from pathlib import Path
 from typing import Any
 
 from ....base.disk.files import damaged_file_error, read_own_json
 from ....base.formats import check_format
+from ....base.times import parse_datetime
 
 JOURNAL_FORMAT = 2
 _JOURNAL_FIELDS = ("format", "started_at", "last_at", "runs", "steps")
@@ -37,7 +37,7 @@ def read_journal(path: Path) -> dict[str, Any]:
     if "serves" in journal:
         journal.setdefault("survivors_served", journal["serves"])
     if journal.get("quorum") and "timestamp" not in journal["quorum"]:
-        journal["quorum"]["timestamp"] = f"{datetime.fromisoformat(journal['started_at']):%Y%m%dT%H%M%SZ}"
+        journal["quorum"]["timestamp"] = f"{parse_datetime(journal['started_at']):%Y%m%dT%H%M%SZ}"
     if journal["format"] != JOURNAL_FORMAT:
         # Only a restart after the last restore counts. The first layout has another name for that step.
         prefixes = ("Begin the restore", "Restart ")

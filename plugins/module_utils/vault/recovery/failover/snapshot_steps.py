@@ -14,6 +14,7 @@ from typing import Any, cast
 from ....base.disk.files import write_json
 from ....base.disk.paths import remove_file
 from ....base.errors import CustodesError, RecoveryError, SnapshotError
+from ....base.times import parse_datetime
 from ...backup.download import take_snapshot
 from ...catalog.description import describe as describe_snapshot
 from ...catalog.request import Kind
@@ -54,7 +55,7 @@ def _get_staged(context: Context) -> dict[str, Any]:
 def get_staged_age(context: Context) -> float | None:
     """Return the age in seconds of the staged snapshot that the plan restores, if there is one."""
     with suppress(ValueError, TypeError):
-        taken_at = datetime.fromisoformat(_get_staged(context).get("taken_at", ""))
+        taken_at = parse_datetime(_get_staged(context).get("taken_at", ""))
         return (datetime.now(timezone.utc) - taken_at).total_seconds()
     return None
 

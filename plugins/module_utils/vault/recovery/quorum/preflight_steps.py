@@ -6,10 +6,10 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from datetime import datetime
 from typing import Any
 
 from ....base.errors import CustodesError, QuorumError
+from ....base.times import parse_datetime
 from ....report.model import Fact
 from ....vault_api.client import VaultClient
 from ..common import lock_steps, one_plan
@@ -161,7 +161,7 @@ def confirm_plan(context: Context) -> None:
         "peers": found.peers,
         "seal_type": found.seal_type,
         # Every run of the same recovery has the same timestamp, so that the data is copied only once.
-        "timestamp": f"{datetime.fromisoformat(context.state['started_at']):%Y%m%dT%H%M%SZ}",
+        "timestamp": f"{parse_datetime(context.state['started_at']):%Y%m%dT%H%M%SZ}",
     }
     context.run.nodes = progress.get_urls(found.survivors)
     context.record(

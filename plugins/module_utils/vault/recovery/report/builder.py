@@ -12,6 +12,7 @@ from datetime import datetime, timedelta
 from typing import Any
 
 from ....base.host.user import user_name
+from ....base.times import parse_datetime
 from ....report.model import Remark
 from ....vault_api.products import VAULT, name_product
 from ...snapshot.chosen import ChosenSnapshot, get_moment
@@ -55,19 +56,19 @@ class RunResult:
 def build_record(journal: Journal, run_result: RunResult, now: datetime) -> RecoveryRecord:
     """Return the record of a recovery whose run ends now."""
     data = journal.data
-    started = datetime.fromisoformat(data["started_at"])
+    started = parse_datetime(data["started_at"])
     # Use the restored snapshot, or the selected snapshot if the restore has not run yet.
     snapshot: ChosenSnapshot = data.get("snapshot") or data.get("chosen") or ChosenSnapshot()
     recovered = run_result.status == RECOVERED
     # Ignore readable_at if the recovery failed. It can be set even then: the static canaries were read, and a later run
     # or a dynamic canary failed afterward.
     readable = data.get("readable_at") if recovered else None
-    rto = (datetime.fromisoformat(readable) - started).total_seconds() if readable else None
+    rto = (parse_datetime(readable) - started).total_seconds() if readable else None
     late = (now - started).total_seconds() > run_result.objective
     moment = get_moment(snapshot)
     failover = data.get("failover") or {}
     last_write = _find_last_write(data, snapshot)
-    rpo = _measure_age(datetime.fromisoformat(moment), last_write, data["steps"]) if moment else None
+    rpo = _measure_age(parse_datetime(moment), last_write, data["steps"]) if moment else None
     # A planned failover takes its snapshot after the last write.
     rpo = 0.0 if failover.get("stopping") else rpo
     rpo_objective = run_result.rpo_objective
@@ -157,18 +158,18 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> Reco
 def _find_last_write(journal: Mapping[str, Any], snapshot: ChosenSnapshot) -> datetime:
     """Return the time until which the source cluster may have accepted writes."""
     if fenced_at := (journal.get("failover") or {}).get("fenced_at"):
-        return datetime.fromisoformat(fenced_at)
+        return parse_datetime(fenced_at)
     # A cluster that is rolled back serves its clients until the restore, which follows the safety snapshot.
     safety_steps = [step for step in journal["steps"] if step["name"] == SAFETY_STEP]
     source_id = (snapshot.get("manifest") or {}).get("cluster_id")
     may_replace_source = not source_id or source_id == journal.get("replaced_cluster_id")
     if safety_steps and may_replace_source:
         return _get_end(safety_steps[-1])
-    return datetime.fromisoformat(journal["started_at"])
+    return parse_datetime(journal["started_at"])
 
 
 def _get_end(step: Step) -> datetime:
-    return datetime.fromisoformat(step["started_at"]) + timedelta(seconds=step["seconds"])
+    return parse_datetime(step["started_at"]) + timedelta(seconds=step["seconds"])
 
 
 def _measure_age(moment: datetime, last_write: datetime, steps: list[Step]) -> float | None:

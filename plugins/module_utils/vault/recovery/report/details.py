@@ -6,8 +6,8 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from datetime import datetime
 
+from ....base.times import parse_timestamp
 from ....report.model import Cell, Level, Notice, Section, Span, Table, Timeline, Verdict
 from ...node.check_results import FAILED, PASSED
 from .record import RECOVERED, CanaryRead, RecoveryRecord, Step
@@ -20,7 +20,7 @@ _EARLIER_DETAILS = {"index": "raft_index", "kept": "backup", "not_used": "skippe
 
 def get_start(record: RecoveryRecord) -> float:
     """Return the start of the first run as a Unix time."""
-    return datetime.fromisoformat(record["started_at"]).timestamp()
+    return parse_timestamp(record["started_at"])
 
 
 def describe_run(record: RecoveryRecord) -> list[str]:
@@ -95,7 +95,7 @@ def _draw_steps(record: RecoveryRecord) -> Timeline:
 
 
 def _get_offset(record: RecoveryRecord, timestamp: str) -> float:
-    return datetime.fromisoformat(timestamp).timestamp() - get_start(record)
+    return parse_timestamp(timestamp) - get_start(record)
 
 
 def _describe_read(read: CanaryRead) -> list[Cell]:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ....base.times import format_time, to_unix_time
+from ....base.times import format_time, parse_timestamp
 from ....report.model import Fact, Level, Notice, Report, Verdict
 from . import details
 from .next_steps import read_steps
@@ -62,7 +62,7 @@ def _name_recovery(record: RecoveryRecord) -> str:
     cluster = (record["snapshot"]["manifest"] or {}).get("cluster_name") or "an unnamed cluster"
     site = record.get("failover", {}).get("to", "")
     kind = {"a": "failback to site A", "b": "failover to site B"}.get(site, f"recovery of {cluster}")
-    return f"{record['product']} {kind}, {format_time(to_unix_time(record['started_at']))}"
+    return f"{record['product']} {kind}, {format_time(parse_timestamp(record['started_at']))}"
 
 
 def _describe_success(record: RecoveryRecord) -> tuple[Verdict, str]:

@@ -17,6 +17,7 @@ from ....base.disk.files import explain, read_json, read_regular
 from ....base.disk.paths import rename
 from ....base.errors import Code, FileError, RecoveryError, VaultError
 from ....base.text import escape_line
+from ....base.times import parse_datetime
 from ....base.untrusted import MAX_BYTES
 from ....base.waiting import poll
 from ....report.outcome import Outcome
@@ -215,7 +216,7 @@ def _find_recent_record(
 
 
 def _is_recent_success(record: RecoveryRecord, sha256: str | None, now: datetime) -> bool:
-    age = now - datetime.fromisoformat(record["finished_at"])
+    age = now - parse_datetime(record["finished_at"])
     has_same_snapshot = record["snapshot"]["sha256"] == sha256
     has_succeeded = record["status"] == RECOVERED and bool(record["cluster_id"])
     return has_succeeded and has_same_snapshot and age < ABANDONED_AFTER

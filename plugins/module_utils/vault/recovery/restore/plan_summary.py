@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from datetime import datetime, timezone
 from typing import Any
 
-from ....base.times import format_time, parse_time
+from ....base.times import format_time, parse_datetime, parse_time
 from ....report.model import Fact
 from ....vault_api.nodes.health import NodeState
 from ...catalog import passed_over
@@ -210,4 +210,4 @@ def _describe_server(node: NodeState) -> str:
 
 
 def _format_age(time: str, now: datetime) -> str:
-    return describe_age((now - datetime.fromisoformat(time)).total_seconds())
+    return describe_age((now - parse_datetime(time)).total_seconds())
