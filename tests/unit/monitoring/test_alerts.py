@@ -129,18 +129,18 @@ def test_each_receiver_gets_the_token_in_its_own_header() -> None:
 
 
 def test_waiting_repeats_the_query_until_there_is_a_result() -> None:
-    clock = iter(range(100))
+    pauses: list[float] = []
     answers = iter([None, None, "there"])
-    assert alerts.wait_for(lambda: next(answers), 50, lambda _seconds: None, lambda: next(clock)) == ("there", 3, "")
+    assert alerts.wait_for(lambda: next(answers), 50, pauses.append, pauses.__len__) == ("there", 2, "")
 
 
 def test_a_timeout_returns_the_last_problem() -> None:
-    clock = iter(range(100))
+    pauses: list[float] = []
 
     def poll() -> None:
         raise AlertingError("no answer")
 
-    assert alerts.wait_for(poll, 2, lambda _seconds: None, lambda: next(clock)) == (None, 2, "no answer")
+    assert alerts.wait_for(poll, 2, pauses.append, pauses.__len__) == (None, 2, "no answer")
 
 
 @pytest.mark.parametrize(
