@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The modules log_marker and log_marker_info, with two simulated Loki instances, a file, and fixed responses."""
+"""Log and find markers, with two simulated Loki instances, a file, and fixed responses."""
 
 from __future__ import annotations
 
@@ -91,7 +91,7 @@ def test_the_proof_and_the_drill_search_the_backends_of_the_outputs(tmp_path, lo
     drill = [
         # Only the variables of the role are needed.
         {"import_role": {"name": "custodes.security_dr.dr_drill", "tasks_from": "step"}, "tags": "never"},
-        {"custodes.security_dr.log_marker_info": {"backends": backends}},
+        {"custodes.security_dr._call": {"on_host": "logs.tasks.find_marker", "backends": backends}},
     ]
     plays = [
         {"import_playbook": "custodes.security_dr.prove_log_pipeline"},
@@ -180,7 +180,8 @@ def test_the_module_waits_for_a_late_line(loki_servers: tuple[Loki, Loki, str], 
     (result,) = ansible.run(
         [
             task(
-                "log_marker_info",
+                "_call",
+                on_host="logs.tasks.find_marker",
                 marker=marker,
                 backends=[backend("one", primary, ca_file), backend("two", secondary, ca_file)],
             )
@@ -197,8 +198,14 @@ def test_reports_missing_lines_and_backend_outages(loki_servers: tuple[Loki, Lok
     marker = f"drill-{uuid.uuid4()}"
     failed, optional = ansible.run(
         [
-            task("log_marker_info", marker=marker, wait=0, backends=[backend("one", primary, ca_file), down]),
-            task("log_marker_info", marker=marker, wait=0, required=False, backends=[down]),
+            task(
+                "_call",
+                on_host="logs.tasks.find_marker",
+                marker=marker,
+                wait=0,
+                backends=[backend("one", primary, ca_file), down],
+            ),
+            task("_call", on_host="logs.tasks.find_marker", marker=marker, wait=0, required=False, backends=[down]),
         ]
     )
     assert (
@@ -216,13 +223,35 @@ def test_a_logged_query_does_not_match(loki_servers: tuple[Loki, Loki, str], ans
     logged = f'level=info msg=query query="{{job=\\"fluent-bit\\"}} |~ `{pattern(marker)}`"'
     push(primary, ca_file, logged)
     backend_options = backend("one", primary, ca_file)
-    (first,) = ansible.run([task("log_marker_info", marker=marker, wait=0, required=False, backends=[backend_options])])
+    (first,) = ansible.run(
+        [
+            task(
+                "_call",
+                on_host="logs.tasks.find_marker",
+                marker=marker,
+                wait=0,
+                required=False,
+                backends=[backend_options],
+            )
+        ]
+    )
     push(primary, ca_file, marker, job="other")
     (second,) = ansible.run(
-        [task("log_marker_info", marker=marker, wait=0, required=False, backends=[backend_options])]
+        [
+            task(
+                "_call",
+                on_host="logs.tasks.find_marker",
+                marker=marker,
+                wait=0,
+                required=False,
+                backends=[backend_options],
+            )
+        ]
     )
     backend_options["query"] = '{job="other"}'
-    (third,) = ansible.run([task("log_marker_info", marker=marker, wait=10, backends=[backend_options])])
+    (third,) = ansible.run(
+        [task("_call", on_host="logs.tasks.find_marker", marker=marker, wait=10, backends=[backend_options])]
+    )
     assert [run["backends"]["one"]["found"] for run in (first, second, third)] == [False, False, True]
 
 
@@ -231,7 +260,14 @@ def test_a_line_that_mentions_the_marker_is_not_the_line(
 ) -> None:
     primary, _secondary, ca_file = loki_servers
     marker = new_marker()
-    search = task("log_marker_info", marker=marker, wait=0, required=False, backends=[backend("one", primary, ca_file)])
+    search = task(
+        "_call",
+        on_host="logs.tasks.find_marker",
+        marker=marker,
+        wait=0,
+        required=False,
+        backends=[backend("one", primary, ca_file)],
+    )
     push(primary, ca_file, json.dumps({"MESSAGE": f"ok: [localhost] => (item=web-1: {marker})"}))
     (before,) = ansible.run([search])
     push(primary, ca_file, json.dumps({"MESSAGE": f"custodes: log delivery check {marker}"}))
@@ -251,7 +287,7 @@ def test_reports_an_unknown_certificate_authority_and_a_wrong_address(
     search = {**backend("one", primary, ca_file), "type": "elasticsearch", "token": token}
     runs = ansible.run(
         [
-            task("log_marker_info", marker=marker, wait=0, backends=[backend_options])
+            task("_call", on_host="logs.tasks.find_marker", marker=marker, wait=0, backends=[backend_options])
             for backend_options in (unknown, wrong_url, search)
         ]
     )
@@ -272,7 +308,7 @@ def test_rejects_responses_that_do_not_prove_a_delivery(ansible: Ansible) -> Non
             "token": "t0ken-x",
             **changed,
         }
-        return task("log_marker_info", marker=marker, wait=0, backends=[backend_options])
+        return task("_call", on_host="logs.tasks.find_marker", marker=marker, wait=0, backends=[backend_options])
 
     class Echo(BaseHTTPRequestHandler):
         """Repeats the query in the response, as many APIs do."""
@@ -314,10 +350,10 @@ def test_a_line_is_appended_to_a_file(tmp_path: Path, ansible: Ansible) -> None:
     start_time = time.time()
     check_run, sent, rerun, refused = ansible.run(
         [
-            task("log_marker", check=True, file=str(file)),
-            task("log_marker", file=str(file)),
-            task("log_marker", file=str(file), format="cri"),
-            task("log_marker", file=str(tmp_path / "none" / "app.log")),
+            task("_call", on_host="logs.tasks.write_marker", check=True, file=str(file)),
+            task("_call", on_host="logs.tasks.write_marker", file=str(file)),
+            task("_call", on_host="logs.tasks.write_marker", file=str(file), format="cri"),
+            task("_call", on_host="logs.tasks.write_marker", file=str(tmp_path / "none" / "app.log")),
         ]
     )
     assert check_run["changed"]
@@ -329,7 +365,15 @@ def test_a_line_is_appended_to_a_file(tmp_path: Path, ansible: Ansible) -> None:
     assert "Specify a regular file in an existing directory" in refused["msg"]
     backend_options = {"name": "file", "type": "file", "url": str(file)}
     (result,) = ansible.run(
-        [task("log_marker_info", marker=sent["marker"], since=sent["time"], backends=[backend_options])]
+        [
+            task(
+                "_call",
+                on_host="logs.tasks.find_marker",
+                marker=sent["marker"],
+                since=sent["time"],
+                backends=[backend_options],
+            )
+        ]
     )
     assert result["summary"].startswith("file after ")
 
@@ -343,7 +387,8 @@ def test_finds_the_marker_in_a_file_in_an_index_and_with_a_custom_query(tmp_path
         (result,) = ansible.run(
             [
                 task(
-                    "log_marker_info",
+                    "_call",
+                    on_host="logs.tasks.find_marker",
                     marker=marker,
                     wait=0,
                     backends=[

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The modules log_index and log_marker_info with a real OpenSearch. `make logs` repeats this with Elasticsearch."""
+"""Set up indices and find markers in a real OpenSearch. `make logs` repeats this with Elasticsearch."""
 
 from __future__ import annotations
 
@@ -56,7 +56,9 @@ def write(server: SearchServer, index: str, *records: Json) -> int:
 
 
 def set_up(ansible: Ansible, server: SearchServer, index: str, **options: Any) -> Json:
-    (result,) = ansible.run([task("log_index", url=server.url, index=index, **options)])
+    (result,) = ansible.run(
+        [task("_call", on_host="logs.backends.tasks.ensure_index", url=server.url, index=index, **options)]
+    )
     return result
 
 
@@ -64,7 +66,11 @@ def search(ansible: Ansible, server: SearchServer, index: str, marker: str, sinc
     backend = {"name": "x", "type": server.product, "url": server.url, "query": index, "timeout": 120}
     # By default, no record is newer than `since`, so only a query can find the line.
     options = {"marker": marker, "since": since or time.time() + 60, "wait": 0, "required": False}
-    return dict(ansible.run([task("log_marker_info", backends=[backend], **options)])[0]["backends"]["x"])
+    return dict(
+        ansible.run([task("_call", on_host="logs.tasks.find_marker", backends=[backend], **options)])[0]["backends"][
+            "x"
+        ]
+    )
 
 
 def test_the_template_accepts_what_the_default_mapping_rejects(server: SearchServer, ansible: Ansible) -> None:

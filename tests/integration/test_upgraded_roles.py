@@ -7,13 +7,11 @@ from __future__ import annotations
 
 import json
 import os
-import shutil
 import subprocess
 import zipfile
 
 import pytest
-import yaml
-from lab.playbook import ROOT, Playbook
+from lab.playbook import Playbook
 
 as_root = pytest.mark.skipif(os.geteuid() != 0, reason="the tasks require files that belong to root")
 
@@ -25,21 +23,6 @@ def run_role(tmp_path, role, tasks_from, variables, *more_tasks):
     play.write_text(json.dumps([{"hosts": "localhost", "gather_facts": False, "tasks": tasks}]))
     finished = Playbook(variables, tmp_path / "run", None, str(play)).run()
     assert finished.rc == 0, finished.output
-
-
-@pytest.mark.extra
-def test_fluent_bit_keeps_the_defaults_of_an_earlier_manifest(tmp_path):
-    manifest = tmp_path / "manifest.yml"
-    shutil.copy(ROOT / "tests/released/fec4a4d/fluent_bit/manifest.txt", manifest)
-    variables = {
-        "fluent_bit_manifest": str(manifest),
-        "fluent_bit_primary": {"type": "loki", "host": "127.0.0.1", "port": 1},
-        "fluent_bit_secondary": {"type": "loki", "host": "127.0.0.2", "port": 1, "bound_bytes": 6 * 10**9},
-    }
-    run_role(tmp_path, "fluent_bit", "main", variables)
-    outputs = yaml.safe_load(yaml.safe_load(manifest.read_text())["data"]["fluent-bit.yaml"])["pipeline"]["outputs"]
-    assert [int(output["storage.total_limit_size"]) // 10**9 for output in outputs] == [5, 6, 5]
-    assert outputs[2]["path"] == "/var/log/fluent-bit-buffer"
 
 
 @pytest.mark.extra

@@ -70,7 +70,9 @@ def prepare(app: App, server: TlsServer, role: str, playbook: str) -> Playbook:
     token = cluster.create_account(app.name, "operator", [read_documented_roles()[0], read_role(role)])
     connection = {"host": cluster.url, "ca_cert": str(cluster.ca_file), "api_key": token}
     app.ansible.secrets.append(token)
-    assert "msg" not in app.ansible.one("trust_store_configmap", roots=roots("old"), **configmap, **connection)
+    assert "msg" not in app.ansible.one(
+        "_call", on_host="pki.configmap_tasks.publish_roots", roots=roots("old"), **configmap, **connection
+    )
     load_secret(app, server)
     volumes = [
         {"name": "tls", "secret": {"secretName": "web-tls"}},

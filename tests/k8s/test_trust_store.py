@@ -67,7 +67,11 @@ class Site:
 
     def run(self, present: str, absent: str = "", **options: Any) -> Any:
         defaults = {"kubeconfig": self.kubeconfig, "name": self.name, "namespace_selector": {"trust": self.name}}
-        return self.ansible.one("trust_store_configmap", **{**defaults, "roots": roots(present, absent), **options})
+        return self.ansible.one(
+            "_call",
+            on_host="pki.configmap_tasks.publish_roots",
+            **{**defaults, "roots": roots(present, absent), **options},
+        )
 
     def changes(self, present: str, absent: str = "", **options: Any) -> list[Any]:
         """Run in check mode and in normal mode, twice."""
@@ -143,13 +147,16 @@ def test_role_writes_one_configmap_with_the_rules_of_hosts(
 
     def fail(**options: Any) -> Any:
         defaults = {**connection, "name": site.name, "namespace": site.namespaces[0], "roots": roots("new")}
-        return ansible.one("trust_store_configmap", **{**defaults, **options})["msg"]
+        return ansible.one("_call", on_host="pki.configmap_tasks.publish_roots", **{**defaults, **options})["msg"]
 
     assert "HTTP 403" in fail(namespace=site.namespaces[1])
     assert "HTTP 401" in fail(api_key="invalid-token")
     assert "namespace is set but empty" in fail(namespace="")
     admin = {"kubeconfig": str(kubernetes.kubeconfig), "name": site.name, "roots": roots("new")}
-    assert 'namespaces "missing" not found' in ansible.one("trust_store_configmap", namespace="missing", **admin)["msg"]
+    assert (
+        'namespaces "missing" not found'
+        in ansible.one("_call", on_host="pki.configmap_tasks.publish_roots", namespace="missing", **admin)["msg"]
+    )
     site.edit(0, data={"ca.crt": None}, binaryData={"ca.crt": "MIIBAA=="})
     assert "Cannot replace or remove the ConfigMap" in fail()
 

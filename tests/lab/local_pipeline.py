@@ -19,13 +19,13 @@ from .processes import free_port, wait_for
 
 
 def run(command: Any, environment: Any) -> tuple[int, str]:
-    """Run a program as the fluent_bit_config module does."""
+    """Run a program as `configure_host` does."""
     result = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
     return result.returncode, result.stdout + result.stderr
 
 
 class LocalPipeline:
-    """Fluent Bit with the files that the fluent_bit_config module writes. `changed` holds the module's options."""
+    """Fluent Bit with the files that `configure_host` writes. `changed` holds its arguments."""
 
     def __init__(self, directory: Path, **changed: Any) -> None:
         binary = fluent_bit_binary()
@@ -35,7 +35,7 @@ class LocalPipeline:
         self.params: dict[str, Any] = {
             "inputs": [{"type": "files", "path": str(self.log)}],
             "primary": {**backend, "host": "127.0.0.1"}, "secondary": {**backend, "host": "127.0.0.2"},
-            "local_file": {"path": str(directory / "local"), "max_bytes": 50_000_000, "keep": 1},
+            "local_file": {"path": str(directory / "local"), "max_bytes": 10_000_000},
             "queue_max_bytes": 50_000_000, "outage_seconds": 60, "bytes_per_second": 1000,
             "storage_path": str(directory / "storage"), "metrics_listen": None, "metrics_port": port, "secrets": {},
             "format": "yaml", "config_directory": str(directory), "binary": str(binary), "unit": None,

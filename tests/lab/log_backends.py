@@ -43,7 +43,7 @@ class Backend:
     """A backend that is not started yet.
 
     Attributes:
-        options: the options of fluent_bit_config that make it the primary output, or the copy in S3.
+        options: the options of `configure_host` that make it the primary output, or the copy in S3.
         alias: the alias of that output.
     """
 

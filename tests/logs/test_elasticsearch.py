@@ -33,5 +33,15 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SearchServer]:
 
 
 def test_a_wrong_password_is_reported(server: SearchServer, ansible: Ansible) -> None:
-    (result,) = ansible.run([task("log_index", url=server.url, user="admin", password="the-wrong-one")])
+    (result,) = ansible.run(
+        [
+            task(
+                "_call",
+                on_host="logs.backends.tasks.ensure_index",
+                url=server.url,
+                user="admin",
+                password="the-wrong-one",
+            )
+        ]
+    )
     assert result["msg"].endswith("returned HTTP 401. Check its credentials. Nothing was changed.")

@@ -50,7 +50,12 @@ def test_without_the_template_a_date_blocks_the_index(server: SearchServer, ansi
         wait_for("a retry", lambda: pipeline.fluent_bit.count("fluentbit_output_retries_total", "primary") > 0)
         pipeline.fluent_bit.stop()
     assert server.count("bare") == 1
-    refused, created = ansible.run([task("log_index", url=server.url, index=name) for name in ("bare", "bare-2")])
+    refused, created = ansible.run(
+        [
+            task("_call", on_host="logs.backends.tasks.ensure_index", url=server.url, index=name)
+            for name in ("bare", "bare-2")
+        ]
+    )
     assert "maps log as date" in refused["msg"]
     assert created["changed"]
     with LocalPipeline(tmp_path, primary=output(server, "bare-2")):
@@ -64,7 +69,9 @@ def test_every_line_of_every_input_is_accepted_and_found(
     if stream and server.product == "elasticsearch":
         pytest.skip("The lab's Elasticsearch has no data streams.")
     index, syslog, otlp = f"{kind}-{stream}".lower(), free_port(), free_port()
-    assert ansible.run([task("log_index", url=server.url, index=index, data_stream=stream)])[0]["changed"]
+    assert ansible.run(
+        [task("_call", on_host="logs.backends.tasks.ensure_index", url=server.url, index=index, data_stream=stream)]
+    )[0]["changed"]
     container = tmp_path / f"pod_namespace_app-{'0' * 64}.log"
     container.touch()
     inputs = [

@@ -22,6 +22,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill import 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.services.desired_state import DesiredState
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.secrets import hide_secrets
+from unit.modules.runner import Runner
 from unit.planted_secrets import SECRET
 from unit.test_secrets_stay_hidden import run
 from unit.test_task_paths import load_tasks
@@ -141,7 +142,8 @@ def test_fluent_bit_refuses_a_secret_in_its_config_map(
     output: dict[str, str], tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     outputs = {"primary": {"type": "http", "host": "127.0.0.1", **output}, "secondary": {"type": "loki", "host": "::1"}}
-    result = run("fluent_bit_config", capsys, inputs=[{"type": "journal"}], manifest=str(tmp_path / "map"), **outputs)
+    write_manifest = Runner(capsys, "logs.pipeline_tasks.write_manifest")
+    result = write_manifest(inputs=[{"type": "journal"}], manifest=str(tmp_path / "map"), **outputs)
     assert "seems to contain a secret" in result["msg"]
     assert not list(tmp_path.iterdir())
 

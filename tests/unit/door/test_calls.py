@@ -25,6 +25,7 @@ SHARED = {"HostTask": {}, "NodeTask": CONNECTION_SPEC, "LoginTask": {**CONNECTIO
 @cache
 def read_files():
     paths = [path for name in ("roles", "playbooks") for path in sorted((ROOT / name).rglob("*")) if path.is_file()]
+    paths.append(ROOT / "tests/tools/runbooks/addresses.yml")
     texts = {str(path.relative_to(ROOT)): path.read_text() for path in paths if path.suffix != ".md"}
     return {name: text for name, text in texts.items() if DOOR in text}
 

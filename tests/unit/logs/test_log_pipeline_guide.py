@@ -25,7 +25,7 @@ from tools.checkout import role_defaults
 ROOT = Path(__file__).resolve().parents[3]
 GUIDE = (ROOT / "docs/guides/logs.md").read_text()
 EXAMPLES: list[dict[str, Any]] = [yaml.safe_load(text) for text in re.findall(r"```yaml\n(.*?)```", GUIDE, re.DOTALL)]
-DOCUMENTED = set(re.findall(r"[CV]\((\w+)\)", (ROOT / "plugins/doc_fragments/log_pipeline.py").read_text()))
+DOCUMENTED = set(re.findall(r"[CV]\((\w+)\)", (ROOT / "roles/fluent_bit/meta/argument_specs.yml").read_text()))
 SPECS = yaml.safe_load((ROOT / "roles/fluent_bit/meta/argument_specs.yml").read_text())["argument_specs"]["main"]
 DEFAULTS = {**role_defaults("fluent_bit"), "fluent_bit_inputs": SPECS["options"]["fluent_bit_inputs"]["default"]}
 
@@ -50,10 +50,10 @@ def test_an_example_is_valid(example: dict[str, Any]) -> None:
 
 
 @pytest.mark.parametrize("names", [option_types.INPUT_OPTIONS, option_types.BACKEND_OPTIONS])
-def test_the_module_documents_every_option(names: set[str]) -> None:
+def test_the_role_documents_every_option(names: set[str]) -> None:
     assert {name for name in names if name not in DOCUMENTED} == set()
 
 
 @pytest.mark.parametrize("names", [TYPES, INPUTS, tuple(PRESETS)])
-def test_the_module_documents_every_type(names: tuple[str, ...]) -> None:
+def test_the_role_documents_every_type(names: tuple[str, ...]) -> None:
     assert {name for name in names if name not in DOCUMENTED} == set()

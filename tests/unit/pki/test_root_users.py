@@ -118,12 +118,12 @@ def test_a_file_with_only_an_intermediate_does_not_get_the_root():
     assert [edit["absent"] for edit in files.build_request(removes_old=True)["edits"]] == [[pem(SUB)], [pem(OLD)]]
 
 
-@pytest.mark.parametrize(("settings", "reloaded"), [({}, {"nginx.service"}), (LISTED, set())])
-def test_the_readers_of_the_system_roots_are_reloaded(settings, reloaded):
+@pytest.mark.parametrize("settings", [{}, LISTED])
+def test_the_readers_of_the_system_roots_are_reloaded(settings):
     services = [Service("nginx.service"), Service("cron.service"), Service("fluent-bit.service", is_ours=True)]
     found = host(file(SYSTEM, OLD, is_system=True, services=["nginx.service"]), services=services)
     request = CaFiles(make_rotation(OLD, NEW, **settings), found).build_request(removes_old=False)
-    assert set(request["files_by_unit"]) == {*reloaded, "fluent-bit.service"}
+    assert set(request["files_by_unit"]) == {"nginx.service", "fluent-bit.service"}
 
 
 def test_a_service_without_a_reload_is_restarted_only_with_its_setting_which_omits_vault(start):
@@ -205,13 +205,11 @@ def test_only_its_own_setting_retires_a_root_that_is_needed(start):
     assert decided.terminal.reports == []
 
 
-def test_no_answer_does_not_invalidate_a_certificate_in_a_listed_call(start):
+def test_listed_endpoints_do_not_let_an_answer_invalidate_a_certificate(start):
     found = host(file("/client.pem", LEAF, SUB))
-    run = start(found, retire="old", **LISTED)
-    users = list_host_users(run.rotation, found)
-    with pytest.raises(RiskError, match="invalid_certificates"):
-        finishing.require_unneeded(run, users)
-    finishing.require_unneeded(start(found, "yes", retire="old", **LISTED), users)
+    run = start(found, "yes", retire="old", **LISTED)
+    with pytest.raises(CaError, match="still need it"):
+        finishing.require_unneeded(run, list_host_users(run.rotation, found))
 
 
 @pytest.mark.parametrize(

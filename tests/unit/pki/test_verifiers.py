@@ -142,7 +142,7 @@ def test_the_answers_decide(tmp_path, protocol, client_cas, new, verdict):
     ],
 )
 def test_the_meaning_of_the_answers(answers, naming, verdict):
-    assert judge(reach(1), naming, [Answers(*answers)], "", Strictness(needs_new=True)).verdict is verdict
+    assert judge(reach(1), naming, [Answers(*answers)], "", Strictness()).verdict is verdict
 
 
 def test_a_server_that_has_dropped_the_old_root_stops_the_next_batch(tmp_path):

@@ -8,10 +8,10 @@ from __future__ import annotations
 from functools import partial
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.lookup._log_backends import LookupModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.access import Access
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths import operator_path
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.logs.backends import find_search
 
 LOKI = {"type": "loki", "host": "loki", "port": 3100, "token_env": "TOKEN"}
 SEARCH = {"type": "opensearch", "host": "search", "port": "9200", "user": "shipper", "token_env": "TOKEN"}
@@ -35,7 +35,7 @@ def access(tmp_path, monkeypatch):
     [
         (LOKI, {"type": "loki", "url": "https://loki:3100", "query": '{job="fluent-bit"}', "token": "s3cret"}),
         ({**LOKI, "uri": "a/loki/api/v1/push", "tenant": 7}, {"url": "https://loki:3100/a", "tenant": "7"}),
-        ({**LOKI, "host": "::1", "tls": "no", "ca_file": "unused", "bound_bytes": 1}, {"url": "http://[::1]:3100"}),
+        ({**LOKI, "host": "::1", "tls": "no", "ca_file": "unused"}, {"url": "http://[::1]:3100"}),
         ({**LOKI, "labels": {"job": "hosts"}}, {"query": '{job="hosts"}'}),
         ({**LOKI, "labels": {"job": "$unit"}}, {"query": '{job=~".+"}'}),
         ({"preset": "grafana_cloud", "host": "g", "user": 1, "token_env": "TOKEN"}, {"url": "https://g:443"}),
@@ -109,5 +109,5 @@ def test_the_addresses_need_no_secret(access):
 @pytest.mark.parametrize(("hosts", "url"), [("ab", "https://loki:3100"), ("ac", None), ("ad", None), ("", None)])
 def test_the_drill_gets_only_a_backend_that_all_its_hosts_share(hosts, url):
     hostvars = {"a": VARIABLES, "b": VARIABLES, "c": {**VARIABLES, "fluent_bit_primary": SEARCH}}
-    (result,) = LookupModule().run(["primary"], {"hostvars": hostvars}, hosts=list(hosts))
+    result = find_search("primary", list(hosts), variables={"hostvars": hostvars})
     assert result["value"].get("url") == url

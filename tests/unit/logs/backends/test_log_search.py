@@ -62,7 +62,7 @@ def test_our_marker_counts_only_with_its_message() -> None:
     ],
 )
 def test_invalid_options_are_refused(capsys: pytest.CaptureFixture[str], options: dict[str, Any], message: str) -> None:
-    module = Runner(capsys, "log_index", url=f"http://{CLOSED}")
+    module = Runner(capsys, "logs.backends.tasks.ensure_index", url=f"http://{CLOSED}")
     assert message in module.fails(**options)["msg"]
     assert "s3cret" not in module.output
 

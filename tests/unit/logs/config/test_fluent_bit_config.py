@@ -95,10 +95,10 @@ def test_the_flush_interval_limits_the_waiting_chunks(count: int, hours: int, fl
 
 
 def test_the_local_file_is_limited_and_not_an_input() -> None:
-    settings = make_options(local_file={"path": "/var/lib/fluent-bit/local", "max_bytes": 1000, "keep": 3})
+    settings = make_options(local_file={"path": "/var/lib/fluent-bit/local", "max_bytes": 1000})
     sections = fluent_bit.build_sections(settings)
     local = sections["outputs"][2]
-    assert (local["rotate"], local["rotate_max_size"], local["rotate_max_files"]) == ("on", "1000", 3)
+    assert (local["rotate"], local["rotate_max_size"], local["rotate_max_files"]) == ("on", "1000", 10)
     assert local["storage.total_limit_size"] == "5000000000"
     for section in sections["inputs"]:
         if section["name"] == "tail":

@@ -27,7 +27,7 @@ TOKEN = "Zq7" * 8
 def configure(directory: Path, accepted_risks: str = "", **changed: Any) -> dict[str, Any]:
     params = {
         "inputs": [SYSLOG], "primary": {"type": "loki", "host": "10.0.0.1", "port": 1},
-        "secondary": {"type": "loki", "host": "10.0.0.2", "port": 1}, "local_file": {"max_bytes": 1000, "keep": 1},
+        "secondary": {"type": "loki", "host": "10.0.0.2", "port": 1}, "local_file": {"max_bytes": 1000},
         "queue_max_bytes": 10_000_000, "outage_seconds": 60, "bytes_per_second": 1000, "storage_path": "/storage",
         "metrics_listen": None, "metrics_port": 2020, "secrets": {"SET": "x"}, "format": "yaml",
         "config_directory": "/etc", "binary": "/nonesuch", "unit": None, "manifest": None, "state": "present",
@@ -134,8 +134,8 @@ def test_the_examples_in_the_guide_are_valid(tmp_path: Path, config_format: str)
         assert yaml.safe_load(configure(tmp_path, **changed)["config_map"])
 
 
-def test_the_module_documents_every_option_and_rule() -> None:
-    documented = re.findall(r"[CV]\((\w+)\)", (ROOT / "plugins/doc_fragments/log_pipeline.py").read_text())
+def test_the_role_documents_every_option_and_rule() -> None:
+    documented = re.findall(r"[CV]\((\w+)\)", (ROOT / "roles/fluent_bit/meta/argument_specs.yml").read_text())
     assert {*listeners.OPTIONS, *listeners.FRAMINGS, *redact.RULES} <= set(documented)
 
 

@@ -73,7 +73,7 @@ def test_a_uri_starts_with_a_slash(tmp_path, uri, sent):
         (primary("http", dataset="a"), "sets dataset, which has no effect"),
         (primary("loki", user="a"), "sends no credentials"),
         (primary("loki", tls="false", ca_file="/ca.pem"), "sets ca_file, which has no effect"),
-        ({"local_file": {"max_bytes": 1000, "keep": 0}}, "sets keep, which has no effect"),
+        ({"local_file": {"max_bytes": 0}}, "sets max_bytes, which has no effect"),
         ({"snippet": {**JSON, "filters": [PARSE]}}, "Set reserve_data to true"),
         ({"secrets": {"https_proxy": "http://proxy:3128"}}, "reads only HTTP_PROXY"),
         ({"secrets": {"HTTP_PROXY": "http://proxy:3128", "NO_PROXY": "a,.example.com"}}, "List each host"),

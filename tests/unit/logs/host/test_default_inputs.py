@@ -42,11 +42,11 @@ def find_paths(choice, content="vault_audit"):
 
 
 def test_every_host_reads_the_journal_and_the_alerts():
-    choice = choose({"vault_server_audit_file": "/var/log/vault/audit.log"}, BLANK, [])
+    choice = choose({"vault_server_audit_file": "/var/log/vault/audit.log"}, [])
     assert choice.inputs[0] == JOURNAL
     assert [one["path"] for one in choice.inputs[1:]] == ["/var/log/security/alerts.log"]
     assert len(choice.derived) == len(choice.inputs)
-    moved = choose({"host_detection_log_directory": "/srv/alerts/"}, BLANK, [])
+    moved = choose({"host_detection_log_directory": "/srv/alerts/"}, [])
     assert find_paths(moved, "detection_alerts") == ["/srv/alerts/alerts.log"]
 
 
@@ -63,33 +63,29 @@ def test_every_host_reads_the_journal_and_the_alerts():
     ],
 )
 def test_a_node_reads_the_audit_file(variables, cluster, path):
-    choice = choose(variables, cluster[0], cluster)
+    choice = choose(variables, cluster)
     assert find_paths(choice) == [path]
     assert path.split(",")[0] in choice.derived[-1]
 
 
 @pytest.mark.parametrize("config_format", ["yaml", "classic"])
 def test_a_later_run_keeps_the_audit_file_while_vault_is_down(config_format):
-    first = choose({}, LEADER, [LEADER])
+    first = choose({}, [LEADER])
     stopped = install(first.inputs, config_format)
-    assert choose({}, stopped, [stopped]).inputs == first.inputs
-    assert choose({}, BLANK, [BLANK, stopped]).inputs == first.inputs
+    assert choose({}, [stopped]).inputs == first.inputs
+    assert choose({}, [BLANK, stopped]).inputs == first.inputs
 
 
 def test_a_server_that_comes_later_replaces_the_guess_but_no_existing_file(tmp_path):
     (tmp_path / "audit.log").touch()
     for variables, kept in (({}, ""), ({"vault_server_log_directory": str(tmp_path)}, f"{tmp_path}/audit.log")):
-        host = install(choose(variables, BLANK, [BLANK]).inputs)
-        (paths,) = find_paths(choose({}, host, [host, LEADER]))
+        host = install(choose(variables, [BLANK]).inputs)
+        (paths,) = find_paths(choose({}, [host, LEADER]))
         assert set(paths.split(",")) == {*LEADER.audit_files, kept} - {""}
 
 
-@pytest.mark.parametrize("config_format", ["yaml", "classic"])
-def test_an_installation_with_the_earlier_default_stays_as_it_is(config_format):
-    host = install([JOURNAL], config_format)
-    choice = choose({}, host, [host, LEADER])
-    assert (choice.inputs, choice.derived) == ([JOURNAL], [])
-    assert ["/srv/audit/vault.json" in note.text for note in choice.notes] == [True]
+def test_a_pipeline_with_only_the_journal_gets_the_inputs_of_a_new_one():
+    assert choose({}, [install([JOURNAL]), LEADER]) == choose({}, [BLANK, LEADER])
 
 
 @pytest.mark.parametrize("name", ["custodes.yaml.txt", "custodes.conf.txt"])

@@ -82,7 +82,7 @@ def test_the_defaults_fit_a_disk_of_20_gb(
         **{name: defaults[name] for name in ("queue_max_bytes", "dead_letter_max_bytes", "bytes_per_second")},
         "outage_seconds": defaults["outage_hours"] * 3600,
         "outputs": {name: {"type": "loki", "host": name, "port": 1} for name in ("primary", "secondary")},
-        "local_file": {"path": "/local", "max_bytes": defaults["local_max_bytes"], "keep": defaults["local_keep"]},
+        "local_file": {"path": "/local", "max_bytes": defaults["local_max_bytes"]},
     }
     assert len(list(disk.list_claims(fluent_bit.build_sections(options)))) == 5
     simulate(monkeypatch, free)

@@ -14,15 +14,13 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.dead_letters import DeadLetters
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.config import formats
-from tools.checkout import role_defaults
 from unit.logs.host.test_disk_space import GB, simulate
 from unit.logs.host.test_fluent_bit_install import host
 
 __all__ = ["host"]
 
 CONFIG = "/etc/fluent-bit/custodes.yaml"
-LOCAL_FILE = {"keep": role_defaults("fluent_bit")["fluent_bit_local_keep"]}
-DEFAULTS = {"local_file": LOCAL_FILE, "queue_max_bytes": 3 * GB, "dead_letter_max_bytes": GB}
+DEFAULTS = {"local_file": {}, "queue_max_bytes": 3 * GB, "dead_letter_max_bytes": GB}
 
 
 @pytest.fixture(autouse=True)
@@ -41,8 +39,6 @@ def read_rotation(host):
         ({}, (90, "on")),
         ({"queue_max_bytes": 5 * GB}, (150, "on")),
         ({"primary": {"type": "loki", "host": "10.0.0.1", "port": 1, "queue_max_bytes": 6 * GB}}, (180, "on")),
-        ({"local_file": {"keep": 4}}, (4, "off")),
-        ({"local_file": {}}, (90, "on")),
         ({"dead_letter_max_bytes": 0}, (10, "off")),
     ],
 )
@@ -69,12 +65,12 @@ def test_a_disk_that_just_fits_ten_plain_files_is_accepted(host, monkeypatch, qu
     assert read_rotation(host) == (90, "on")
 
 
-def run_timer(host, keep, sizes):
+def run_timer(host, dead_letter_max_bytes, sizes):
     """Create files, oldest first, and return the names that the timer leaves. The limit is 9000 bytes."""
     local = host.root / "local"
     local.mkdir(mode=0o700)
-    spec = {"path": str(local), "max_bytes": 1000, "keep": keep}
-    host.configure(**{**DEFAULTS, "local_file": spec})
+    spec = {"path": str(local), "max_bytes": 1000}
+    host.configure(**{**DEFAULTS, "local_file": spec, "dead_letter_max_bytes": dead_letter_max_bytes})
     config = host.root / CONFIG.lstrip("/")
     config.write_text(config.read_text().replace("rotate_max_files: 500", "rotate_max_files: 90"))
     for age, (name, size) in enumerate(sizes.items()):
@@ -87,8 +83,8 @@ def run_timer(host, keep, sizes):
     return {file.name for file in local.iterdir()}
 
 
-@pytest.mark.parametrize(("keep", "deleted"), [(10, {"all.log.20270104_020000_0123abcd"}), (3, set())])
-def test_the_timer_deletes_only_the_oldest_archives_above_the_limit(host, keep, deleted):
+@pytest.mark.parametrize(("dead_letter_max_bytes", "deleted"), [(GB, {"all.log.20270104_020000_0123abcd"}), (0, set())])
+def test_the_timer_deletes_only_the_oldest_archives_above_the_limit(host, dead_letter_max_bytes, deleted):
     sizes = {
         "all.log.saved": 20_000,
         "all.log.20270104_020000_0123abcd": 1000,
@@ -98,4 +94,4 @@ def test_the_timer_deletes_only_the_oldest_archives_above_the_limit(host, keep, 
         "all.log.20270104_030000_0123abcd.gz": 500,
         "all.log": 1000,
     }
-    assert run_timer(host, keep, sizes) == set(sizes) - deleted
+    assert run_timer(host, dead_letter_max_bytes, sizes) == set(sizes) - deleted

@@ -43,7 +43,7 @@ def test_a_search_must_work_but_its_index_may_be_missing(capsys):
             {"name": name, "type": "opensearch", "url": f"http://127.0.0.1:{server.port}/search/", "query": "logs"}
             for name, server in (("empty", empty), ("locked", locked), ("wrong", wrong))
         ]
-        message = Runner(capsys, "log_marker_info").fails(backends=backends)["msg"]
+        message = Runner(capsys, "logs.tasks.find_marker").fails(backends=backends)["msg"]
     assert [one["name"] for one in backends if one["name"] in message] == ["locked", "wrong"]
     assert empty.requests[0].startswith(b"POST /search/logs/_search ")
 
@@ -53,4 +53,4 @@ def test_a_marker_needs_a_destination(capsys, tmp_path, monkeypatch, name):
     monkeypatch.setattr(marker, "JOURNAL", str(tmp_path / "journal"))
     (tmp_path / "link").symlink_to("app.log")
     options = {"file": str(tmp_path / name)} if name else {}
-    assert str(tmp_path) in Runner(capsys, "log_marker", **options).fails(check=True)["msg"]
+    assert str(tmp_path) in Runner(capsys, "logs.tasks.write_marker", **options).fails(check=True)["msg"]

@@ -31,7 +31,8 @@ class Host:
 
     def __init__(self, directory, capsys, monkeypatch):
         self.directory, self.monkeypatch = directory, monkeypatch
-        self.log_marker = Runner(capsys, "log_marker")
+        self.log_marker = Runner(capsys, "logs.tasks.write_marker")
+        self.plan_marker = Runner(capsys, "logs.tasks.plan_marker")
 
     def files(self, *patterns, **options):
         return {"type": "files", "path": [f"{self.directory}/{pattern}" for pattern in patterns], **options}
@@ -56,7 +57,7 @@ class Host:
         self.start("custodes.yaml", formats.render_yaml(pipeline))
 
     def choose(self, *specs):
-        return self.log_marker(planned_inputs=list(specs))["destination"].removeprefix(f"{self.directory}/")
+        return self.plan_marker(inputs=list(specs))["destination"].removeprefix(f"{self.directory}/")
 
 
 @pytest.fixture
@@ -94,8 +95,8 @@ def test_no_destination_refuses_a_plan_and_a_run_but_not_the_check_of_old_inputs
     host.create("secret")
     (host.directory / "custodes-marker.log").symlink_to("secret")
     specs = [WITH_TLS, host.files("missing/*.log", "missing.log", "*.log", exclude="*.log.log")]
-    assert "log_pipeline_marker_file" in host.log_marker.fails(planned_inputs=specs)["msg"]
-    assert not host.log_marker(planned_inputs=specs, file=str(host.directory / "own"))["changed"]
+    assert "log_pipeline_marker_file" in host.plan_marker.fails(inputs=specs)["msg"]
+    assert not host.plan_marker(inputs=specs, file=str(host.directory / "own"))["changed"]
     host.install(*specs)
     assert "no input can take" in host.log_marker.fails()["msg"]
     result = host.log_marker(check=True)

@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Upgrade the configurations that released versions wrote.
 
-The samples are the output of each version's logs.pipeline.configure(), with OPTIONS and the module's defaults.
+The samples are the output of each version's logs.pipeline.configure(), with OPTIONS and its defaults.
 """
 
 from __future__ import annotations
@@ -12,10 +12,9 @@ import re
 from pathlib import Path
 
 import pytest
-from ansible.module_utils.basic import AnsibleModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs import pipeline_tasks
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host import disk
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host.installed import read_installed
-from ansible_collections.custodes.security_dr.plugins.modules.internal import fluent_bit_config
 from unit.modules.runner import Runner
 
 RELEASED = Path(__file__).parents[3] / "released"
@@ -42,10 +41,15 @@ def directory(tmp_path):
 
 @pytest.fixture
 def run(tmp_path, monkeypatch, capsys):
-    monkeypatch.setattr(fluent_bit_config, "ROOT", str(tmp_path))
+    monkeypatch.setattr(pipeline_tasks, "ROOT", str(tmp_path))
     monkeypatch.setattr(disk, "problems", lambda *_arguments: [])
     monkeypatch.setattr("socket.getaddrinfo", lambda *_arguments, **_options: [])
-    return Runner(capsys, "fluent_bit_config", **OPTIONS)
+
+    def configure(**options):
+        function = "write_manifest" if "manifest" in options else "configure_host"
+        return Runner(capsys, f"logs.pipeline_tasks.{function}", **OPTIONS)(**options)
+
+    return configure
 
 
 def install(directory, commit, name):
@@ -59,12 +63,12 @@ def settings(file):
 
 
 @pytest.mark.parametrize("name", FORMATS)
-@pytest.mark.parametrize(("commit", "expected"), [("fec4a4d", EARLIER), ("38bdca7f", CURRENT), ("a6cb43ae", CURRENT)])
-def test_an_upgrade_keeps_the_local_file_the_queues_and_the_positions(run, directory, name, commit, expected):
+@pytest.mark.parametrize("commit", ["fec4a4d", "38bdca7f", "a6cb43ae"])
+def test_an_upgrade_ends_like_a_new_host_and_keeps_the_positions(run, directory, name, commit):
     file = install(directory, commit, name)
     positions = re.findall(r"/\S+\.db", file.read_text())
     assert "failed" not in run(**FORMATS[name])
-    assert settings(file) == expected
+    assert settings(file) == CURRENT
     assert re.findall(r"/\S+\.db", file.read_text()) == positions
     assert run(**FORMATS[name])["changed"] is False
 
@@ -89,28 +93,45 @@ def test_a_new_host_gets_the_current_defaults(run, directory):
 
 def test_an_explicit_setting_wins(run, directory):
     file = install(directory, "fec4a4d", "custodes.yaml")
-    run(queue_max_bytes=3_000_000_000, local_file={"path": CURRENT[0]})
-    assert settings(file) == CURRENT
+    run(queue_max_bytes=5_000_000_000, local_file={"path": EARLIER[0]})
+    assert settings(file) == EARLIER
 
 
-def test_a_reinstallation_finds_the_files_that_were_kept(run, directory, tmp_path):
-    (tmp_path / "var/log/fluent-bit-buffer").mkdir(parents=True)
-    (tmp_path / "var/log/fluent-bit-buffer/all.log").touch()
-    run()
-    assert settings(directory / "custodes.yaml") == EARLIER
+def store(path, size):
+    """Create a sparse file."""
+    path.parent.mkdir(parents=True, exist_ok=True)
+    with path.open("wb") as file:
+        file.truncate(size)
 
 
-def test_the_role_gets_the_same_defaults(directory, capsys):
-    install(directory, "fec4a4d", "custodes.conf")
-    result = Runner(capsys, "fluent_bit_defaults_info")(config_directory=str(directory))
-    assert (result["local_directory"], result["queue_max_bytes"]) == (EARLIER[0], 5_000_000_000)
+def test_a_note_names_the_directory_with_the_older_lines(run, directory, tmp_path):
+    install(directory, "fec4a4d", "custodes.yaml")
+    older = tmp_path / "var/log/fluent-bit-buffer/all.log"
+    store(older, 1)
+    assert EARLIER[0] in str(run()["remarks"])
+    assert older.exists()
+    assert EARLIER[0] not in str(run()["remarks"])
 
 
-def test_the_earlier_options_and_result_work(run, tmp_path, monkeypatch):
-    warnings = []
-    monkeypatch.setattr(AnsibleModule, "deprecate", lambda _module, message, **_options: warnings.append(message))
-    primary = {**OPTIONS["primary"], "bound_bytes": "7000000000"}
-    result = run(primary=primary, bound_bytes=4_000_000_000, buffer={"path": "/b"}, folder="/f", form="classic")
-    assert result["judged"] is False
-    assert settings(tmp_path / "f/custodes.conf") == ("/b", ["7000000000", "4000000000", "4000000000"])
-    assert "primary.bound_bytes" in str(warnings)
+@pytest.mark.parametrize(
+    ("name", "size", "is_risk"),
+    [("tail.0", 3_000_000_001, True), ("tail.0", 3_000_000_000, False), ("rejected", 3_000_000_001, False)],
+)
+def test_a_queue_does_not_shrink_below_its_content(run, directory, tmp_path, name, size, is_risk):
+    file = install(directory, "fec4a4d", "custodes.yaml")
+    store(tmp_path / "var/lib/fluent-bit/storage" / name / "1.flb", size)
+    result = run(dead_letter_max_bytes=10**9)
+    assert ("stored_lines_deleted" in result.get("msg", "")) is is_risk
+    assert settings(file) == (EARLIER if is_risk else CURRENT)
+
+
+@pytest.mark.parametrize(
+    ("archives", "size", "is_risk"), [(9, 10**8, False), (10, 10**8, True), (90, 1, False), (91, 1, True)]
+)
+def test_the_local_copy_does_not_shrink_below_its_content(run, tmp_path, archives, size, is_risk):
+    large = {"dead_letter_max_bytes": 10**9, "queue_max_bytes": 5_000_000_000}
+    run(**large)
+    for number in range(archives):
+        store(tmp_path / f"var/lib/fluent-bit/local/all.log.20270104_{number:06}.gz", size)
+    assert run(**large)["changed"] is False
+    assert ("stored_lines_deleted" in run(dead_letter_max_bytes=10**9).get("msg", "")) is is_risk

@@ -8,6 +8,7 @@ from __future__ import annotations
 import gzip
 from dataclasses import replace
 from types import SimpleNamespace
+from unittest import mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
@@ -65,9 +66,16 @@ class SimulatedHosts:
         results = {backend["name"]: {"found": "find" not in self.errors} for backend in options["backends"]}
         return {"backends": results, "summary": "after 1 s", "failed": "find" in self.errors, "msg": "find has failed"}
 
-    def ask_pipeline(self, step, request, files):
-        self._call(step)
-        return getattr(on_host, step)(self.installed, {**request, "files": files})
+    def count(self, request):
+        return self._ask(on_host.count, **request)
+
+    def compare(self, request, files):
+        return self._ask(on_host.compare, **request, files=files)["accounts"]
+
+    def _ask(self, function, **arguments):
+        self._call(function.__name__)
+        with mock.patch.object(on_host, "find_installed", return_value=self.installed):
+            return function(mock.Mock(), **arguments)
 
     def search(self, backend, request):
         name = backend["name"]

@@ -7,7 +7,6 @@ from dataclasses import asdict
 from types import SimpleNamespace
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.lookup._audit_sources import LookupModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.audit_sources import (
     KIT_VARIABLE,
     list_sources,
@@ -15,6 +14,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import PUBLIC_VARIABLES
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window.sources import build_sources
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.logs.audit_shipping import read_shipping
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.logs.audit_sources import advise_on_kit
 from unit.vault.kit.test_current_kit import kit, variables  # noqa: F401
 from unit.vault.kit.test_kit import CERTIFICATE, REQUEST, path, source, write  # noqa: F401
 
@@ -74,10 +74,10 @@ def test_a_kit_keeps_the_backends_and_the_names_of_lost_nodes(kit, variables, tm
     node = variables["hostvars"]["vault-1"]
     variables["playbook_dir"] = str(tmp_path)
     variables["hostvars"]["vault-1"] = {**node, **OUTPUTS, "fluent_bit_primary": {**LOKI, "ca_file": str(ca_file)}}
-    assert LookupModule().run(["kit_advice"], variables) != [[]]
+    assert advise_on_kit(variables) != []
     assert kit.write("password", asdict(REQUEST))["changed"]
     assert not kit.write("password", asdict(REQUEST))["changed"]
-    assert LookupModule().run(["kit_advice"], variables) == [[]]
+    assert advise_on_kit(variables) == []
     assert "sesame" not in (kit.path / PUBLIC_VARIABLES).read_text()
 
     # A takeover has new hosts, and none of the operator's variables.

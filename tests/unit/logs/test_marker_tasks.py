@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The modules log_marker and log_marker_info: their own log messages, and the options that they refuse."""
+"""The tasks that log and find a marker: their own log messages, and the options that they refuse."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def test_the_search_logs_no_line_with_the_marker(
     capsys: pytest.CaptureFixture[str], tmp_path: Path, logged: list[str]
 ) -> None:
     """Otherwise Fluent Bit would ship this line, and the search would find it."""
-    search = Runner(capsys, "log_marker_info", marker=MARKER, wait=0)
+    search = Runner(capsys, "logs.tasks.find_marker", marker=MARKER, wait=0)
     result = search.fails(backends=[{"name": "f", "type": "file", "url": str(tmp_path / "x")}])
     assert logged
     assert not any(MARKER in line for line in logged)
@@ -40,16 +40,16 @@ def test_the_search_logs_no_line_with_the_marker(
 
 
 def test_no_secret_is_logged_or_printed(capsys: pytest.CaptureFixture[str], logged: list[str]) -> None:
-    search = Runner(capsys, "log_marker_info", marker=MARKER, wait=0)
+    search = Runner(capsys, "logs.tasks.find_marker", marker=MARKER, wait=0)
     backend = {"name": "x", "type": "loki", "url": f"http://{CLOSED}"}
     search.fails(backends=[{**backend, "token": "s3cret-token"}, {**backend, "name": "y", "password": "s3cret-pass"}])
     assert "s3cret" not in search.output + "".join(logged)
 
 
-def test_log_marker_module_logs_only_the_marker_line(
+def test_the_task_logs_only_the_marker_line(
     capsys: pytest.CaptureFixture[str], tmp_path: Path, logged: list[str]
 ) -> None:
-    send = Runner(capsys, "log_marker", file=str(tmp_path / "app.log"))
+    send = Runner(capsys, "logs.tasks.write_marker", file=str(tmp_path / "app.log"))
     assert send(check=True)["changed"]
     assert not (tmp_path / "app.log").exists()
     result = send()
@@ -65,7 +65,7 @@ def test_the_default_is_the_journal(capsys: pytest.CaptureFixture[str], monkeypa
         return 1.5
 
     monkeypatch.setattr(marker, "write_to_journal", write_to_journal)
-    result = Runner(capsys, "log_marker")()
+    result = Runner(capsys, "logs.tasks.write_marker")()
     assert (result["marker"], result["time"]) == (markers[0], 1.5)
 
 
@@ -82,6 +82,6 @@ def test_invalid_options_are_refused_before_the_first_request(
 ) -> None:
     monkeypatch.setattr(backends, "wait", None)
     defaults = {"marker": MARKER, "backends": [{"name": "f", "type": "file", "url": "/x"}]}
-    result = Runner(capsys, "log_marker_info")(**{**defaults, **given})
+    result = Runner(capsys, "logs.tasks.find_marker")(**{**defaults, **given})
     assert message in result["msg"]
     assert result["error_type"] == "LogsError"
