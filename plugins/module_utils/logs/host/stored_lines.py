@@ -57,7 +57,11 @@ def list_notes(sections: Mapping[str, Any], installed: str) -> Iterator[Note]:
 
 
 def _pair_outputs(sections: Mapping[str, Any], installed: str) -> list[tuple[Section, Section]]:
-    by_alias = {output["alias"]: output for output in parse_sections(installed, "outputs") if "alias" in output}
+    outputs = parse_sections(installed, "outputs")
+    by_alias = {output["alias"]: output for output in outputs if "alias" in output}
+    # The local copy has had other aliases, but only one file name.
+    if copies := [output for output in outputs if output.get("file") == "all.log"]:
+        by_alias.setdefault("local", copies[0])
     return [(by_alias[output["alias"]], output) for output in sections["outputs"] if output.get("alias") in by_alias]
 
 

@@ -21,7 +21,7 @@ VARIABLES = {"fluent_bit_primary": LOKI, "fluent_bit_secondary": SEARCH, "fluent
 @pytest.fixture
 def access(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    resolve = partial(operator_path, {"playbook_dir": str(tmp_path / "playbooks")})
+    resolve = partial(operator_path, variables={"playbook_dir": str(tmp_path / "playbooks")})
     (tmp_path / "ca.pem").touch()
 
     def create(from_controller=True, **variables):

@@ -78,7 +78,7 @@ def test_the_defaults_fit_a_disk_of_20_gb(
     node = default_inputs.Observation(product="vault")
     defaults = {name.removeprefix("fluent_bit_"): value for name, value in variables.items()}
     options = {
-        "inputs": default_inputs.choose({}, node, [node]).inputs,
+        "inputs": default_inputs.choose({}, [node]).inputs,
         **{name: defaults[name] for name in ("queue_max_bytes", "dead_letter_max_bytes", "bytes_per_second")},
         "outage_seconds": defaults["outage_hours"] * 3600,
         "outputs": {name: {"type": "loki", "host": name, "port": 1} for name in ("primary", "secondary")},

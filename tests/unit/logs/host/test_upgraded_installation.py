@@ -115,7 +115,7 @@ def test_a_note_names_the_directory_with_the_older_lines(run, directory, tmp_pat
 
 @pytest.mark.parametrize(
     ("name", "size", "is_risk"),
-    [("tail.0", 3_000_000_001, True), ("tail.0", 3_000_000_000, False), ("rejected", 3_000_000_001, False)],
+    [("tail.0", 3_000_000_001, True), ("tail.0", 3_000_000_000, False), (".rejected", 3_000_000_001, False)],
 )
 def test_a_queue_does_not_shrink_below_its_content(run, directory, tmp_path, name, size, is_risk):
     file = install(directory, "fec4a4d", "custodes.yaml")
