@@ -9,7 +9,7 @@ import time
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path
-from typing import Any, Literal
+from typing import Any
 
 from ansible.errors import AnsibleConnectionFailure
 
@@ -32,7 +32,7 @@ from .period import read_start
 
 @dataclass(frozen=True)
 class Request:
-    """The arguments of `ensure_service` in agent/tasks.py."""
+    """The arguments of `ensure_service` in agent/tasks.py. The role's argument spec checks the values."""
 
     command: str
     path: str
@@ -40,7 +40,7 @@ class Request:
     credentials: Secret[dict[str, str]]
     units: dict[str, str]
     verify: bool
-    state: Literal["present", "absent"]
+    state: str
     purge: bool
     interpreter: str | None = None
 
@@ -91,7 +91,7 @@ def _describe_unreachable(error: AnsibleConnectionFailure) -> Result:
 def check(task: Task, request: Flat[Request]) -> Result:
     """Return the result of `install` if the host is up to date, or else ``needs_change``."""
     needs = {
-        "installs": request.state == "present",
+        "installs": request.state != "absent",
         "private_directories": [request.config["state_directory"], request.config["log_directory"]],
         "interpreter": request.interpreter or "",
     }

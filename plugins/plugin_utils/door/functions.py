@@ -57,6 +57,8 @@ def serve_imports() -> None:
     reader, writer = os.pipe()
     os.set_blocking(writer, False)
     _requests.append(writer)
+    # This file registers fork handlers. Imported while a fork waits for the lock, it would get only the second call.
+    importlib.import_module("concurrent.futures.thread")
     # A worker must not inherit a file that is half imported.
     lock = threading.Lock()
     os.register_at_fork(before=lock.acquire, after_in_parent=lock.release, after_in_child=lock.release)

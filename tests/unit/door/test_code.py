@@ -15,4 +15,4 @@ def test_a_host_of_a_fleet_gets_neither_vaults_client_nor_the_agent(module):
 
 
 def test_a_task_that_connects_to_vault_gets_the_client_and_the_login():
-    assert {CLIENT, "vault_api/login/auth.py"} <= set(find_files("vault.recovery.node_tasks"))
+    assert {CLIENT, "vault_api/login/auth.py"} <= set(find_files("vault.node.api_tasks"))
