@@ -169,8 +169,7 @@ def _fetch(process: ServerProcess, listener: Listener, path: str) -> str:
 
 
 def _load_transport() -> None:
-    """Load the modules that a request imports on first use. They do not exist in the mounts of a container."""
-    from ..base import times  # noqa: F401, PLC0415 # pylint: disable=unused-import
+    """Load the module that a request imports on first use. It does not exist in the mounts of a container."""
     from ..net import deadline  # noqa: F401, PLC0415 # pylint: disable=unused-import
 
 

@@ -15,8 +15,9 @@ from typing import Any, Optional
 from urllib.parse import urlsplit
 
 from ..base.untrusted import load_json, read_response
-from ..net.deadline import require_progress
+from ..net.deadline import TIMEOUTS_PER_REQUEST
 from ..net.tls import create_library_context
+from ..net.transport import Deadline, TimedSocket, Url, start_request
 from .client import VaultClient, encode_path
 from .route import Route, get_address
 
@@ -28,7 +29,7 @@ class FastReader:
 
     def __init__(self, client: VaultClient) -> None:
         options, url = client.connection, urlsplit(client.connection.url)
-        self._options, self._connection = options, None
+        self._options, self._scheme, self._connection = options, url.scheme, None
         self._headers = {"X-Vault-Request": "true", "X-Vault-Token": client.token or ""}
         self._headers.update({"X-Vault-Namespace": options.namespace} if options.namespace else {})
         is_special = options.resolve or options.kubernetes or options.tls_server_name or options.client_cert
@@ -53,13 +54,16 @@ class FastReader:
         try:
             if connection.sock is None and self._options.connect:
                 connection.sock = self._options.connect(self._options.timeout)
-            connection.request("GET", target, headers=self._headers)
-            response = connection.getresponse()
-            require_progress(response, self._options.timeout)
+            elif connection.sock is None:
+                connection.connect()
+            deadline = Deadline(TIMEOUTS_PER_REQUEST * self._options.timeout, self._options.timeout)
+            peer = Url(self._scheme, connection.host, connection.port, target)
+            response = start_request(TimedSocket(connection.sock, deadline), peer, "GET", self._headers)
             content = read_response(response, MAX_BYTES)
-            if not response.isclosed():
+            is_complete = response.isclosed()
+            if response.will_close or not is_complete:
                 connection.close()
-            elif response.status == 200:
+            if is_complete and response.status == 200:
                 return dict(load_json(content, dict))
         except (OSError, ValueError, TypeError, http.client.HTTPException):
             connection.close()

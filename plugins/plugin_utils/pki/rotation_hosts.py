@@ -5,12 +5,12 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.waiting import attempts
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation import hosts
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.ca_files import CaFiles
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.servers import POLL_SECONDS
@@ -69,11 +69,10 @@ class HostSteps:
             paths = ", ".join(map(str, answer["edited"]))
             note = Note(f"The renewal has dropped CAs from {paths}. The run has put them back.")
             run_state.report(note, host=self._name)
-        deadline = time.monotonic() + rotation.settings.wait
-        found, has_searched = Found(), False
-        while hosts.list_pending_ports(rotation, host, found.listeners):
-            if has_searched and time.monotonic() > deadline:
-                break
-            time.sleep(POLL_SECONDS if has_searched else 0)
-            found, has_searched = Found.from_dict(self.search(host.settings, [])["found"]), True
+        found = Found()
+        if hosts.list_pending_ports(rotation, host, found.listeners):
+            for _ in attempts(rotation.settings.wait, POLL_SECONDS):
+                found = Found.from_dict(self.search(host.settings, [])["found"])
+                if not hosts.list_pending_ports(rotation, host, found.listeners):
+                    break
         return {"changed": bool(answer.get("changed")), "listeners": found.to_dict()["listeners"]}

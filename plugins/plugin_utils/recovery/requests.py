@@ -10,13 +10,13 @@ from __future__ import annotations
 
 import re
 import shlex
-import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
 from ansible.errors import AnsibleConnectionFailure, AnsibleError
 
+from ...module_utils.base.waiting import poll
 from ...module_utils.door.marks import EMPTY, Private, Seconds, on_controller
 from ...module_utils.report.model import Note
 from .. import run_state
@@ -157,12 +157,7 @@ def _read_data(task: Task, host: HostSettings, options: Options) -> Result:
 
 
 def _await_data(task: Task, host: HostSettings, options: Options) -> Result:
-    deadline = time.monotonic() + _OPEN_SECONDS
-    while not (data := _read_data(task, host, options)).get("in_use"):
-        if time.monotonic() > deadline:
-            break
-        time.sleep(1)
-    return data
+    return poll(lambda: _read_data(task, host, options), _OPEN_SECONDS, 1, until=lambda data: data.get("in_use"))
 
 
 def _copy(task: Task, host: HostSettings, options: Options) -> Result:

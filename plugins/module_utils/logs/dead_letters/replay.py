@@ -19,6 +19,7 @@ from typing import NamedTuple
 
 from ...base.disk.directories import Directory
 from ...base.errors import LogsError
+from ...base.waiting import poll
 from ..config import formats
 from . import chunks
 from . import queue as dead_letters
@@ -149,8 +150,7 @@ class Sender(NamedTuple):
             process = subprocess.Popen(command, env=self.secrets, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         with process:
             try:
-                while backlog.names() and process.poll() is None and time.monotonic() < deadline:
-                    time.sleep(0.1)
+                poll(lambda: not backlog.names() or process.poll() is not None, deadline - time.monotonic(), 0.1)
                 is_finished = not backlog.names() and process.poll() is None
                 # A regular stop writes the last messages.
                 process.terminate()

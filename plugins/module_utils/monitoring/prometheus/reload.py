@@ -11,6 +11,7 @@ from collections.abc import Callable, Sequence
 from typing import Protocol
 
 from ...base.errors import AlertingError
+from ...base.waiting import attempts
 from ...report.model import Note
 from .api import ConfigStatus
 from .rule_files import Comparison, RulesByPath
@@ -83,12 +84,11 @@ class Reload:
         start_time = clock()
         before = self._server.get_config_status()
         trigger()
-        loaded = self._server.get_config_status()
-        while self._is_outdated(loaded, math.floor(start_time)) and clock() < start_time + wait:
-            if before.reload_succeeded and not loaded.reload_succeeded:
-                break
-            sleep(_POLL_SECONDS)
+        for _ in attempts(start_time + wait - clock(), _POLL_SECONDS, sleep, clock):
             loaded = self._server.get_config_status()
+            has_failed = before.reload_succeeded and not loaded.reload_succeeded
+            if has_failed or not self._is_outdated(loaded, math.floor(start_time)):
+                break
         if not loaded.reload_succeeded:
             raise AlertingError(
                 "Prometheus rejected its configuration. It keeps running with the previous one, but its next restart "

@@ -11,6 +11,7 @@ from collections.abc import Callable, Mapping, Sequence
 
 from ...base.errors import ServiceError
 from ...base.text import shorten_output
+from ...base.waiting import attempts
 
 _MANAGERS = {
     "apt-get": ("install", "--yes", "--no-install-recommends"),
@@ -38,17 +39,15 @@ def install_package(
 
     def run_when_unlocked(command: Sequence[str]) -> tuple[int, str, str]:
         # DPkg::Lock::Timeout would not cover the locks of apt's lists and downloads.
-        while True:
+        for _ in attempts(deadline - clock(), 2, sleep, clock):
             status, out, error = run(command, _ENVIRONMENT)
             is_locked = status != 0 and "Could not get lock" in error
             if not is_locked:
                 return status, out, error
-            if clock() >= deadline:
-                raise ServiceError(
-                    f"Cannot install {name} with {manager}: a lock is still held after {_LOCK_SECONDS} seconds "
-                    f"({shorten_output(error)}). Nothing was installed. Run this again when that process ends."
-                )
-            sleep(2)
+        raise ServiceError(
+            f"Cannot install {name} with {manager}: a lock is still held after {_LOCK_SECONDS} seconds "
+            f"({shorten_output(error)}). Nothing was installed. Run this again when that process ends."
+        )
 
     command = [manager, *_MANAGERS[manager], name]
     status, out, error = run_when_unlocked(command)
