@@ -40,7 +40,8 @@ class ActionModule(Task, normal.ActionModule):  # type: ignore[misc]
         self.variables = task_vars or {}
         try:
             if not self._task.action.endswith("._call"):
-                return self._run_module_for_user(tmp)
+                # Ansible's action for ordinary modules also supports async.
+                return super().run(tmp, task_vars)
             ActionBase.run(self, tmp, task_vars)
             return self._call_function(to_plain(self._task.args))
         except CustodesError as error:
@@ -64,17 +65,15 @@ class ActionModule(Task, normal.ActionModule):  # type: ignore[misc]
             secrets = list(iter_values(spec, arguments, is_hidden if validation.error_messages else _is_secret))
             return _describe_failure(error, hide(str(error), arguments, secrets))
 
-    def _run_module_for_user(self, tmp: str | None) -> Result:
-        """Ansible's action for ordinary modules also supports async."""
-        given = self._task.args
-        try:
-            self._task.args = self._choose_options(given)
-            return super().run(tmp, self.variables)
-        finally:
-            # With `until`, the same task runs again.
-            self._task.args = given
+    def _execute_module(self, *, wrap_async: bool = False, **_keywords: Any) -> Result:
+        """Run the module that a user's task names. Only Ansible's action for ordinary modules calls this."""
 
-    def _choose_options(self, given: dict[str, Any]) -> dict[str, Any]:
+        def execute(options: Mapping[str, Any]) -> Result:
+            return self.execute_plainly(None, self._choose_options(options), wrap_async=wrap_async)
+
+        return self.run_with_consent(execute, self._task.args)
+
+    def _choose_options(self, given: Mapping[str, Any]) -> Mapping[str, Any]:
         """A user's task can accept any connection. Our own tasks run on the controller, which never falls back."""
         try:
             return self.pipe_options(given)

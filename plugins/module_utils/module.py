@@ -150,8 +150,6 @@ def _unwrap(options: dict[str, Any]) -> dict[str, Any]:
     if not options:
         return options
     own = options["arguments"] if options.keys() >= {"on_host", "code"} else options
-    if options.keys() >= {"module_options", "bundle"}:
-        own = options["module_options"]
     if options_pipe.OPTION in own:
         own = options_pipe.read_options(own[options_pipe.OPTION])
     of_ansible = {name: value for name, value in options.items() if name.startswith("_")}

@@ -9,7 +9,7 @@ Ansible marks what a task returns. `to_plain` drops the marks, so never give its
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from functools import partial
 from typing import Any
@@ -19,23 +19,14 @@ from ansible.errors import AnsibleActionFail, AnsibleError
 from ansible.plugins.action import ActionBase
 from ansible.release import __version__
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks.file_names import unpack_names
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.commands import COLLECTION
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import load_remark
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.outcome import OPEN_POINTS, REMARKS
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import (
-    ACCEPTED_OPTION,
-    RISKS,
     Consent,
-    load_risk,
 )
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 
 Result = dict[str, Any]
 
 OLDEST = "2.16"
-_FIELDS_OF_FAILURE = ("failed", "msg", "error_type", "exception")
 _HAS_TAGS = hasattr(template, "trust_as_template")
 
 
@@ -82,57 +73,6 @@ class Action(ActionBase):  # type: ignore[misc]
             report=partial(run_state.report, host=host),
             is_plan=bool(self._task.check_mode),
         )
-
-    def repeat_options(self, options: Mapping[str, Any]) -> Mapping[str, Any]:
-        """Return the options for a further run of a module."""
-        return options
-
-    def _execute_module(
-        self,
-        module_name: str | None = None,
-        module_args: dict[str, Any] | None = None,
-        task_vars: dict[str, Any] | None = None,
-        **kwargs: Any,
-    ) -> dict[str, Any]:
-        def execute(options: Mapping[str, Any]) -> Result:
-            is_repeated = ACCEPTED_OPTION in options
-            if is_repeated:
-                options = {**self.repeat_options(given), ACCEPTED_OPTION: options[ACCEPTED_OPTION]}
-            return self.execute_plainly(module_name, options, task_vars or {}, **kwargs)
-
-        given = self._task.args if module_args is None else module_args
-        return self.run_with_consent(execute, given, task_vars or {})
-
-    def execute_plainly(
-        self, name: str | None, options: Mapping[str, Any], variables: dict[str, Any], **kwargs: Any
-    ) -> Result:
-        """Run a module once, as Ansible's own action does."""
-        result: Result = unpack_names(super()._execute_module(name, dict(options), task_vars=variables, **kwargs))
-        return result
-
-    def run_with_consent(
-        self, execute: Callable[[Mapping[str, Any]], Result], options: Mapping[str, Any], variables: Mapping[str, Any]
-    ) -> Result:
-        """Run code on a host, ask about the risks at which it stops, and keep its remarks for the result of the run."""
-        host = name_host(variables, self._task.delegate_to)
-        accepted: list[str] = []
-        result = execute(options)
-        while result.get("failed") and (risks := list(map(load_risk, to_plain(result.get(RISKS, []))))):
-            if all(risk.name in accepted for risk in risks):
-                break
-            try:
-                self.open_consent(variables, host).require(*risks)
-            except CustodesError as error:
-                return {"failed": True, "msg": str(error), "error_type": type(error).__name__}
-            accepted += [risk.name for risk in risks]
-            result = execute({**options, ACCEPTED_OPTION: accepted})
-        is_concluded_later = run_state.is_in_job() or variables.get("ansible_collection_name") == COLLECTION
-        if result.get("error_type") == OPEN_POINTS:
-            if not is_concluded_later:
-                return result
-            result = {name: value for name, value in result.items() if name not in _FIELDS_OF_FAILURE}
-        run_state.report(*map(load_remark, to_plain(result.get(REMARKS, []))), host=host)
-        return result
 
 
 def name_host(variables: Mapping[str, Any], delegate_to: object = None) -> str:

@@ -49,19 +49,17 @@ def find_runbook_pointers() -> dict[Path, Path]:
 
 def list_private_plugins(root: Path) -> list[Path]:
     """Return the files of the plugins that only the collection's roles and playbooks use."""
-    return sorted([*root.glob("plugins/*/_[!_]*.py"), *root.glob("plugins/*/internal/_[!_]*.py")])
+    return sorted(root.glob("plugins/*/_[!_]*.py"))
 
 
 def find_plugins(kind: str) -> dict[str, Path]:
-    """Return the files in a directory such as ``modules`` and in its ``internal``, by the name that a task uses."""
-    return dict(sorted((file.stem, file) for file in (ROOT / "plugins" / kind).rglob("*.py")))
+    """Return the files in a directory such as ``modules``, by the name that a task uses."""
+    return dict(sorted((file.stem, file) for file in (ROOT / "plugins" / kind).glob("*.py")))
 
 
 def get_import_name(name: str, kind: str = "modules") -> str:
     """Return the name under which Python imports a module or an action."""
-    is_internal = (ROOT / "plugins" / kind / "internal" / f"{name}.py").is_file()
-    package = f"{kind}.internal" if is_internal else kind
-    return f"ansible_collections.custodes.security_dr.plugins.{package}.{name}"
+    return f"ansible_collections.custodes.security_dr.plugins.{kind}.{name}"
 
 
 def read_galaxy() -> dict[str, Any]:

@@ -42,7 +42,6 @@ _VALUE = r"(?P<value>\d+(?:\.\d+)?\b|(?<=['`])/[^'`\n]+(?=['`][).,]))"
 _FALLBACK = re.compile(rf"\b(?P<name>\w+) \| default\('?{_VALUE}")
 _COPIES = (
     _FALLBACK,
-    re.compile(rf"\.renamed', '(?P<name>\w+)', default='?{_VALUE}"),
     re.compile(rf"(?m)^(?P<name>vault_recovery_rpo): .*\| default\({_VALUE}"),
     re.compile(r'(?m)^ +(?P<name>\w+): .* Default: (?!the |\./)(?P<value>.+)(?=\."$)'),
     re.compile(rf"`(?P<name>\w+)`(?:, by default | \(by default | \(default:? )`?{_VALUE}"),

@@ -322,7 +322,7 @@ def test_an_at_sign_in_a_path_is_not_a_password(url: str) -> None:
 def test_no_task_shows_a_command_of_the_operator() -> None:
     for file, task in load_tasks():
         if re.search(r"[_.]command\b", str([task.get(f"ansible.builtin.{name}") for name in ("raw", "shell")])):
-            pytest.fail(f"{file}: -vvv shows a raw command even with no_log. Use hidden_command.")
+            pytest.fail(f"{file}: -vvv shows a raw command even with no_log. Use hosts.commands.run.")
         if re.search(r"[_.]command\b", str(task.get("ansible.builtin.command"))):
             assert task.get("no_log") is True, file
 

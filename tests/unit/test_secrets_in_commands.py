@@ -12,7 +12,6 @@ from types import SimpleNamespace
 import pytest
 import yaml
 from ansible.errors import AnsibleConnectionFailure
-from ansible_collections.custodes.security_dr.plugins.action.internal import hidden_command
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError, VaultConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import find_inline_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.signature import SshSigner
@@ -27,6 +26,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.fai
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.server_log import hide_in_server_error
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.secrets import hide_secrets
 from unit.detection.excerpts import extract_lines
+from unit.door.controller import build_task, run_task
 
 SHARE = "SesameXyZAbCdEfGhIjKlMnOpQrStUvWxYz012345678"
 TOKEN = "s.SesameabEFGHijkl12345678"
@@ -233,11 +233,10 @@ def test_status_255_over_ssh_does_not_reveal_the_output(monkeypatch: pytest.Monk
     def fail(_command: str) -> None:
         raise AnsibleConnectionFailure("Failed to connect to the host via ssh: + login Sesame\nrefused")
 
-    task = SimpleNamespace(args={"command": "sh stop.sh"}, check_mode=False, async_val=0)
-    plugin = hidden_command.ActionModule(task, SimpleNamespace(_shell=SimpleNamespace(tmpdir=None)), *[None] * 4)
-    monkeypatch.setattr(plugin, "_low_level_execute_command", fail)
+    task = build_task()
+    monkeypatch.setattr(task, "_low_level_execute_command", fail)
     with pytest.raises(AnsibleConnectionFailure, match="refused") as error:
-        plugin.run(task_vars={})
+        run_task(task, "hosts.commands.run", command="sh stop.sh")
     assert "Sesame" not in str(error.value)
 
 

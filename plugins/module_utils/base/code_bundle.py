@@ -22,7 +22,6 @@ from types import CodeType, ModuleType
 
 PREFIX = "/tmp/custodes-code-"  # noqa: S108 - Cache checks the owner
 PACKAGE = "ansible_collections.custodes.security_dr.plugins"
-_ARCHIVE = "code.zip"
 _ROOT = "/dev/null/custodes/"
 """The start of each ``__file__``. No file can have such a path."""
 _CHECKSUM_BYTES = 32
@@ -120,17 +119,6 @@ class Importer:
 def _name_module(path: str) -> str:
     name = path.removesuffix(".py").removesuffix("/__init__")
     return f"{PACKAGE}.{name.replace('/', '.')}"
-
-
-def open_bundle(sha256: str, sent: bytes, prefix: str = PREFIX) -> Importer | None:
-    """Return the importer of the `sent` ZIP file, or else of the kept one. None if that file lacks the checksum."""
-    cache = Cache(f"{prefix}{os.geteuid()}-{sha256[:24]}")
-    archive = sent or cache.read(_ARCHIVE)
-    if hashlib.sha256(archive).hexdigest() != sha256:
-        return None
-    if sent:
-        cache.write(_ARCHIVE, sent)
-    return Importer([archive], cache)
 
 
 def open_parts(parts: Mapping[str, bytes], directory: str) -> Importer | None:

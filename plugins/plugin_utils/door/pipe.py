@@ -64,18 +64,12 @@ class NoPipeError(AnsibleActionFail):  # type: ignore[misc]
 class PipingAction(Action):
     """The base of an action that gives key shares to a module."""
 
-    _piped: Mapping[str, Any]
-
-    def repeat_options(self, options: Mapping[str, Any]) -> Mapping[str, Any]:
-        """A module removes the pipe that it has read, so its next run needs a new one."""
-        return self.pipe_options(self._piped) if OPTION in options else options
-
     def becomes_other_user(self) -> bool:
         """Return whether the task's module runs as a user who cannot open the files of the connection's user."""
         return bool(self._connection.become) and self.get_become_option("become_user") not in (None, "", "root")
 
     def pipe_options(self, options: Mapping[str, Any]) -> dict[str, Any]:
-        """Return the options for one run of a module on the task's host.
+        """Return the options for one run of a module on the task's host. The module removes the pipe that it reads.
 
         If `options` has key shares, all options take the pipe, also the token and the credentials of the seal.
         Raises NoPipeError and AnsibleConnectionFailure.
@@ -96,5 +90,4 @@ class PipingAction(Action):
         if result["rc"] or not answer:
             last_line = result["stderr"].strip().rpartition("\n")[2] or "no message"
             raise NoPipeError(f"the command ended with status {result['rc']} ({last_line:.400})")
-        self._piped = options
         return {OPTION: answer[1]}

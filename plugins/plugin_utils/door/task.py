@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from functools import partial
 from typing import Any
@@ -13,12 +13,19 @@ from typing import Any
 from ansible.errors import AnsibleConnectionFailure
 from ansible.template import Templar
 
+from ...module_utils.base.errors import CustodesError
+from ...module_utils.base.playbooks.file_names import unpack_names
 from ...module_utils.door.marks import Place
 from ...module_utils.report.commands import COLLECTION
-from ...module_utils.report.risks import Consent
-from ..ansible_core import Result, name_host
+from ...module_utils.report.model import load_remark
+from ...module_utils.report.outcome import OPEN_POINTS, REMARKS
+from ...module_utils.report.risks import ACCEPTED_OPTION, RISKS, Consent, load_risk
+from .. import run_state
+from ..ansible_core import Result, name_host, to_plain
 from . import code, functions
 from .pipe import PipingAction
+
+_FIELDS_OF_FAILURE = ("failed", "msg", "error_type", "exception")
 
 
 class Task(PipingAction):
@@ -66,12 +73,12 @@ class Task(PipingAction):
         """
         functions.locate(function, Place.HOST)
         with self._checking(check_mode):
-            return self.run_with_consent(partial(self._send, function), arguments, self.variables)
+            return self.run_with_consent(partial(self._send, function), arguments)
 
     def run_module(self, name: str, options: Mapping[str, Any], *, check_mode: bool = False) -> Result:
         """Return the result of a module for users on `host`, by its full name. Raises AnsibleError."""
         with self._checking(check_mode):
-            return self._execute_module(name, self.pipe_options(options), task_vars=self.variables)
+            return self.run_with_consent(lambda given: self.execute_plainly(name, self.pipe_options(given)), options)
 
     def run_command(self, command: str, **options: Any) -> Result:
         """Return ``rc``, ``stdout`` and ``stderr`` of a shell command on `host`, which needs no Python for it."""
@@ -84,6 +91,33 @@ class Task(PipingAction):
     def name_host(self) -> str:
         """Return the host that a remark of this task is about, or "" for the controller."""
         return name_host(self.variables, self._task.delegate_to)
+
+    def execute_plainly(self, name: str | None, options: Mapping[str, Any], **keywords: Any) -> Result:
+        """Run a module once, as Ansible's own action does."""
+        result = super()._execute_module(name, dict(options), task_vars=self.variables, **keywords)
+        return dict(unpack_names(result))
+
+    def run_with_consent(self, execute: Callable[[Mapping[str, Any]], Result], options: Mapping[str, Any]) -> Result:
+        """Run code on a host, ask about the risks at which it stops, and keep its remarks for the result of the run."""
+        host = self.name_host()
+        accepted: list[str] = []
+        result = execute(options)
+        while result.get("failed") and (risks := list(map(load_risk, to_plain(result.get(RISKS, []))))):
+            if all(risk.name in accepted for risk in risks):
+                break
+            try:
+                self.open_consent(self.variables, host).require(*risks)
+            except CustodesError as error:
+                return {"failed": True, "msg": str(error), "error_type": type(error).__name__}
+            accepted += [risk.name for risk in risks]
+            result = execute({**options, ACCEPTED_OPTION: accepted})
+        is_concluded_later = run_state.is_in_job() or self.variables.get("ansible_collection_name") == COLLECTION
+        if result.get("error_type") == OPEN_POINTS:
+            if not is_concluded_later:
+                return result
+            result = {name: value for name, value in result.items() if name not in _FIELDS_OF_FAILURE}
+        run_state.report(*map(load_remark, to_plain(result.get(REMARKS, []))), host=host)
+        return result
 
     @contextmanager
     def _checking(self, check_mode: bool) -> Iterator[None]:
@@ -108,7 +142,7 @@ class Task(PipingAction):
         shipment = code.Shipment(function, self._find_keeper())
 
         def attempt() -> Result:
-            return self.execute_plainly(f"{COLLECTION}._call", {**options, "code": shipment.pack()}, self.variables)
+            return self.execute_plainly(f"{COLLECTION}._call", {**options, "code": shipment.pack()})
 
         try:
             result = attempt()

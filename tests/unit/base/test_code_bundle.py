@@ -12,20 +12,20 @@ from importlib.util import module_from_spec
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import code_bundle
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.code_bundle import PACKAGE, Cache, open_bundle
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import bundle
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.code_bundle import PACKAGE, Cache, open_parts
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.door import code
 
 NAME = f"{PACKAGE}.module_utils.agent.version"
 
 
 @pytest.fixture(scope="module")
 def archive():
-    return bundle.pack()
+    return code.pack_files(code.find_files("agent.zipapp"))
 
 
 @pytest.fixture
 def open_code(archive, tmp_path):
-    return lambda sent=b"": open_bundle(hashlib.sha256(archive).hexdigest(), sent, f"{tmp_path}/code-")
+    return lambda sent=b"": open_parts({hashlib.sha256(archive).hexdigest(): sent}, f"{tmp_path}/code")
 
 
 def load_version(importer):
@@ -70,17 +70,16 @@ def test_a_directory_that_others_may_control_is_not_used(tmp_path, monkeypatch, 
 
 
 @pytest.mark.slow
-def test_the_bundle_alone_has_each_module_and_builds_the_same_agent(archive, tmp_path):
-    (tmp_path / PACKAGE.replace(".", "/") / "modules" / "internal").mkdir(parents=True)
+def test_the_sent_code_alone_builds_the_same_agent(archive, tmp_path):
+    (tmp_path / PACKAGE.replace(".", "/") / "module_utils").mkdir(parents=True)
     script = f"""
 import importlib, runpy, sys, types
 sys.modules["ansible_collections"] = types.ModuleType("ansible_collections")
 sys.modules["ansible_collections"].__path__ = ["{tmp_path}/ansible_collections"]
 code = runpy.run_path({code_bundle.__file__!r})
-sys.meta_path.insert(0, code["Importer"](sys.stdin.buffer.read(), code["Cache"]("/dev/null")))
-for name in {bundle.MODULES}:
-    importlib.import_module("{PACKAGE}.modules.internal." + name)
-sys.stdout.buffer.write(sys.modules["{zipapp.__name__}"].build("/python", compiled=False))
+sys.meta_path.insert(0, code["Importer"]([sys.stdin.buffer.read()], code["Cache"]("")))
+importlib.import_module("{PACKAGE}.module_utils.door.host")
+sys.stdout.buffer.write(importlib.import_module("{zipapp.__name__}").build("/python", compiled=False))
 """
     agent = subprocess.check_output([sys.executable, "-I", "-c", script], input=archive)
     assert agent == zipapp.build("/python", compiled=False)

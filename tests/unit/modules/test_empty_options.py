@@ -36,7 +36,7 @@ def get_argument_spec(name: str) -> Mapping[str, Mapping[str, Any]]:
     """Return the argument spec of a module, or an empty one if an action plugin runs the module."""
     module = importlib.import_module(get_import_name(name))
     # Only their actions call these two modules, which must start about as fast as ping.
-    if not hasattr(module, "main") or name in ("_bundled",):
+    if not hasattr(module, "main") or name in ("_call",):
         return {}
     with (
         patch_module_args({}),
