@@ -63,9 +63,8 @@ class RebuildHost:
         return variables
 
     def _survey(self, options: Result) -> Result:
-        result = self._call(
-            "vault.node.server_tasks.survey", {**options, "address": self._read_ssh_address() or self.task.host}
-        )
+        address = self._read_ssh_address() or self.task.host
+        result = self._call("vault.node.server_tasks.survey", {**options, "address": address})
         if result.get("failed"):
             return result
         survey = result["survey"]
@@ -99,10 +98,8 @@ class RebuildHost:
         plan = options["plan"]
         job = {**plan, **fill_secrets(plan, self._read_secrets(plan), options["secret_files"]), "key": options["key"]}
         with uploaded(self.task.connection, self.task.host, options["files"]) as uploads:
-            return self._call(
-                "vault.node.server_tasks.install",
-                {**job, **options["lock"], "lock_path": self.lock_path, "uploads": uploads},
-            )
+            job |= {**options["lock"], "lock_path": self.lock_path, "uploads": uploads}
+            return self._call("vault.node.server_tasks.install", job)
 
     def _start(self, options: Result) -> Result:
         plan, chain = options["plan"], options["chain"]
