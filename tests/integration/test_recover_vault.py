@@ -356,11 +356,12 @@ def test_repeated_command_has_nothing_to_do(
     directory, kit = total.finished.directory, tmp_path / "kit"
     write_kit(str(kit), {"url": serving.cluster.addresses[0], "ca_cert": str(serving.cluster.ca_file)}, [store])
     variables = {"vault_recovery_nodes": serving.cluster.addresses, "vault_recovery_directory": str(directory)}
-    variables["vault_recovery_auth"] = {"token": serving.root_token}
-    variables["vault_recovery_canaries"] = ["secret/data/dr/canary"]
+    check = {"vault_recovery_auth": {"token": serving.root_token}, "vault_recovery_canaries": [serving.seed.canary]}
     playbook = Playbook(variables, directory, env={"PWD": str(kit)})
     before = sorted(directory.iterdir())
-    rerun = playbook.run("-e", f"@{kit}/recovery.yml", "custodes.security_dr.list_vault_snapshots")
+    rerun = playbook.run(
+        "-e", f"@{kit}/recovery.yml", "-e", json.dumps(check), "custodes.security_dr.list_vault_snapshots"
+    )
     assert rerun.rc == 0, rerun.output
     assert re.search(rf"{serving.snapshot.name} 0h \d+m \d+ KiB \w+ verified", rerun.flat_output)
     assert rerun.flat_output.count("Nothing to do: every node still returns every canary") == 1
