@@ -4,7 +4,7 @@
 """Replace the root of estates with real nginx, HAProxy and OpenBao, while a client keeps a ledger of its requests.
 
     pytest -s tests/pki/test_estates.py                # all three estates
-    pytest -s tests/pki/test_estates.py -k recovery    # one: rotation, recovery or released
+    pytest -s tests/pki/test_estates.py -k recovery    # one: rotation, recovery or own_activation
 
 SEED chooses other estates. ESTATE_CHECKOUT is the path of another checkout whose playbooks run instead, such as an
 earlier release. The log stores are **simulated**, and the log line needs FLUENT_BIT_BIN.
@@ -86,9 +86,9 @@ def test_the_first_run_names_the_certificate_that_no_host_has(record):
 
 
 @each_stage
-@estates(lambda plan: plan.procedure is not Procedure.RELEASED)
+@estates(lambda plan: plan.procedure is not Procedure.OWN_ACTIVATION)
 def test_the_output_is_brief(record, stage):
-    """The released call uses Ansible's default callback. The lab prints the number of lines of each run."""
+    """The estate with its own activation uses Ansible's default callback. The lab prints the number of lines of each run."""
     output = get_completed(record, stage).runs[-1].output
     assert len(output.splitlines()) <= MAX_LINES, output
 

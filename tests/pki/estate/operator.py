@@ -58,9 +58,9 @@ class Operator:
             # Only rotate_root_ca retires a root, also a lost one.
             if "ca_rotation_retire" not in variables:
                 playbook = "recover_ca"
-        if self._site.plan.procedure is Procedure.RELEASED:
+        if self._site.plan.procedure is Procedure.OWN_ACTIVATION:
             callback = "default"
-            variables |= self._list_released_variables()
+            variables |= self._list_activation_variables()
         return self.run(playbook, "-e", f"@{self._settings_file}", callback=callback, **variables)
 
     def list_from_kit(self, password):
@@ -80,7 +80,7 @@ class Operator:
             self._settings_file.write_text("".join(f"{line}\n" for line in self._settings.values()))
         return new_lines
 
-    def _list_released_variables(self):
+    def _list_activation_variables(self):
         endpoints = [{"host": self._site.address(host), "port": port} for host, port in self._site.mutual_ports.items()]
         return {
             "ca_rotation_old": OLD_ROOT,

@@ -13,7 +13,7 @@ from enum import Enum
 class Procedure(Enum):
     ROTATION = "rotation"
     RECOVERY = "recovery"
-    RELEASED = "released"
+    OWN_ACTIVATION = "own_activation"
     """A rotation with the variables of release 1.4.0."""
 
 
