@@ -54,7 +54,8 @@ def test_documented_playbooks_match_the_playbook_files() -> None:
 
 
 def test_the_door_is_the_only_private_module_filter_and_lookup() -> None:
+    named_by_kits = {"controller_kubeconfig", "_kit_playbook"}
     for kind in ("modules", "filter", "lookup"):
-        private = [name for name, path in find_plugins(kind).items() if "(Internal) " in path.read_text()]
-        assert private == ["_call"]
+        private = {name for name, path in find_plugins(kind).items() if "(Internal) " in path.read_text()}
+        assert private - named_by_kits == {"_call"}
     assert set(find_plugins("action")) <= set(find_plugins("modules"))

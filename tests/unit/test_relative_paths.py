@@ -15,7 +15,7 @@ from tools.checkout import find_plugins
 from unit.test_task_paths import ROOT, load_tasks, walk
 
 RESOLVERS = {
-    "_operator_path",
+    "operator_path",
     "controller_path",
     "controller_connection",
     "pods",
@@ -73,7 +73,10 @@ def select_paths(value):
 
 
 def is_resolver(node):
-    return isinstance(node, nodes.Filter) and node.name.rpartition(".")[2] in RESOLVERS
+    if not isinstance(node, nodes.Filter):
+        return False
+    name = node.args[0].value if node.name.endswith("._call") else node.name
+    return name.rpartition(".")[2] in RESOLVERS
 
 
 def trace(node, seen=()):
@@ -107,7 +110,7 @@ def list_controller_paths(task, is_local):
     for key, options in task.items():
         module = key.rpartition(".")[2]
         # An action runs in the operator's directory.
-        is_module = "." in key and module not in ACTIONS
+        is_module = "." in key and module not in ACTIONS and not key.startswith("on_controller.")
         if "." in key:
             yield from list_lookups(options)
         if module in ("include_tasks", "include_vars"):
@@ -116,6 +119,7 @@ def list_controller_paths(task, is_local):
             yield from parse(options.get("src"))
         if is_local and is_module and isinstance(options, dict):
             yield from parse(select_paths(options))
+            yield from parse(select_paths(options.get("arguments")))
     for options in task.get("module_defaults", {}).values() if is_local else []:
         yield from parse(select_paths(options))
 
@@ -129,7 +133,9 @@ def test_every_variable_with_a_path_on_the_controller_is_resolved():
         expressions += [(file, path) for path in list_controller_paths(task, is_local)]
     unresolved = {name: place for place, path in expressions for name in trace(path)}
     reviewed = {name for names in REVIEWED.values() for name in names}
-    assert {name: unresolved[name] for name in unresolved.keys() - reviewed} == {}, "Add the filter _operator_path."
+    assert {name: unresolved[name] for name in unresolved.keys() - reviewed} == {}, (
+        "Add the filter inputs.paths.operator_path."
+    )
 
 
 def test_the_drill_resolves_each_dictionary_that_it_gives_to_a_module():

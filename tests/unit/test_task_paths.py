@@ -71,11 +71,20 @@ def walk(node: Any) -> Iterator[Task]:
                 yield from walk(task.get(section))
 
 
+def name_function(task: Task) -> Task:
+    """Let a call through the door look like that of a module, such as on_host.services.safe_files.ensure_file."""
+    for place in ("on_host", "on_controller"):
+        if place in task.get("custodes.security_dr._call", {}):
+            options = task.pop("custodes.security_dr._call")
+            task[f"{place}.{options.pop(place)}"] = options
+    return task
+
+
 @cache
 def load_tasks() -> list[tuple[str, Task]]:
     patterns = ("roles/*/tasks/**/*.yml", "roles/*/handlers/*.yml", "playbooks/**/*.yml")
     return [
-        (str(path.relative_to(ROOT)), task)
+        (str(path.relative_to(ROOT)), name_function(task))
         for pattern in patterns
         for path in sorted(ROOT.glob(pattern))
         for task in walk(yaml.load(path.read_text(), yaml.CSafeLoader))
@@ -98,11 +107,11 @@ def find_problems(file: str, task: Task) -> Iterator[str]:
             r"\b(chown|chmod|chgrp|cp|mv)\b|\brm\W+-\w*r|/tmp\b", str(options)
         ):
             yield "changes files with a command"
-        if key == "custodes.security_dr.safe_file" and options.get("state") != "absent":
+        if key == "on_host.services.safe_files.ensure_file" and options.get("state") != "absent":
             if not task.get("no_log") and not re.search("show_diff|exposed|^False$", str(task.get("diff"))):
                 yield "may show another file in its diff"
         elif module in PATH_OPTIONS and file in CHECKED_FILES:
-            yield "needs safe_file, safe_file_info or safe_directory"
+            yield "needs a function of services/safe_files.py"
         if module not in PATH_OPTIONS:
             continue
         if options.get("recurse") or options.get("follow"):
@@ -124,7 +133,7 @@ def test_no_task_follows_a_path_of_another_user() -> None:
 
 @pytest.mark.parametrize("file", [file for file in CHECKED_FILES if "rollback" not in file])
 def test_links_are_refused_before_the_first_change(file: str) -> None:
-    assert "custodes.security_dr.safe_file_info" in next(task for name, task in load_tasks() if name == file)
+    assert "on_host.services.safe_files.read_files" in next(task for name, task in load_tasks() if name == file)
 
 
 @pytest.mark.parametrize(

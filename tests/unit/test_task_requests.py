@@ -16,6 +16,7 @@ from unit.test_skeleton import COLLECTION, MODULES, ROOT, fragments, tasks
 NEEDS_LOGIN = {
     "roles/vault_server/tasks/upgrade_snapshot.yml": {"vault_raft_snapshot"},
     "playbooks/snapshot_vault.yml": {"vault_raft_snapshot"},
+    "playbooks/review_lost_window.yml": {"vault.lost_window.tasks.review", "vault.lost_window.tasks.repair"},
     "playbooks/verify_drill_records.yml": {"drill_signature"},
     "roles/ca_rotation/tasks/probe.yml": {"ca_issue_probe"},
     "roles/dr_drill/tasks/finish.yml": {"drill_signature"},
@@ -33,7 +34,6 @@ def list_tasks() -> list[tuple[str, dict[str, Any]]]:
     return [
         (str(path.relative_to(ROOT)), task)
         for path in paths
-        if not path.is_symlink()
         for task in tasks(yaml.load(path.read_text(), yaml.CSafeLoader))
     ]
 

@@ -174,7 +174,7 @@ def parse_url(url: str, option_path: str) -> Url:
 
     Raises ConfigError. Its message contains `option_path`, the name of the option, but not the URL.
     """
-    match = _URL.fullmatch(clean_secret(url))
+    match = _URL.fullmatch(clean_secret(url, option_path))
     port = int(match[3] or (443 if match[1] == "https" else 80)) if match else 0
     if match is None or not 0 < port < 65536:
         raise ConfigError(

@@ -108,6 +108,5 @@ class RebuildHost:
         key = given.key if given else ""
         # The journal of a server that does not start can quote a secret.
         secrets = [key, *self._read_secrets(plan).values()]
-        return self._call(
-            "start", {**plan, "chain": chain, "ca": options["ca"], "private_key": key, "secrets": secrets}
-        )
+        job = {**plan, "chain": chain, "ca": options["ca"], "private_key": key, "secrets": secrets}
+        return self._call("vault.node.server_tasks.start", job)

@@ -20,6 +20,7 @@ import yaml
 from ansible.module_utils.basic import AnsibleModule
 from ansible.module_utils.testing import patch_module_args
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks.module_options import empty_options
+from ansible_collections.custodes.security_dr.plugins.module_utils.door import host, signature
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import STORES_SPEC
 from tools.checkout import find_plugins, get_import_name
@@ -33,10 +34,11 @@ class StoppedError(Exception):
 
 @cache
 def get_argument_spec(name: str) -> Mapping[str, Mapping[str, Any]]:
-    """Return the argument spec of a module, or an empty one if an action plugin runs the module."""
+    """Return the argument spec of a module or of a function on a host, or an empty one if an action plugin runs the module."""
+    if "." in name:
+        return signature.read_spec(host.load(name))
     module = importlib.import_module(get_import_name(name))
-    # Only their actions call these two modules, which must start about as fast as ping.
-    if not hasattr(module, "main") or name in ("_call",):
+    if not hasattr(module, "main") or name == "_call":
         return {}
     with (
         patch_module_args({}),
@@ -99,7 +101,7 @@ def test_roles_omit_module_options_that_may_be_empty(role: str) -> None:
         for task in walk_tasks(yaml.safe_load(file.read_text())):
             for name in (key.rpartition(".")[2] for key in task if str(key).startswith("custodes.security_dr.")):
                 options = task[f"custodes.security_dr.{name}"]
-                spec = get_argument_spec(name) if isinstance(options, dict) else {}
+                spec = get_argument_spec(options.get("on_host", name)) if isinstance(options, dict) else {}
                 empty_values = {
                     option: ""
                     for option in spec
@@ -116,7 +118,7 @@ def test_finds_the_argument_specs() -> None:
     ("given", "named"),
     [
         ({"stores": [{"type": "s3", "access_key": ""}]}, "stores[0].access_key"),
-        ({"destinations": [{"type": "s3"}, {"type": "s3", "secret_key": None}]}, "destinations[1].secret_key"),
+        ({"stores": [{"type": "s3"}, {"type": "s3", "secret_key": None}]}, "stores[1].secret_key"),
         ({"stores": [""]}, "stores[0]"),
         ({"stores": None}, "stores"),
     ],

@@ -20,7 +20,6 @@ from ansible_collections.custodes.security_dr.plugins.doc_fragments import (
     auth,
     ca,
     connection,
-    restored_node,
     store,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils import module as glue
@@ -44,7 +43,6 @@ FRAGMENTS = {
     "custodes.security_dr.auth": auth.ModuleDocFragment.DOCUMENTATION,
     "custodes.security_dr.ca": ca.ModuleDocFragment.DOCUMENTATION,
     "custodes.security_dr.alerts": alerts.ModuleDocFragment.DOCUMENTATION,
-    "custodes.security_dr.restored_node": restored_node.ModuleDocFragment.DOCUMENTATION,
     "custodes.security_dr.store": store.ModuleDocFragment.DOCUMENTATION,
 }
 

@@ -13,7 +13,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_wi
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.secrets_compare import Selection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.auth import find_token
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths import controller_connection
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.stores import FilterModule
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.stores import stores as read_stores
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.run_reader import _read_admin
 from lab import archives
 from unit.modules.runner import Runner, for_vault
@@ -52,7 +52,7 @@ def test_connection_files_start_at_the_working_directory(work):
     assert controller_connection([{"ca_cert": "../a"}, {}], environment=False) == [{"ca_cert": f"{work}/../a"}, {}]
     admin = _read_admin({"vault_protect_vault": {"url": URL, "token_path": "."}}, [object()])
     assert (admin["ca_cert"], admin["token_path"]) == (f"{work}/ca.pem", str(work))
-    [store] = FilterModule().filters()["stores"]({"url": "s3://bucket", "ca_cert": "a"}, "name", controller=True)
+    [store] = read_stores({"url": "s3://bucket", "ca_cert": "a"}, "name", controller=True)
     assert store["ca_cert"] == f"{work}/a"
 
 

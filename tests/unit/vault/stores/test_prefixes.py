@@ -4,9 +4,9 @@
 """Test the note about a prefix with characters that nobody sees."""
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.filter import stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.options import parse_store
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs import stores
 
 
 @pytest.fixture
