@@ -74,7 +74,7 @@
 
         - name: Pack the files of the host
           custodes.security_dr._call:
-            on_host: vault.backup.configuration_tasks.pack
+            on_host: vault.backup.servers.configuration_tasks.pack
             dest: "{{ __configuration_remote.path }}/host.tar.gz"
             paths: "{{ configuration_paths | default([]) }}"
             include_keys: "{{ configuration_include_keys | default(false) }}"
@@ -105,7 +105,7 @@
 
         - name: Encrypt and store the archives of all hosts
           custodes.security_dr._call:
-            on_host: vault.backup.configuration_tasks.store
+            on_host: vault.backup.servers.configuration_tasks.store
             stores: >-
               {{ ((vault_recovery_store | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_recovery_store', controller=true)
               or vault_store | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_store', controller=true))

@@ -16,8 +16,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.fil
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError, FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import MAX_BYTES
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.report import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history import chain
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history.report import (
     render_checked,
     render_html,
     render_markdown,

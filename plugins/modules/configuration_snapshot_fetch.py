@@ -85,7 +85,9 @@ hosts:
 from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.configuration_snapshots import fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.servers.configuration_snapshots import (
+    fetch,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import STORES_SPEC
 
 

@@ -110,7 +110,7 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain, signature
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history import chain, signature
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
 

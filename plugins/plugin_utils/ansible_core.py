@@ -19,10 +19,9 @@ from ansible.errors import AnsibleActionFail, AnsibleError
 from ansible.plugins.action import ActionBase
 from ansible.release import __version__
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import (
-    Consent,
-)
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
+
+from ..module_utils.report.risks import Consent
+from . import run_state
 
 Result = dict[str, Any]
 

@@ -20,16 +20,12 @@ from pathlib import Path
 
 from ansible import constants
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line, join_names
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import load_json
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import (
-    Note,
-    OpenPoint,
-    Remark,
-    load_remark,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.terminal import Line, render_remarks
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.prompts import ask
+
+from ..module_utils.base.text import escape_line, join_names
+from ..module_utils.base.untrusted import load_json
+from ..module_utils.report.model import Note, OpenPoint, Remark, load_remark
+from ..module_utils.report.terminal import Line, render_remarks
+from .terminal.prompts import ask
 
 _HAS_EXIT_HANDLER = parent_process() is None
 """ansible-playbook imports the action of a task before its worker starts, but not one that meta/runtime.yml selects."""

@@ -9,13 +9,10 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from ansible.template import Templar
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import (
-    Redactor,
-    list_values,
-    mask_values,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.module import AUTH_SPEC
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import read_variable, to_plain
+
+from ..module_utils.base.hiding.redaction import Redactor, list_values, mask_values
+from ..module_utils.module import AUTH_SPEC
+from .ansible_core import read_variable, to_plain
 
 __all__ = ["hide", "list_login_secrets", "read_set", "read_task_variables", "to_plain"]
 

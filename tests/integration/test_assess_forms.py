@@ -16,11 +16,16 @@ from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment import seal, simulation
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.discovery import Systems
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.failures import ROWS
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.job import assess
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.rulebook import Rulebook
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.prediction import (
+    seal,
+    simulation,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.prediction.failures import ROWS
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.prediction.rulebook import (
+    Rulebook,
+)
 from lab.alertmanager import Alertmanager
 from lab.exporter import Exporter
 from lab.processes import wait_for

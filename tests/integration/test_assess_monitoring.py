@@ -20,11 +20,13 @@ from types import SimpleNamespace
 
 import pytest
 import requests
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment import series
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.failures import ROWS
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.job import assess
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.links import find_link_problem
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.rulebook import Rulebook
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.prediction import series
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.prediction.failures import ROWS
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.prediction.rulebook import (
+    Rulebook,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import api as client
 from lab.alertmanager import Alertmanager
 from lab.default_output import count_other_lines, use_defaults

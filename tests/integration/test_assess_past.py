@@ -10,8 +10,8 @@ import time
 from contextlib import ExitStack
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.failures import ROWS
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.job import assess
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.prediction.failures import ROWS
 from lab.alertmanager import Alertmanager
 from lab.exporter import Exporter
 from lab.processes import wait_for

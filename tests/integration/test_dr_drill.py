@@ -18,7 +18,7 @@ from typing import Any
 import jsonschema
 import pytest
 import requests
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history import chain
 from lab import Lab
 from lab.drill import BUCKET, DrillLab
 from lab.playbook import ROOT, Finished

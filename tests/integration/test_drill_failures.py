@@ -16,9 +16,9 @@ from pathlib import Path
 
 import pytest
 import requests
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault import FaultInjector
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault_commands import Fault
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults.fault import FaultInjector
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults.fault_commands import Fault
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history import chain
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.part import NOT_ROLLED_BACK
 from integration.test_dr_drill import create_signer, find_part, join_findings, read_newest_record
 from lab import Lab

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.report import render_html
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history.report import render_html
 from lab.browser import Browser
 from lab.drill_records import sample_records
 from lab.processes import LabError

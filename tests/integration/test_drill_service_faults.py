@@ -10,8 +10,8 @@ import json
 import secrets
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.pod_containers import STATUS_SCRIPT
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.seal_safety import why_stays_sealed
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults.pod_containers import STATUS_SCRIPT
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults.seal_safety import why_stays_sealed
 from lab.binaries import server
 from lab.hosts import Hosts
 from lab.pki import Authority

@@ -17,9 +17,10 @@ from typing import Any
 import jsonschema
 import pytest
 import requests
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain, stop_condition
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults import stop_condition
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults.rollback_timer import read_start_time
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history import chain
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedure import Code
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.rollback_timer import read_start_time
 from lab.alertmanager import Alertmanager
 from lab.playbook import ROOT, TIMEOUT, Playbook
 from lab.processes import wait_for
@@ -57,7 +58,7 @@ def fault(capsys: pytest.CaptureFixture[str], healthy: Path, alertmanager: Alert
     commands = {"inject": ["rm", path], "rollback": ["touch", path], "check": ["test", "-e", path]}
     condition = {"urls": [DEAD, alertmanager.url], "expected_alerts": [{"alertname": "LokiNotReady"}]}
     options = {"commands": commands, "directory": str(healthy.with_name("state")), "stop_condition": condition}
-    runner = Runner(capsys, "drill.fault_tasks.ensure_fault", **options)
+    runner = Runner(capsys, "drill.faults.fault_tasks.ensure_fault", **options)
     runner.options["name"] = "logs"
     yield runner
     runner(state="rolled_back")

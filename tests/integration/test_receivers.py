@@ -18,8 +18,8 @@ from ansible_collections.custodes.security_dr.plugins.filter.monitoring_rules im
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.counters import read_counters
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.delivery import DeliveryTest
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.failures import ROWS
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.job import assess
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.prediction.failures import ROWS
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.report import build_report
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Http
 from lab.alertmanager import Alertmanager

@@ -21,7 +21,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RefusedError
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import server_files
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.servers import server_files
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store, s3_upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.base import Store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.s3 import S3Store

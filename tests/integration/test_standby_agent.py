@@ -8,7 +8,7 @@ from __future__ import annotations
 import json
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.standby import run_standby
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.sites.standby import run_standby
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites import record as sites
 from lab.processes import wait_for
 

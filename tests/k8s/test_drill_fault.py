@@ -17,7 +17,7 @@ from typing import Any
 import pytest
 import requests
 import yaml
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill import rollback_timer
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults import rollback_timer
 from lab.alertmanager import Alertmanager
 from lab.kubernetes import Kubernetes
 from lab.playbook import ROOT
@@ -95,7 +95,10 @@ def site(
     # A test must not create units on this machine.
     monkeypatch.setattr(rollback_timer, "SYSTEMD", tmp_path / "missing")
     fault = Runner(
-        capsys, "drill.fault_tasks.ensure_fault", kubernetes={"namespace": namespace}, directory=str(tmp_path / "state")
+        capsys,
+        "drill.faults.fault_tasks.ensure_fault",
+        kubernetes={"namespace": namespace},
+        directory=str(tmp_path / "state"),
     )
     fault.options.update(name="logs", wait=180)
     site = Site(kubernetes, namespace, fault)

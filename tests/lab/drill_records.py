@@ -10,7 +10,7 @@ from datetime import datetime, timedelta, timezone
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import format_exact_time
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history import chain
 
 PARTS = (
     ("vault", "Vault is restored from the newest snapshot", "time until the canaries are readable", 300, 19, 2),

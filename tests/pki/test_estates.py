@@ -88,7 +88,7 @@ def test_the_first_run_names_the_certificate_that_no_host_has(record):
 @each_stage
 @estates(lambda plan: plan.procedure is not Procedure.OWN_ACTIVATION)
 def test_the_output_is_brief(record, stage):
-    """The estate with its own activation uses Ansible's default callback. The lab prints the number of lines of each run."""
+    """The estate with its own activation uses Ansible's default callback. The lab prints each run's length."""
     output = get_completed(record, stage).runs[-1].output
     assert len(output.splitlines()) <= MAX_LINES, output
 

@@ -12,14 +12,15 @@ from tempfile import TemporaryDirectory
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.directories import open_directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.state import metrics as detection
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill import record
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history import record
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.dead_letters import queue as dead_letters
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.canary import job as canary
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki import vault_deadlines as pki
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.health.crls import CrlDeadline
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.health.issuing import IssuerDeadline
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import metrics as snapshot
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import pki_metrics, standby
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import pki_metrics
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.sites import standby
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import restore_test
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log import metrics as raft_log
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report import summary as recovery

@@ -11,7 +11,7 @@ from contextlib import ExitStack
 from itertools import chain
 from pathlib import Path
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.report import render_html
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history.report import render_html
 from lab.alertmanager import Alertmanager
 from lab.browser import Browser
 from lab.debian import install_programs

@@ -16,7 +16,7 @@
   constant: vault.snapshot.manifest.FORMAT
 - data: "evidence of restore tests and proofs"
   file: "`restore-evidence.snap.json`"
-  constant: vault.catalog.evidence.FORMAT
+  constant: vault.catalog.trials.evidence.FORMAT
 - data: "last result of `prove_vault` 1.1"
   file: "`last-proof.snap.json`"
   retired: 1
@@ -73,14 +73,14 @@
   constant: vault.lost_window.job.FORMAT
 - data: "[drill record](drill-record.md) and drill journal"
   file: "`drill-ID.json`, `open.json`"
-  constant: drill.versions.SCHEMA_VERSION
+  constant: drill.history.versions.SCHEMA_VERSION
   field: "`schema_version`"
 - data: "[plan of a drill](drill-search.md)"
   file: "`drill.yml`"
   constant: drill.plan.values.FORMAT
 - data: "state of a drill's fault and of the DR cluster"
   file: "`/run/custodes-drill/NAME.json`, `dr-cluster.restored`"
-  constant: drill.versions.SCHEMA_VERSION
+  constant: drill.history.versions.SCHEMA_VERSION
   field: "`schema_version`"
 - data: "detection baseline"
   file: "`baseline.json`"

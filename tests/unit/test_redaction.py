@@ -18,7 +18,7 @@ from ansible.module_utils.common.parameters import PASS_VARS
 from ansible.module_utils.testing import patch_module_args
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ServiceError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding import redaction
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill import fault, fault_commands
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults import fault, fault_commands
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.services.desired_state import DesiredState
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.secrets import hide_secrets
@@ -182,7 +182,7 @@ def test_drill_fault_keeps_secrets_out_of_its_description_and_the_journal(
     injector = fault.FaultInjector(tmp_path, simulate, systemd=True)
     monkeypatch.setattr(fault, "FaultInjector", lambda _directory: injector)
     commands = {"inject": ["stop", "--token", "sesame"], "rollback": ["start"], "check": ["check"]}
-    result = run("drill.fault_tasks.ensure_fault", capsys, name="logs", state="injected", commands=commands)
+    result = run("drill.faults.fault_tasks.ensure_fault", capsys, name="logs", state="injected", commands=commands)
     assert result["fault"]["description"] == "stop (hidden)"
     assert "sesame" not in str(result) + str(injector.state("logs"))
     (timer,) = (call for call in calls if call[0] == "systemd-run")

@@ -13,11 +13,11 @@ from unittest.mock import MagicMock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment import job
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.forms import Failure
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.outcomes import (
     UNKNOWN,
     Outcome,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.prediction.forms import Failure
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment import report
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import report as proof_report
 from lab.reports import as_words

@@ -14,7 +14,7 @@ import yaml
 from ansible.errors import AnsibleConnectionFailure
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError, VaultConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import find_inline_secrets
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.signature import SshSigner
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history.signature import SshSigner
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host.install import mask_values
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.config import (
     describe_exposed_urls,

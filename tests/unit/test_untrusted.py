@@ -20,7 +20,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import parse_timestamp
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import DataError, load_json
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain, report
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history import chain, report
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import search as backends
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import watchdog
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager import api as alerts

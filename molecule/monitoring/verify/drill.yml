@@ -12,7 +12,7 @@
 
     - name: Check that the fault can be injected
       custodes.security_dr._call:
-        on_host: drill.fault_tasks.ensure_fault
+        on_host: drill.faults.fault_tasks.ensure_fault
         name: drilled
         systemd_unit: drilled.service
       check_mode: true
@@ -20,7 +20,7 @@
 
     - name: Stop the service, and wait for the rollback timer
       custodes.security_dr._call:
-        on_host: drill.fault_tasks.ensure_fault
+        on_host: drill.faults.fault_tasks.ensure_fault
         name: drilled
         systemd_unit: drilled.service
         rollback_after: 20
@@ -43,7 +43,7 @@
 
     - name: Roll back the fault after the rollback timer has run
       custodes.security_dr._call:
-        on_host: drill.fault_tasks.ensure_fault
+        on_host: drill.faults.fault_tasks.ensure_fault
         name: drilled
         systemd_unit: drilled.service
         state: rolled_back
@@ -51,13 +51,13 @@
 
     - name: Inject the fault again
       custodes.security_dr._call:
-        on_host: drill.fault_tasks.ensure_fault
+        on_host: drill.faults.fault_tasks.ensure_fault
         name: drilled
         systemd_unit: drilled.service
 
     - name: Resolve the fault before the automatic rollback
       custodes.security_dr._call:
-        on_host: drill.fault_tasks.ensure_fault
+        on_host: drill.faults.fault_tasks.ensure_fault
         name: drilled
         systemd_unit: drilled.service
         state: rolled_back
@@ -70,7 +70,7 @@
 
     - name: Check that a fault on an unknown service is refused
       custodes.security_dr._call:
-        on_host: drill.fault_tasks.ensure_fault
+        on_host: drill.faults.fault_tasks.ensure_fault
         name: nothing
         systemd_unit: nothing-of-that-name.service
       register: __unknown_service

@@ -59,7 +59,7 @@ def _upload(
 ) -> dict[str, object]:
     from ..base.hiding.redaction import Redactor  # noqa: PLC0415
     from ..report.model import Note, OpenPoint  # noqa: PLC0415
-    from ..vault.backup.server_files import iter_exposures, upload  # noqa: PLC0415 - detection must start quickly
+    from ..vault.backup.servers.server_files import iter_exposures, upload  # noqa: PLC0415 - detection must start quickly
     from ..vault.stores.options import parse_stores  # noqa: PLC0415
 
     changed, stored = False, set()

@@ -31,7 +31,7 @@ class HostSnapshot(Snapshot):
     def back_up(config: Mapping[str, Any], environ: Mapping[str, str]) -> Report:
         """Run the backup job for this host's site. Wait for a snapshot with which the log archive begins a chain."""
         from ..vault.backup import job  # noqa: PLC0415 - detection must run without hvac
-        from ..vault.backup.own_site import OwnSite  # noqa: PLC0415
+        from ..vault.backup.sites.own_site import OwnSite  # noqa: PLC0415
 
         for _ in attempts(_ARCHIVE_START_SECONDS if config.get("raft_log") else 0, 2):
             report = job.run_job(config, environ, site=OwnSite(config))
@@ -67,7 +67,7 @@ class Standby:
         """Run this command. Return the exit code. Raises ConfigError."""
         enable_site_packages()
         from ..report.journal import format_remarks  # noqa: PLC0415
-        from ..vault.backup.standby import run_standby  # noqa: PLC0415 - detection must run without hvac
+        from ..vault.backup.sites.standby import run_standby  # noqa: PLC0415 - detection must run without hvac
 
         config = read_config(options.config, environ)
         switch_to_directory_owner(config.get("state_directory"))

@@ -14,13 +14,13 @@ from ..vault.assessment.facts import Log
 from ..vault.assessment.log_status import observe_log
 from ..vault.backup.schedule import DEFAULT_RPO
 from ..vault.catalog.choice import CANDIDATES
-from ..vault.catalog.evidence import read_tallies, summarize_found
 from ..vault.catalog.fetch import FetchResult, preview
-from ..vault.catalog.tallies import merge_counts, sum_by_quarter
+from ..vault.catalog.trials.evidence import read_tallies, summarize_found
+from ..vault.catalog.trials.tallies import merge_counts, sum_by_quarter
 from ..vault.raft_log.archive import open_archive
 from ..vault.stores import open_store
 from ..vault.stores.base import Store
-from .fields import Backups
+from .history.fields import Backups
 
 
 def observe_backups(stores: Sequence[Mapping[str, Any]], rpo: float | None, read_index: Callable[[], int]) -> Backups:

@@ -12,11 +12,11 @@ from typing import NamedTuple
 from ..base.text import escape_line
 from ..report.model import Fix, OpenPoint, Remark
 from ..report.outcome import Outcome
-from .coverage import format_title
-from .data_loss import judge_loss
-from .fields import Part
+from .history.coverage import format_title
+from .history.fields import Part
+from .history.record import FAILED, PASSED, describe_missed_rpo
 from .part import NOT_ROLLED_BACK, list_obstacles
-from .record import FAILED, PASSED, describe_missed_rpo
+from .parts.data_loss import judge_loss
 from .settings import Json, Settings
 
 MAX_FAILED_LINES = 10

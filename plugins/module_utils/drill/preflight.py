@@ -15,9 +15,9 @@ from ..report.model import Fix
 from ..report.risks import Consent, Risk, Setting
 from ..vault.catalog.request import LATEST
 from ..vault_api.nodes.addresses import spelled_as
-from . import earlier
-from .fault_commands import FAULT_TYPES
-from .fields import SURVEY, SURVEY_VERSION
+from .faults.fault_commands import FAULT_TYPES
+from .history import earlier
+from .history.fields import SURVEY, SURVEY_VERSION
 from .settings import PARTS, STOP_NOTHING, Json, Settings, is_command
 
 

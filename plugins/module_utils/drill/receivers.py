@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from ..base.errors import DrillError
 from . import results
-from .fields import DELIVERED, DELIVERY
+from .history.fields import DELIVERED, DELIVERY
 from .running_part import RunningPart
 from .settings import Json
 

@@ -8,7 +8,9 @@ from __future__ import annotations
 from datetime import datetime, timezone
 
 from ..base.errors import DrillError
-from . import (
+from . import subjects
+from .part import describe_real_alerts, skip_reason
+from .parts import (
     alert_steps,
     certificate_steps,
     detection_steps,
@@ -16,10 +18,8 @@ from . import (
     fault_steps,
     isolated_node,
     log_steps,
-    subjects,
     vault_steps,
 )
-from .part import describe_real_alerts, skip_reason
 from .procedure import CLEANUP, Code, Step, decide
 from .running_part import RunningPart, StepTable
 from .settings import PARTS, Json

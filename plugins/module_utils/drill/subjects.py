@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from ..base.hiding.redaction import hide_url
 from ..base.text import join_names
 from ..report.model import OpenPoint
-from .fields import COVERED, FOUND, SUBJECTS
+from .history.fields import COVERED, FOUND, SUBJECTS
 from .running_part import RunningPart
 from .settings import Settings, get_address
 

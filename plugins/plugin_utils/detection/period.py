@@ -9,9 +9,10 @@ from collections.abc import Mapping
 from typing import Any
 
 from ansible.template import Templar
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import parse_start
-from ansible_collections.custodes.security_dr.plugins.module_utils.settings.parsers import to_text
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.variables import START, Reader
+
+from ...module_utils.base.durations import parse_start
+from ...module_utils.settings.parsers import to_text
+from ..inputs.variables import START, Reader
 
 _SINCE = "host_detection_since"
 

@@ -8,19 +8,12 @@ from __future__ import annotations
 from typing import Any
 
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import (
-    Redactor,
-    list_values,
-    mask_values,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.secret_values import clean_secrets
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks.module_options import (
-    empty_items,
-    empty_options,
-    find_yaml_mistakes,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_result
+
+from ...module_utils.base.errors import ConfigError
+from ...module_utils.base.hiding.redaction import Redactor, list_values, mask_values
+from ...module_utils.base.hiding.secret_values import clean_secrets
+from ...module_utils.base.playbooks.module_options import empty_items, empty_options, find_yaml_mistakes
+from ...module_utils.base.text import escape_result
 
 Options = dict[str, Any]
 

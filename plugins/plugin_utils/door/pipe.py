@@ -16,12 +16,9 @@ from collections.abc import Mapping
 from typing import Any
 
 from ansible.errors import AnsibleActionFail
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks.options_pipe import OPTION
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import (
-    Action,
-    to_plain,
-    without_verbosity,
-)
+
+from ...module_utils.base.playbooks.options_pipe import OPTION
+from ..ansible_core import Action, to_plain, without_verbosity
 
 _WAIT_SECONDS = 300
 # The loop holds the pipe open until the module removes it, or until the time is up. Its end also ends a blocked writer.

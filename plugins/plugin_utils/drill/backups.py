@@ -15,7 +15,7 @@ from ...module_utils.base.durations import parse_duration
 from ...module_utils.base.errors import CustodesError
 from ...module_utils.door.marks import Flat, Private, on_controller
 from ...module_utils.drill.backups import observe_backups
-from ...module_utils.drill.record import Drill
+from ...module_utils.drill.history.record import Drill
 from ...module_utils.drill.settings import Json, Settings
 from ...module_utils.report.model import OpenPoint
 from .. import run_state

@@ -12,7 +12,7 @@ from ...module_utils.base.errors import CustodesError, DrillError
 from ...module_utils.base.text import escape_line
 from ...module_utils.door.marks import Private, on_controller
 from ...module_utils.drill import conclusion, preflight
-from ...module_utils.drill.kit_key import provide_key
+from ...module_utils.drill.history.kit_key import provide_key
 from ...module_utils.drill.settings import Json, Settings
 from ...module_utils.report.model import Fix, OpenPoint
 from ...module_utils.report.terminal import Line, render_remarks

@@ -16,9 +16,9 @@ from ansible.errors import AnsibleError
 
 from ...module_utils.door.marks import EMPTY, FilePath, Private, on_controller
 from ...module_utils.drill import steps, subjects
+from ...module_utils.drill.history.record import Drill
 from ...module_utils.drill.part import judge, list_obstacles, merge, result_from_failure
 from ...module_utils.drill.procedure import Code, Progress, Step, decide, describe
-from ...module_utils.drill.record import Drill
 from ...module_utils.drill.running_part import RunningPart
 from ...module_utils.drill.settings import Json
 from ...module_utils.report.commands import COLLECTION

@@ -17,10 +17,10 @@ from ...module_utils.base.errors import DrillError, FileError
 from ...module_utils.base.host import textfile
 from ...module_utils.base.text import escape_line
 from ...module_utils.door.marks import FilePath, Flat, on_controller
-from ...module_utils.drill import chain, earlier
-from ...module_utils.drill.coverage import History
-from ...module_utils.drill.findings import Assignment
-from ...module_utils.drill.record import Drill, render_metrics
+from ...module_utils.drill.history import chain, earlier
+from ...module_utils.drill.history.coverage import History
+from ...module_utils.drill.history.findings import Assignment
+from ...module_utils.drill.history.record import Drill, render_metrics
 from ..ansible_core import Result
 from ..door.task import Task
 

@@ -23,28 +23,18 @@ from ...module_utils.drill.plan import ca_access, draft, file, report
 from ...module_utils.drill.plan.hosts import Json, Survey
 from ...module_utils.drill.plan.proposal import CaFiles
 from ...module_utils.drill.settings import Settings, list_programs
-from ...module_utils.net.addresses import (
-    format_host_port,
-    split_host_port,
-)
+from ...module_utils.net.addresses import format_host_port, split_host_port
 from ...module_utils.pki.chain import IMPORT_ERROR
 from ...module_utils.report.commands import format_playbook
 from ...module_utils.report.model import Fix, Note, OpenPoint
 from ...module_utils.vault.kit.location import find_kit, read_cluster_name
 from ...module_utils.vault_api.sites.record import GROUPS
 from .. import run_state
-from ..ansible_core import (
-    evaluate,
-    is_controller,
-    to_plain,
-)
+from ..ansible_core import evaluate, is_controller, to_plain
 from ..door.task import Task
 from ..inputs.selection import check_role
 from ..logs.searches import explain_missing_search
-from ..monitoring.settings import (
-    choose_forecast_host,
-    read_forecast,
-)
+from ..monitoring.settings import choose_forecast_host, read_forecast
 from ..terminal.reports import list_inventories, show
 from ..values import read_set
 from .settings import read_drill_settings

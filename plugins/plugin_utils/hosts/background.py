@@ -16,7 +16,8 @@ from pathlib import Path
 from typing import TypeVar
 
 from ansible import constants
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import without_verbosity
+
+from ..ansible_core import without_verbosity
 
 Prepared = TypeVar("Prepared")
 

@@ -11,7 +11,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base import activity
+from ...module_utils.base import activity
 
 _POLL_SECONDS = 0.5
 

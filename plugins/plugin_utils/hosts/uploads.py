@@ -12,10 +12,9 @@ from contextlib import contextmanager
 from typing import Any
 
 from ansible.errors import AnsibleError
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.new_host.blank_host import (
-    UPLOAD_DIRECTORY,
-)
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.hosts import transfers
+
+from ...module_utils.vault.node.new_host.blank_host import UPLOAD_DIRECTORY
+from . import transfers
 
 
 @contextmanager

@@ -11,10 +11,11 @@ from contextlib import contextmanager
 from typing import Any
 
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultConfigError
-from ansible_collections.custodes.security_dr.plugins.module_utils.module import AUTH_SPEC, CONNECTION_SPEC
-from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import normalize_address
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths import controller_connection
+
+from ...module_utils.base.errors import VaultConfigError
+from ...module_utils.module import AUTH_SPEC, CONNECTION_SPEC
+from ...module_utils.net.addresses import normalize_address
+from .paths import controller_connection
 
 
 def complete(options: Mapping[str, Any], variable: str) -> dict[str, Any]:

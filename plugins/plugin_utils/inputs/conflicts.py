@@ -10,14 +10,15 @@ from contextlib import suppress
 from typing import Any
 
 from ansible.errors import AnsibleError
-from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import parse_duration
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.settings import synonyms
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.identity import Identity, identify
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.options import parse_stores
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import find_key_shares
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import read_variable
+
+from ...filter.controller_path import controller_path
+from ...module_utils.base.durations import parse_duration
+from ...module_utils.base.errors import CustodesError
+from ...module_utils.settings import synonyms
+from ...module_utils.vault.stores.identity import Identity, identify
+from ...module_utils.vault.stores.options import parse_stores
+from ...module_utils.vault_api.login.key_shares import find_key_shares
+from ..ansible_core import read_variable
 
 Variables = Mapping[str, Any]
 _OTHER_STORES = "vault_recovery_other_stores"

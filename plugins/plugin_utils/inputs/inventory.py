@@ -12,23 +12,17 @@ from pathlib import Path
 from typing import Any
 
 from ansible.template import Templar
-from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import explain, read_regular
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.text_files import (
-    decode_certificates,
-    select_certificates,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import MAX_BYTES
-from ansible_collections.custodes.security_dr.plugins.module_utils.estate.inventory import Inventory
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.environment import read_option
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import (
-    match_hosts,
-    read_variable,
-    to_plain,
-)
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths import operator_path
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.variables import list_role_variables
+
+from ...filter.controller_path import controller_path
+from ...module_utils.base.disk.files import explain, read_regular
+from ...module_utils.base.errors import ConfigError
+from ...module_utils.base.text_files import decode_certificates, select_certificates
+from ...module_utils.base.untrusted import MAX_BYTES
+from ...module_utils.estate.inventory import Inventory
+from ...module_utils.vault_api.environment import read_option
+from ..ansible_core import match_hosts, read_variable, to_plain
+from .paths import operator_path
+from .variables import list_role_variables
 
 _DERIVED = "_derived.settings."
 """The default of a derived variable reads the result of the task, as in ``__watchdog_derived.settings.NAME``."""

@@ -11,35 +11,22 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks.inventory_files import find_problems
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks.selection import (
-    Needs,
-    Selection,
-    find_refusal,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Risk
-from ansible_collections.custodes.security_dr.plugins.module_utils.settings.cut_values import check_cut_values
-from ansible_collections.custodes.security_dr.plugins.module_utils.settings.near_misses import find_near_misses
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.location import find_kit
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.masking import describe_masking
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.selection import (
-    LONG,
-    SHORT,
-    parse_pods,
-)
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import (
-    Result,
-    masks_secrets,
-    match_hosts,
-)
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.conflicts import iter_conflicts, iter_unused
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.variables import load_registry
-
+from ...module_utils.base.errors import ConfigError
+from ...module_utils.base.playbooks.inventory_files import find_problems
+from ...module_utils.base.playbooks.selection import Needs, Selection, find_refusal
 from ...module_utils.door.marks import on_controller
+from ...module_utils.report.model import Note
+from ...module_utils.report.risks import Risk
+from ...module_utils.settings.cut_values import check_cut_values
+from ...module_utils.settings.near_misses import find_near_misses
+from ...module_utils.vault.kit.location import find_kit
+from ...module_utils.vault.kit.masking import describe_masking
+from ...module_utils.vault_api.pods.selection import LONG, SHORT, parse_pods
+from .. import run_state
+from ..ansible_core import Result, masks_secrets, match_hosts
 from ..door.task import Task
+from .conflicts import iter_conflicts, iter_unused
+from .variables import load_registry
 
 
 @on_controller

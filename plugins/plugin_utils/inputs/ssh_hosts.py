@@ -20,20 +20,16 @@ from ansible import constants, context
 from ansible.errors import AnsibleError
 from ansible.parsing.dataloader import DataLoader
 from ansible.template import Templar
-from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import normalize_address
-from ansible_collections.custodes.security_dr.plugins.module_utils.net.ssh import (
-    Address,
-    ForwardingError,
-    Ssh,
-    SshError,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import SSH_VARIABLES
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.route import NO_DETOUR, Route
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import GROUPS
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.ssh_detour import Gateway, SshDetour
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import evaluate
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.agent_results import Registered
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set, to_plain
+
+from ...module_utils.net.addresses import normalize_address
+from ...module_utils.net.ssh import Address, ForwardingError, Ssh, SshError
+from ...module_utils.vault.kit.content import SSH_VARIABLES
+from ...module_utils.vault_api.route import NO_DETOUR, Route
+from ...module_utils.vault_api.sites.record import GROUPS
+from ...module_utils.vault_api.ssh_detour import Gateway, SshDetour
+from ..ansible_core import evaluate
+from ..protection.agent_results import Registered
+from ..values import read_set, to_plain
 
 _OPTIONS = (*SSH_VARIABLES, "host", "control_path", "control_path_dir")
 _VARIABLES = {

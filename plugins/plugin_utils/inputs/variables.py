@@ -11,10 +11,11 @@ from typing import Any
 
 from ansible.module_utils.common.yaml import yaml_load
 from ansible.template import Templar
-from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis, Group
-from ansible_collections.custodes.security_dr.plugins.module_utils.settings.registry import Playbook, Registry
-from ansible_collections.custodes.security_dr.plugins.module_utils.settings.synonyms import list_orders
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import to_plain
+
+from ...module_utils.settings.declaration import Basis, Group
+from ...module_utils.settings.registry import Playbook, Registry
+from ...module_utils.settings.synonyms import list_orders
+from ..ansible_core import to_plain
 
 START = "__custodes_start"
 """The result of a playbook's first task."""

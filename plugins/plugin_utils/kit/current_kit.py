@@ -14,33 +14,24 @@ from typing import Any
 
 from ansible.errors import AnsibleError
 from ansible.template import Templar
-from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks import runner
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import audit_sources
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.commands import format_playbooks
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix, Note
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit import copies
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.directory import open_kit, write_kit
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.location import find_kit
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.secrets import SECRETS, recall_password
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.store_access import VARIABLE
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.takeover import (
-    Gap,
-    choose_keys,
-    list_gaps,
-)
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.files import (
-    ROOT,
-    VaultCipher,
-    build_request,
-    read_kit,
-    read_public_variables,
-)
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.locked_kit import choose_directory, read_edition
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.logs.audit_shipping import read_shipping
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.prompts import ask
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set
+
+from ...filter.controller_path import controller_path
+from ...module_utils.base.errors import ConfigError, FileError
+from ...module_utils.base.playbooks import runner
+from ...module_utils.logs.backends import audit_sources
+from ...module_utils.report.commands import format_playbooks
+from ...module_utils.report.model import Fix, Note
+from ...module_utils.vault.kit import copies
+from ...module_utils.vault.kit.directory import open_kit, write_kit
+from ...module_utils.vault.kit.location import find_kit
+from ...module_utils.vault.kit.secrets import SECRETS, recall_password
+from ...module_utils.vault.kit.store_access import VARIABLE
+from ...module_utils.vault.protection.takeover import Gap, choose_keys, list_gaps
+from ..logs.audit_shipping import read_shipping
+from ..terminal.prompts import ask
+from ..values import read_set
+from .files import ROOT, VaultCipher, build_request, read_kit, read_public_variables
+from .locked_kit import choose_directory, read_edition
 
 _PASSWORD_QUESTION = "Password of the recovery kit, to update it. Leave it empty to skip"  # noqa: S105 - a question
 

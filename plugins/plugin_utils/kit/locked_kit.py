@@ -11,20 +11,17 @@ from pathlib import Path
 from typing import Any
 
 from ansible.errors import AnsibleError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.kit_record import KitRecord
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.copies import Edition, describe_edition
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.former_stores import HISTORY, read_records
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.location import find_kit
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.staleness import Staleness, check_staleness
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.for_kit.saved_agent import AGENT
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import read_stores
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.files import (
-    read_kit_hosts,
-    read_kit_without_secrets,
-    read_public_variables,
-)
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, read_set
+
+from ...module_utils.base.errors import FileError
+from ...module_utils.vault.catalog.kit_record import KitRecord
+from ...module_utils.vault.kit.copies import Edition, describe_edition
+from ...module_utils.vault.kit.former_stores import HISTORY, read_records
+from ...module_utils.vault.kit.location import find_kit
+from ...module_utils.vault.kit.staleness import Staleness, check_staleness
+from ...module_utils.vault.protection.for_kit.saved_agent import AGENT
+from ...module_utils.vault.stores.spec import read_stores
+from ..values import hide, read_set
+from .files import read_kit_hosts, read_kit_without_secrets, read_public_variables
 
 
 def choose_directory(task_vars: Mapping[str, Any], given: str = "") -> str:

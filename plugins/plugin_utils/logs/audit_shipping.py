@@ -11,17 +11,14 @@ from functools import partial
 from typing import Any
 
 from ansible.errors import AnsibleError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.access import Access
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.audit_sources import (
-    Node,
-    Shipping,
-    describe_shipping,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import GROUPS
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import read_variable, to_plain
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths import operator_path
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.agent_results import Registered
+
+from ...module_utils.base.errors import LogsError
+from ...module_utils.logs.backends.access import Access
+from ...module_utils.logs.backends.audit_sources import Node, Shipping, describe_shipping
+from ...module_utils.vault_api.sites.record import GROUPS
+from ..ansible_core import read_variable, to_plain
+from ..inputs.paths import operator_path
+from ..protection.agent_results import Registered
 
 _OBSERVATION = "__vault_lost_window_node"
 """The variable in which review_lost_window has a node's result of `vault.node.log_sources.list_sources`."""

@@ -14,22 +14,14 @@ from typing import Any, Literal
 
 from ansible.utils.display import Display
 
-from ...module_utils.base.errors import (
-    CustodesError,
-    KubectlError,
-    LogsError,
-)
+from ...module_utils.base.errors import CustodesError, KubectlError, LogsError
 from ...module_utils.base.text import escape_line
 from ...module_utils.base.untrusted import load_json
 from ...module_utils.door.marks import Seconds, on_controller
 from ...module_utils.logs.backends.options import BACKEND_SPEC
 from ...module_utils.logs.backends.search import Backend
 from ...module_utils.logs.pipeline import validate_secrets
-from ...module_utils.logs.pods import (
-    chart,
-    daemon_set,
-    marker_pods,
-)
+from ...module_utils.logs.pods import chart, daemon_set, marker_pods
 from ...module_utils.net.kubectl import Kubectl
 from ...module_utils.net.kubectl_objects import apply_objects
 from ...module_utils.report.model import Fix, Note, OpenPoint
@@ -39,10 +31,7 @@ from .. import run_state
 from ..ansible_core import evaluate
 from ..door.in_process import validate_options
 from ..door.task import Task
-from ..protection.manifest_file import (
-    parse_manifest,
-    write_file,
-)
+from ..protection.manifest_file import parse_manifest, write_file
 from ..terminal.reports import conclude_without_report
 from ..values import hide, read_consent
 from .backends import open_access

@@ -18,13 +18,8 @@ from ansible.utils.display import Display
 from ...filter.controller_path import controller_path
 from ...module_utils.base.disk.files import check_unused
 from ...module_utils.base.durations import parse_start
-from ...module_utils.base.errors import (
-    ConfigError,
-    LogsError,
-)
-from ...module_utils.base.text import (
-    escape_line,
-)
+from ...module_utils.base.errors import ConfigError, LogsError
+from ...module_utils.base.text import escape_line
 from ...module_utils.door.marks import on_controller
 from ...module_utils.logs.account import collection
 from ...module_utils.logs.account.period import SECOND
@@ -36,17 +31,10 @@ from ...module_utils.report.risks import confirm
 from ...module_utils.report.terminal import render_brief
 from ...module_utils.settings.parsers import to_bool, to_text
 from .. import run_state
-from ..ansible_core import (
-    is_controller,
-    to_plain,
-)
+from ..ansible_core import is_controller, to_plain
 from ..door.task import Task
 from ..inputs.variables import START, Reader
-from ..terminal.reports import (
-    conclude,
-    list_inventories,
-    show,
-)
+from ..terminal.reports import conclude, list_inventories, show
 from .backends import open_access
 from .proof_hosts import TaskHosts
 

@@ -13,15 +13,16 @@ from pathlib import Path
 from typing import Any
 
 from ansible.errors import AnsibleError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import Redactor
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.options import BACKEND_SPEC
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.proof import host as proof_host
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import to_plain
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.door.in_process import validate_options
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.hosts import transfers
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.hosts.uploads import uploaded
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.logs.searches import search_marker_here
+
+from ...module_utils.base.errors import LogsError
+from ...module_utils.base.hiding.redaction import Redactor
+from ...module_utils.logs.backends.options import BACKEND_SPEC
+from ...module_utils.logs.proof import host as proof_host
+from ..ansible_core import to_plain
+from ..door.in_process import validate_options
+from ..hosts import transfers
+from ..hosts.uploads import uploaded
+from .searches import search_marker_here
 
 Json = dict[str, Any]
 

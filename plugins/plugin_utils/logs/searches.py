@@ -10,12 +10,13 @@ from functools import partial
 from typing import Any
 
 from ansible.errors import AnsibleError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, LogsError
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import marker_search
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.access import Access
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import read_variable
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.door.in_process import mask_result, validate_options
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths import operator_path
+
+from ...module_utils.base.errors import CustodesError, LogsError
+from ...module_utils.logs.backends import marker_search
+from ...module_utils.logs.backends.access import Access
+from ..ansible_core import read_variable
+from ..door.in_process import mask_result, validate_options
+from ..inputs.paths import operator_path
 
 Json = Mapping[str, Any]
 

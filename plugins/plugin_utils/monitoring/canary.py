@@ -18,19 +18,11 @@ from ...module_utils.door.marks import on_controller
 from ...module_utils.monitoring.canary import login
 from ...module_utils.report.model import Fix, Note, OpenPoint
 from ...module_utils.services.desired_state import CONFIG_DIRECTORY
-from ...module_utils.vault_api.client import (
-    HVAC_IMPORT_ERROR,
-    VaultClient,
-)
+from ...module_utils.vault_api.client import HVAC_IMPORT_ERROR, VaultClient
 from ...module_utils.vault_api.connection import Connection
 from ...module_utils.vault_api.login import auth
 from .. import run_state
-from ..ansible_core import (
-    Result,
-    evaluate,
-    name_host,
-    to_plain,
-)
+from ..ansible_core import Result, evaluate, name_host, to_plain
 from ..door.task import Task
 from ..inputs import admin_login
 from ..inputs.inventory import open_inventory

@@ -22,11 +22,7 @@ from ...module_utils.base.text import wrap_line
 from ...module_utils.door.marks import Flat, on_controller
 from ...module_utils.monitoring.assessment.stack import Access
 from ...module_utils.monitoring.pods.choice import OWN_LABEL, Wishes
-from ...module_utils.monitoring.pods.deployment import (
-    Deployment,
-    Outcome,
-    Request,
-)
+from ...module_utils.monitoring.pods.deployment import Deployment, Outcome, Request
 from ...module_utils.monitoring.pods.objects import Objects
 from ...module_utils.monitoring.pods.servers import Servers
 from ...module_utils.monitoring.prometheus.coverage import TEXT_FILES
@@ -39,10 +35,7 @@ from .. import run_state
 from ..ansible_core import Result
 from ..door.task import Task
 from ..inputs.inventory import read_certificates
-from ..protection.manifest_file import (
-    format_manifest,
-    write_file,
-)
+from ..protection.manifest_file import format_manifest, write_file
 from ..terminal.prompts import ask
 from ..values import read_consent
 from .settings import select_cluster, split_list

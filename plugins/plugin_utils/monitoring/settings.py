@@ -16,24 +16,12 @@ from ...filter.controller_path import controller_path
 from ...module_utils.base.errors import AlertingError, ConfigError
 from ...module_utils.base.host.programs import find_installed
 from ...module_utils.monitoring.alertmanager.routing import parse_config
-from ...module_utils.monitoring.assessment.settings import (
-    AssessmentSettings,
-    PlaceSettings,
-)
-from ...module_utils.monitoring.pods.servers import (
-    open_kubectl,
-    parse_selection,
-)
+from ...module_utils.monitoring.assessment.settings import AssessmentSettings, PlaceSettings
+from ...module_utils.monitoring.pods.servers import open_kubectl, parse_selection
 from ...module_utils.vault_api.pods.statefulset import pin_context
-from ..ansible_core import (
-    is_controller,
-    to_plain,
-)
+from ..ansible_core import is_controller, to_plain
 from ..door.task import Task
-from ..inputs.inventory import (
-    open_inventory,
-    read_certificates,
-)
+from ..inputs.inventory import open_inventory, read_certificates
 from ..inputs.paths import controller_kubeconfig
 from ..inputs.variables import Reader
 

@@ -9,35 +9,29 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation import (
-    finishing,
-    hosts,
-    planning,
-    servers,
-    signing,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.answers import TIMEOUT
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.ca_files import CaFiles, Keeper
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.issued import Issued
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.result import Evidence, build_result
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.run import Run
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.signing import Stage
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.state import Host, Rotation
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.users import User, list_users
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.vault_cas import VaultCas
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.verifiers import Finding
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users.found import Listener
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users.handshake import Connect
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Report
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.terminal import render_brief
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.directory import record_ca_files
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import to_plain
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.ssh_hosts import route_to_listener
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.pki.rotation_hosts import Result, load_host
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.pki.rotation_input import describe_controller
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.run_state import show_lines
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal import reports
+from ...module_utils.pki.rotation import finishing, hosts, planning, servers, signing
+from ...module_utils.pki.rotation.answers import TIMEOUT
+from ...module_utils.pki.rotation.ca_files import CaFiles, Keeper
+from ...module_utils.pki.rotation.issued import Issued
+from ...module_utils.pki.rotation.result import Evidence, build_result
+from ...module_utils.pki.rotation.run import Run
+from ...module_utils.pki.rotation.signing import Stage
+from ...module_utils.pki.rotation.state import Host, Rotation
+from ...module_utils.pki.rotation.users import User, list_users
+from ...module_utils.pki.rotation.vault_cas import VaultCas
+from ...module_utils.pki.rotation.verifiers import Finding
+from ...module_utils.pki.users.found import Listener
+from ...module_utils.pki.users.handshake import Connect
+from ...module_utils.report.model import Report
+from ...module_utils.report.risks import Consent
+from ...module_utils.report.terminal import render_brief
+from ...module_utils.vault.kit.directory import record_ca_files
+from ..ansible_core import to_plain
+from ..inputs.ssh_hosts import route_to_listener
+from ..run_state import show_lines
+from ..terminal import reports
+from .rotation_hosts import Result, load_host
+from .rotation_input import describe_controller
 
 NO_HOSTS = "!all"
 FIRST_SEARCH, LAST_SEARCH = "__ca_rotation_search", "__ca_rotation_last_search"

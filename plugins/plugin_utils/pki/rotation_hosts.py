@@ -9,20 +9,16 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.waiting import attempts
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation import hosts
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.ca_files import CaFiles
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.servers import POLL_SECONDS
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.state import (
-    Host,
-    HostSettings,
-    Rotation,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users.found import Found
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import to_plain
+from ...module_utils.base.errors import CaError
+from ...module_utils.base.waiting import attempts
+from ...module_utils.pki.rotation import hosts
+from ...module_utils.pki.rotation.ca_files import CaFiles
+from ...module_utils.pki.rotation.servers import POLL_SECONDS
+from ...module_utils.pki.rotation.state import Host, HostSettings, Rotation
+from ...module_utils.pki.users.found import Found
+from ...module_utils.report.model import Note
+from .. import run_state
+from ..ansible_core import to_plain
 
 Result = dict[str, Any]
 

@@ -14,41 +14,31 @@ from typing import Any
 
 from ansible.errors import AnsibleError
 from ansible.template import Templar
-from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import WHOLE_SECONDS
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError
-from ansible_collections.custodes.security_dr.plugins.module_utils.net.tls import (
-    collect_certificates,
-    find_system_trust_store,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.endpoints import ENDPOINT_SPEC
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.family import split_pems
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.roots import read_text, write_text
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.state import (
-    CONTROLLER,
-    Host,
-    HostSettings,
-    Rotation,
-    Settings,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.vault_cas import VaultCas
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users import files
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users.found import Found
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.directory import open_kit
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.location import MARKER
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import auth
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.refusals import explaining_denials
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.mounts.consistency import (
-    avoid_standby_reads,
-)
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import evaluate, match_hosts
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.door.in_process import validate_options
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.admin_login import complete
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths import operator_path
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.locked_kit import choose_directory
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set, read_task_variables
+
+from ...filter.controller_path import controller_path
+from ...module_utils.base.durations import WHOLE_SECONDS
+from ...module_utils.base.errors import CaError
+from ...module_utils.net.tls import collect_certificates, find_system_trust_store
+from ...module_utils.pki.endpoints import ENDPOINT_SPEC
+from ...module_utils.pki.rotation.family import split_pems
+from ...module_utils.pki.rotation.roots import read_text, write_text
+from ...module_utils.pki.rotation.state import CONTROLLER, Host, HostSettings, Rotation, Settings
+from ...module_utils.pki.rotation.vault_cas import VaultCas
+from ...module_utils.pki.users import files
+from ...module_utils.pki.users.found import Found
+from ...module_utils.vault.kit.directory import open_kit
+from ...module_utils.vault.kit.location import MARKER
+from ...module_utils.vault_api.client import VaultClient
+from ...module_utils.vault_api.connection import Connection
+from ...module_utils.vault_api.login import auth
+from ...module_utils.vault_api.login.refusals import explaining_denials
+from ...module_utils.vault_api.mounts.consistency import avoid_standby_reads
+from ..ansible_core import evaluate, match_hosts
+from ..door.in_process import validate_options
+from ..inputs.admin_login import complete
+from ..inputs.paths import operator_path
+from ..kit.locked_kit import choose_directory
+from ..values import read_set, read_task_variables
 
 _TRUST_ROLE = "custodes.security_dr.trust_store"
 _PATTERNS = {"type": "list", "elements": "str"}

@@ -13,10 +13,10 @@ from dataclasses import replace
 from enum import Enum
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.facts import MISSING, RUNNING
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.hosts import Host, describe_host
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import GROUPS
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set
+from ...module_utils.vault.assessment.facts import MISSING, RUNNING
+from ...module_utils.vault.assessment.hosts import Host, describe_host
+from ...module_utils.vault_api.sites.record import GROUPS
+from ..values import read_set
 
 
 class Registered(Enum):

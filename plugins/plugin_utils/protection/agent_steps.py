@@ -26,32 +26,16 @@ from ...module_utils.door.marks import on_controller
 from ...module_utils.report.model import Note
 from ...module_utils.settings.declaration import Basis
 from ...module_utils.vault.deployment.first_runs import make_escrow
-from ...module_utils.vault.node.agent.jobs import (
-    SECRET_ID,
-    FirstRuns,
-    Job,
-)
+from ...module_utils.vault.node.agent.jobs import SECRET_ID, FirstRuns, Job
 from ...module_utils.vault.protection.host import Facts
 from ...module_utils.vault.protection.hosts import agent, restore_test
-from ...module_utils.vault.protection.hosts.installed import (
-    InstalledAgent,
-)
-from ...module_utils.vault.protection.hosts.jobs import (
-    AgentRenderer,
-    build_test_job,
-    describe_test_units,
-)
+from ...module_utils.vault.protection.hosts.installed import InstalledAgent
+from ...module_utils.vault.protection.hosts.jobs import AgentRenderer, build_test_job, describe_test_units
 from ...module_utils.vault.protection.hosts.login import AgentLogin
 from ...module_utils.vault.protection.merge import drop_role_defaults
 from ...module_utils.vault.protection.nodes import Host
-from ...module_utils.vault.protection.proving.key_shares import (
-    make_with_right_shares,
-)
-from ...module_utils.vault.protection.settings import (
-    HostSettings,
-    PackageSettings,
-    RestoreTestSettings,
-)
+from ...module_utils.vault.protection.proving.key_shares import make_with_right_shares
+from ...module_utils.vault.protection.settings import HostSettings, PackageSettings, RestoreTestSettings
 from ...module_utils.vault.protection.work import HostPlan, Packages
 from ...module_utils.vault_api.client import HVAC_IMPORT_ERROR
 from ...module_utils.vault_api.pods.server import read_pod_server
@@ -67,13 +51,7 @@ from ..inputs.texts import unit_documentation
 from ..sandbox.channel import feed
 from ..terminal.progress import showing_progress
 from ..terminal.prompts import ask
-from ..values import (
-    hide,
-    list_login_secrets,
-    read_set,
-    read_task_variables,
-    to_plain,
-)
+from ..values import hide, list_login_secrets, read_set, read_task_variables, to_plain
 from . import wheels
 from .agent_results import Registered
 from .pod_program import install_program

@@ -18,10 +18,7 @@ from ...module_utils.door.marks import on_controller
 from ...module_utils.module import AUTH_SPEC, CONNECTION_SPEC
 from ...module_utils.net.addresses import normalize_address
 from ...module_utils.vault.assessment import report
-from ...module_utils.vault.assessment.job import (
-    ASSESSMENT_SPEC,
-    assess_options,
-)
+from ...module_utils.vault.assessment.job import ASSESSMENT_SPEC, assess_options
 from ...module_utils.vault.assessment.settings import AssessmentSettings
 from ...module_utils.vault_api.client import HVAC_IMPORT_ERROR
 from ..ansible_core import Result
@@ -32,15 +29,8 @@ from ..inputs.ssh_hosts import allow_ssh
 from ..inputs.variables import Reader
 from ..terminal.reports import conclude, list_inventories
 from ..values import hide, list_login_secrets
-from .agent_results import (
-    collect_free_bytes,
-    collect_hosts,
-)
-from .assessment_input import (
-    Finder,
-    describe_sites,
-    list_unread,
-)
+from .agent_results import collect_free_bytes, collect_hosts
+from .assessment_input import Finder, describe_sites, list_unread
 
 _INSPECTION = "__assess_agent"
 

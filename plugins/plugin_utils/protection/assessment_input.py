@@ -12,35 +12,28 @@ from pathlib import Path
 from typing import Any
 
 from ansible.template import Templar
-from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
-    ConfigError,
-    FileError,
-    KubectlError,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.facts import Unread
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.escrows import locate_escrow
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import discovery
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.discovery import Backup
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.nodes import Host
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.identity import identify
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.environment import read_options
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.selection import SHORT, VARIABLES
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import GROUPS
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.conflicts import explain_unread
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths import controller_connection
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.pods import pod_route
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.stores import stores
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.variables import Reader
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.files import (
-    VaultCipher,
-    read_kit,
-    read_kit_without_secrets,
-)
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.prompts import ask
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set, to_plain
+
+from ...filter.controller_path import controller_path
+from ...module_utils.base.errors import ConfigError, FileError, KubectlError
+from ...module_utils.report.model import Note
+from ...module_utils.vault.assessment.facts import Unread
+from ...module_utils.vault.catalog.escrows import locate_escrow
+from ...module_utils.vault.protection import discovery
+from ...module_utils.vault.protection.discovery import Backup
+from ...module_utils.vault.protection.nodes import Host
+from ...module_utils.vault.stores.identity import identify
+from ...module_utils.vault_api.environment import read_options
+from ...module_utils.vault_api.pods.selection import SHORT, VARIABLES
+from ...module_utils.vault_api.sites.record import GROUPS
+from .. import run_state
+from ..inputs.conflicts import explain_unread
+from ..inputs.paths import controller_connection
+from ..inputs.pods import pod_route
+from ..inputs.stores import stores
+from ..inputs.variables import Reader
+from ..kit.files import VaultCipher, read_kit, read_kit_without_secrets
+from ..terminal.prompts import ask
+from ..values import read_set, to_plain
 
 _RECOVERY_STORES = ("vault_recovery_store", "vault_recovery_other_stores")
 

@@ -24,10 +24,7 @@ from ...module_utils.vault.catalog.request import Request
 from ...module_utils.vault.protection.merge import drop_role_defaults
 from ...module_utils.vault.protection.pods import job
 from ...module_utils.vault.protection.pods.manifest import read_deployed
-from ...module_utils.vault.protection.pods.plan import (
-    CronJob,
-    specify_for_role,
-)
+from ...module_utils.vault.protection.pods.plan import CronJob, specify_for_role
 from ...module_utils.vault.protection.pods.target import open_kubectl
 from ...module_utils.vault.protection.settings import PodSettings
 from ...module_utils.vault.stores import open_store
@@ -36,12 +33,7 @@ from .. import run_state
 from ..ansible_core import Result
 from ..door.task import Task
 from ..values import hide, read_task_variables, to_plain
-from .manifest_file import (
-    build_objects,
-    format_manifest,
-    read_manifest,
-    write_file,
-)
+from .manifest_file import build_objects, format_manifest, read_manifest, write_file
 
 
 @on_controller

@@ -14,16 +14,14 @@ from pathlib import Path
 from typing import Any
 
 import yaml
-from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk import owned_files
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, ProtectionError
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.pods.manifest import (
-    PYTHON,
-    Manifest,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.settings import PodSettings
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.wheels import download_pure
+
+from ...filter.controller_path import controller_path
+from ...module_utils.agent import zipapp
+from ...module_utils.base.disk import owned_files
+from ...module_utils.base.errors import FileError, ProtectionError
+from ...module_utils.vault.protection.pods.manifest import PYTHON, Manifest
+from ...module_utils.vault.protection.settings import PodSettings
+from .wheels import download_pure
 
 _UNUSED = re.compile(r"^tqdm|^boto(3|core)/data/(?!s3/|sts/)[^/]+/|\.dist-info/RECORD$|/$")
 

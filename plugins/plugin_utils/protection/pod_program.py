@@ -7,14 +7,11 @@ from __future__ import annotations
 
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ProtectionError
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.pod_loan import (
-    PROGRAM,
-    open_program_directory,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.server import PodServer
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.hosts.uploads import uploaded
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox.channel import Execute, feed
+from ...module_utils.base.errors import ProtectionError
+from ...module_utils.vault.sandbox.pod_loan import PROGRAM, open_program_directory
+from ...module_utils.vault_api.pods.server import PodServer
+from ..hosts.uploads import uploaded
+from ..sandbox.channel import Execute, feed
 
 # The upload belongs to the SSH user, so only the checksum of root's copy counts.
 _INSTALL = """

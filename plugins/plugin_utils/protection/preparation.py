@@ -26,12 +26,7 @@ from ..door.task import Task
 from ..inputs.ssh_hosts import allow_ssh
 from ..kit.current_kit import CurrentKit
 from ..kit.locked_kit import check_kit
-from ..values import (
-    hide,
-    list_login_secrets,
-    read_set,
-    to_plain,
-)
+from ..values import hide, list_login_secrets, read_set, to_plain
 from .run_reader import Hosts, RunReader, add_packages
 
 

@@ -27,9 +27,7 @@ from ..kit.current_kit import CurrentKit
 from ..kit.locked_kit import read_agent_settings
 from ..sandbox.channel import Channel
 from ..terminal.prompts import ask
-from ..values import (
-    hide,
-)
+from ..values import hide
 
 
 @on_controller

@@ -19,10 +19,7 @@ from ...module_utils.vault.protection.pods import job
 from ...module_utils.vault.protection.pods.target import open_for_cronjob
 from ...module_utils.vault.protection.removal import plan_removal
 from ...module_utils.vault.protection.run import Run
-from ...module_utils.vault_api.client import (
-    HVAC_IMPORT_ERROR,
-    VaultClient,
-)
+from ...module_utils.vault_api.client import HVAC_IMPORT_ERROR, VaultClient
 from ...module_utils.vault_api.connection import Connection
 from ...module_utils.vault_api.login import auth
 from .. import run_state

@@ -34,16 +34,9 @@ from ...module_utils.vault.protection.settings import (
 )
 from ...module_utils.vault.protection.work import HostPlan
 from ...module_utils.vault.stores.options import parse_stores
-from ...module_utils.vault_api.environment import (
-    read_option,
-    read_options,
-)
+from ...module_utils.vault_api.environment import read_option, read_options
 from ...module_utils.vault_api.pods.route import find_route
-from ...module_utils.vault_api.pods.selection import (
-    LONG,
-    SHORT,
-    select_pods,
-)
+from ...module_utils.vault_api.pods.selection import LONG, SHORT, select_pods
 from ...module_utils.vault_api.sites.active import Sites
 from .. import run_state
 from ..ansible_core import as_template

@@ -15,13 +15,7 @@ from typing import Any
 from ...filter.controller_path import controller_path
 from ...module_utils.base.errors import CustodesError, FileError
 from ...module_utils.door.marks import on_controller
-from ...module_utils.report.model import (
-    Fix,
-    Note,
-    OpenPoint,
-    Remark,
-    Report,
-)
+from ...module_utils.report.model import Fix, Note, OpenPoint, Remark, Report
 from ...module_utils.report.terminal import Line, render_lines
 from ...module_utils.vault.assessment import report
 from ...module_utils.vault.assessment.facts import Regions
@@ -29,21 +23,13 @@ from ...module_utils.vault.assessment.job import assess
 from ...module_utils.vault.assessment.settings import ReportSettings
 from ...module_utils.vault.catalog.kit_record import explain_missing_note
 from ...module_utils.vault.kit.namespace import recall_namespace
-from ...module_utils.vault.protection.access import (
-    choose_assessment_login,
-)
+from ...module_utils.vault.protection.access import choose_assessment_login
 from ...module_utils.vault.protection.destinations import moves
 from ...module_utils.vault.protection.for_kit import saved_namespace
 from ...module_utils.vault.protection.pods import record as pod_record
 from ...module_utils.vault.protection.pods.plan import CronJob
 from ...module_utils.vault.protection.pods.target import open_kubectl
-from ...module_utils.vault.protection.summary import (
-    Backups,
-    Results,
-    Summary,
-    report_run,
-    summarize,
-)
+from ...module_utils.vault.protection.summary import Backups, Results, Summary, report_run, summarize
 from ...module_utils.vault.protection.work import ControllerPlan
 from ...module_utils.vault.stores.identity import identify
 from ...module_utils.vault_api.connection import Connection
@@ -53,25 +39,10 @@ from ..inputs.ssh_hosts import allow_ssh
 from ..inputs.variables import Reader
 from ..kit.current_kit import CurrentKit
 from ..kit.locked_kit import read_edition
-from ..terminal.reports import (
-    conclude,
-    conclude_without_report,
-    list_inventories,
-)
-from ..values import (
-    hide,
-    list_login_secrets,
-    to_plain,
-)
-from .agent_results import (
-    Registered,
-    collect_free_bytes,
-    collect_protected_hosts,
-)
-from .assessment_input import (
-    describe_sites,
-    list_unread,
-)
+from ..terminal.reports import conclude, conclude_without_report, list_inventories
+from ..values import hide, list_login_secrets, to_plain
+from .agent_results import Registered, collect_free_bytes, collect_protected_hosts
+from .assessment_input import describe_sites, list_unread
 from .manifest_file import parse_manifest
 
 

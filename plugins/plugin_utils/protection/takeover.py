@@ -16,18 +16,12 @@ from typing import Any
 from ansible.errors import AnsibleError
 from ansible.utils.display import Display
 
-from ...module_utils.base.errors import (
-    CustodesError,
-    ProtectionError,
-)
+from ...module_utils.base.errors import CustodesError, ProtectionError
 from ...module_utils.door.marks import on_controller
 from ...module_utils.report.model import OpenPoint
 from ...module_utils.vault.kit import namespace
 from ...module_utils.vault.kit.copies import Edition
-from ...module_utils.vault.kit.staleness import (
-    advise_after_takeover,
-    check_staleness,
-)
+from ...module_utils.vault.kit.staleness import advise_after_takeover, check_staleness
 from ...module_utils.vault.protection import takeover
 from ...module_utils.vault.protection.access import SPARE
 from ...module_utils.vault.protection.observation import LOGINS
@@ -45,10 +39,7 @@ from ..inputs.paths import controller_connection
 from ..inputs.ssh_hosts import allow_ssh
 from ..kit.current_kit import CurrentKit
 from ..kit.files import read_kit_hosts
-from ..kit.locked_kit import (
-    read_edition,
-    read_former_records,
-)
+from ..kit.locked_kit import read_edition, read_former_records
 from ..recovery.typed_answers import read_answers
 from ..terminal.prompts import ask
 from ..values import hide, read_set, to_plain

@@ -18,20 +18,14 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import cast
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import explain, new_file
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.paths import make_directory
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.command_output import hide_in_output
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent.environment import (
-    Python,
-    normalize_name,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.settings import (
-    DEFAULT_LOCK,
-    PackageSettings,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.work import HostPlan, Packages
+from ...module_utils.base.disk.files import explain, new_file
+from ...module_utils.base.disk.paths import make_directory
+from ...module_utils.base.errors import FileError
+from ...module_utils.base.hiding.command_output import hide_in_output
+from ...module_utils.report.model import Note
+from ...module_utils.vault.node.agent.environment import Python, normalize_name
+from ...module_utils.vault.protection.settings import DEFAULT_LOCK, PackageSettings
+from ...module_utils.vault.protection.work import HostPlan, Packages
 
 _LOCKS = Path(__file__).parents[3] / "roles" / "vault_snapshot" / "files"
 _PIP_OPTIONS = ("--quiet", "--disable-pip-version-check", "--no-input", "--retries=1", "--no-deps", "--require-hashes")

@@ -15,21 +15,13 @@ from ansible.errors import AnsibleError
 from ...module_utils.base.errors import CustodesError, RecoveryError
 from ...module_utils.pki.chain import get_alt_names
 from ...module_utils.pki.node_certificates import read_leaf
-from ...module_utils.vault.recovery.rebuild.questions import (
-    SECRETS,
-    read_typed_secrets,
-)
+from ...module_utils.vault.recovery.rebuild.questions import SECRETS, read_typed_secrets
 from ...module_utils.vault.recovery.rebuild.rewrite import HostPlan
-from ...module_utils.vault.recovery.rebuild.rewrite_secrets import (
-    fill_secrets,
-)
+from ...module_utils.vault.recovery.rebuild.rewrite_secrets import fill_secrets
 from ..ansible_core import Result
 from ..door.task import Task
 from ..hosts.uploads import uploaded
-from ..server.node_certificates import (
-    read_ca_files,
-    read_operator_certificate,
-)
+from ..server.node_certificates import read_ca_files, read_operator_certificate
 from ..values import read_set
 from .typed_answers import read_answers
 

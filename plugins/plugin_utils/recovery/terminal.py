@@ -8,13 +8,14 @@ from __future__ import annotations
 from functools import partial
 
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.context import Terminal
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.run import Question
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import collect_shares
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.progress import TaskProgress
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.prompts import ask
+
+from ...module_utils.report.risks import Consent
+from ...module_utils.vault.recovery.engine.context import Terminal
+from ...module_utils.vault.recovery.engine.run import Question
+from ...module_utils.vault_api.login.key_shares import collect_shares
+from .. import run_state
+from ..terminal.progress import TaskProgress
+from ..terminal.prompts import ask
 
 
 def open_terminal(progress: TaskProgress, consent: Consent) -> Terminal:

@@ -16,7 +16,7 @@ from collections.abc import Mapping
 from multiprocessing import current_process
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import load_json
+from ...module_utils.base.untrusted import load_json
 
 _FIELD = "encrypted_answers"
 

@@ -20,27 +20,22 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from ansible.errors import AnsibleError
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RestoredNodeError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import load_json
-from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import normalize_address
-from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.deployment.first_runs import limit_command
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent.environment import INTERPRETER
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.for_kit.saved_agent import (
-    SavedAgent,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.hosts.jobs import (
-    describe_test_units,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.proving import sandbox_jobs
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.proving.sandbox_host import (
-    SandboxHost,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.settings import RestoreTestSettings
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import GROUPS
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import without_verbosity
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set
+
+from ...module_utils.agent import zipapp
+from ...module_utils.base.errors import RestoredNodeError
+from ...module_utils.base.untrusted import load_json
+from ...module_utils.net.addresses import normalize_address
+from ...module_utils.settings.declaration import Basis
+from ...module_utils.vault.deployment.first_runs import limit_command
+from ...module_utils.vault.node.agent.environment import INTERPRETER
+from ...module_utils.vault.protection.for_kit.saved_agent import SavedAgent
+from ...module_utils.vault.protection.hosts.jobs import describe_test_units
+from ...module_utils.vault.protection.proving import sandbox_jobs
+from ...module_utils.vault.protection.proving.sandbox_host import SandboxHost
+from ...module_utils.vault.protection.settings import RestoreTestSettings
+from ...module_utils.vault_api.sites.record import GROUPS
+from ..ansible_core import without_verbosity
+from ..values import read_set
 
 Execute = Callable[..., Mapping[str, Any]]
 """An action's ``_low_level_execute_command``."""

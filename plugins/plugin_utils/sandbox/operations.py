@@ -32,39 +32,20 @@ from ...module_utils.report.outcome import REMARKS
 from ...module_utils.report.risks import RISKS, load_risk
 from ...module_utils.vault import sandbox_operations as operations
 from ...module_utils.vault.catalog.escrows import locate_escrow
-from ...module_utils.vault.catalog.request import (
-    LATEST,
-    PREVIOUS,
-    Request,
-)
-from ...module_utils.vault.catalog.sources import (
-    find_namesake,
-    read_request,
-    settle_namesake,
-)
-from ...module_utils.vault.objects.expected_shares import (
-    ExpectedShares,
-    find_expected_shares,
-)
+from ...module_utils.vault.catalog.request import LATEST, PREVIOUS, Request
+from ...module_utils.vault.catalog.sources import find_namesake, read_request, settle_namesake
+from ...module_utils.vault.objects.expected_shares import ExpectedShares, find_expected_shares
 from ...module_utils.vault.objects.secrets_compare import Selection
-from ...module_utils.vault.objects.single_secrets import (
-    Job,
-    compare_snapshots,
-)
+from ...module_utils.vault.objects.single_secrets import Job, compare_snapshots
 from ...module_utils.vault.proof import escrow
-from ...module_utils.vault.protection.proving.sandbox_jobs import (
-    identify_live,
-)
+from ...module_utils.vault.protection.proving.sandbox_jobs import identify_live
 from ...module_utils.vault.sandbox.node_options import NodeOptions
 from ...module_utils.vault.stores.base import MANIFEST_SUFFIX
 from ...module_utils.vault.stores.options import is_url
 from ...module_utils.vault_api.client import VaultClient
 from ...module_utils.vault_api.connection import Connection
 from ...module_utils.vault_api.login import auth
-from ...module_utils.vault_api.login.key_shares import (
-    drop_repeated,
-    find_key_shares,
-)
+from ...module_utils.vault_api.login.key_shares import drop_repeated, find_key_shares
 from .. import run_state
 from ..ansible_core import Result, is_controller
 from ..door.in_process import mask_result, validate_options
@@ -73,11 +54,7 @@ from ..hosts.uploads import uploaded
 from ..inputs.paths import operator_path
 from ..inputs.ssh_hosts import allow_ssh
 from ..terminal.share_questions import run_with_key_shares
-from ..values import (
-    list_login_secrets,
-    read_task_variables,
-    to_plain,
-)
+from ..values import list_login_secrets, read_task_variables, to_plain
 from .channel import Channel
 from .pod_lender import Lender, explain_obstacle
 

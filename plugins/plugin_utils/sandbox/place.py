@@ -24,13 +24,8 @@ from ...module_utils.report.model import Note
 from ...module_utils.settings.parsers import to_bool
 from ...module_utils.vault.node.agent.environment import Python
 from ...module_utils.vault.protection.proving.placement import ON_NODES
-from ...module_utils.vault.protection.proving.sandbox_jobs import (
-    SECRETS_DIRECTORY,
-)
-from ...module_utils.vault.protection.proving.sandbox_place import (
-    Candidate,
-    choose_place,
-)
+from ...module_utils.vault.protection.proving.sandbox_jobs import SECRETS_DIRECTORY
+from ...module_utils.vault.protection.proving.sandbox_place import Candidate, choose_place
 from ...module_utils.vault.sandbox.bubblewrap import find_obstacle
 from ...module_utils.vault.sandbox.node_options import NodeOptions
 from ...module_utils.vault_api.pods import selection as pod_selection

@@ -11,23 +11,16 @@ from contextlib import ExitStack
 from dataclasses import asdict, dataclass
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import KubectlError, VaultConfigError
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.pod_loan import (
-    Loan,
-    copy_programs,
-    open_program_directory,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.selection import VARIABLES
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.server import (
-    PodServer,
-    read_pod_server,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.statefulset import open_statefulset
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.pods import read_pods
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set
+from ...module_utils.base.errors import KubectlError, VaultConfigError
+from ...module_utils.report.model import Note
+from ...module_utils.vault.sandbox.node_options import NodeOptions
+from ...module_utils.vault.sandbox.pod_loan import Loan, copy_programs, open_program_directory
+from ...module_utils.vault_api.pods.selection import VARIABLES
+from ...module_utils.vault_api.pods.server import PodServer, read_pod_server
+from ...module_utils.vault_api.pods.statefulset import open_statefulset
+from .. import run_state
+from ..inputs.pods import read_pods
+from ..values import read_set
 
 
 @dataclass(frozen=True)

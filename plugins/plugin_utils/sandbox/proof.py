@@ -21,16 +21,12 @@ from ...module_utils.base.errors import ConfigError, CustodesError
 from ...module_utils.base.hiding.redaction import list_values, mask_values
 from ...module_utils.door.marks import EMPTY, on_controller
 from ...module_utils.vault.catalog.request import NEWEST
-from ...module_utils.vault.objects.expected_shares import (
-    find_expected_shares,
-)
+from ...module_utils.vault.objects.expected_shares import find_expected_shares
 from ...module_utils.vault.proof.bench import Request
 from ...module_utils.vault.proof.controller import check_controller
 from ...module_utils.vault.proof.report import build_report
 from ...module_utils.vault.proof.run import prove
-from ...module_utils.vault.recovery.engine.settings import (
-    Settings,
-)
+from ...module_utils.vault.recovery.engine.settings import Settings
 from ...module_utils.vault.sandbox.node_options import NodeOptions
 from ...module_utils.vault_api.login.key_shares import find_key_shares
 from ..ansible_core import Result
@@ -39,20 +35,10 @@ from ..hosts.uploads import uploaded
 from ..terminal.prompts import ask
 from ..terminal.reports import conclude
 from ..terminal.share_questions import ask_all_key_shares
-from ..values import (
-    hide,
-    list_login_secrets,
-    read_set,
-    to_plain,
-)
+from ..values import hide, list_login_secrets, read_set, to_plain
 from .channel import Channel
 from .pod_lender import Lender
-from .restore_input import (
-    VARIABLES,
-    ask_seal_secret,
-    read_node,
-    read_recovery,
-)
+from .restore_input import VARIABLES, ask_seal_secret, read_node, read_recovery
 
 _VARIABLES = (
     *VARIABLES,

@@ -17,11 +17,7 @@ from ansible.errors import AnsibleError
 from ansible.utils.display import Display
 
 from ...filter.controller_path import controller_path
-from ...module_utils.base.errors import (
-    ConfigError,
-    CustodesError,
-    RestoredNodeError,
-)
+from ...module_utils.base.errors import ConfigError, CustodesError, RestoredNodeError
 from ...module_utils.base.text import escape_result
 from ...module_utils.door.marks import on_controller
 from ...module_utils.settings.parsers import to_bool
@@ -32,16 +28,10 @@ from ...module_utils.vault.objects.expected_shares import ExpectedShares
 from ...module_utils.vault.objects.path_lists import split_paths
 from ...module_utils.vault.objects.rescue import check_destination, rescue
 from ...module_utils.vault.objects.rescue_program import provide_program
-from ...module_utils.vault.objects.rescue_state import (
-    Opener,
-    download_state,
-    expect_shares,
-)
+from ...module_utils.vault.objects.rescue_state import Opener, download_state, expect_shares
 from ...module_utils.vault.objects.single_secrets import RECORD
 from ...module_utils.vault.recovery.engine.context import Terminal
-from ...module_utils.vault.recovery.engine.procedure_options import (
-    RestoreOptions,
-)
+from ...module_utils.vault.recovery.engine.procedure_options import RestoreOptions
 from ...module_utils.vault.recovery.engine.settings import Settings
 from ...module_utils.vault.sandbox.bubblewrap import find_obstacle
 from ...module_utils.vault.sandbox.node import find_program
@@ -57,11 +47,7 @@ from ..inputs.paths import operator_path
 from ..inputs.stores import snapshot_source
 from ..terminal.prompts import ask
 from ..terminal.share_questions import ask_key_shares
-from ..values import (
-    hide,
-    list_login_secrets,
-    read_task_variables,
-)
+from ..values import hide, list_login_secrets, read_task_variables
 from . import restore_input
 
 Options = dict[str, Any]

@@ -9,18 +9,13 @@ from collections.abc import Mapping
 from dataclasses import fields, replace
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import parse_duration
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.secret_values import clean_secrets
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import (
-    AGE_KEY,
-    Settings,
-    needs_age_key,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.stores import stores as read_stores
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.prompts import ask
-
+from ...module_utils.base.durations import parse_duration
+from ...module_utils.base.hiding.secret_values import clean_secrets
+from ...module_utils.vault.recovery.engine.settings import AGE_KEY, Settings, needs_age_key
+from ...module_utils.vault.sandbox.node_options import NodeOptions
+from ..inputs.stores import stores as read_stores
 from ..recovery.options import read_settings
+from ..terminal.prompts import ask
 
 _RECOVERY = ("store", "other_stores", "age_identity", "snapshot_candidates", "seal", "auth", "namespace", "canaries")
 """The options of a recovery that decide which snapshot it restores, and how it verifies the result."""

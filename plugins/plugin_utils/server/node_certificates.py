@@ -11,18 +11,15 @@ from typing import Any
 
 from ansible.errors import AnsibleError
 from ansible.parsing.dataloader import DataLoader
-from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import read_regular
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import TlsError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import MAX_BYTES
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.node_certificates import (
-    NodeCertificate,
-    check_pair,
-    read_system_bundle,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.node_names import drop_temporary
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import read_certificates
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import to_plain
+
+from ...filter.controller_path import controller_path
+from ...module_utils.base.disk.files import read_regular
+from ...module_utils.base.errors import TlsError
+from ...module_utils.base.untrusted import MAX_BYTES
+from ...module_utils.pki.node_certificates import NodeCertificate, check_pair, read_system_bundle
+from ...module_utils.pki.node_names import drop_temporary
+from ...module_utils.vault.kit.content import read_certificates
+from ..values import to_plain
 
 
 def read_trusted(variables: Mapping[str, Any]) -> str:

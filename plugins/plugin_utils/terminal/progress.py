@@ -11,9 +11,10 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.module_utils.base import activity
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.progress import Progress
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal import screen
+
+from ...module_utils.base import activity
+from ...module_utils.report.progress import Progress
+from . import screen
 
 ASKING = threading.Lock()
 """Held while the operator types, so that no line interrupts the question."""

@@ -14,10 +14,11 @@ from typing import Any
 from ansible.errors import AnsiblePromptInterrupt, AnsiblePromptNoninteractive
 from ansible.module_utils.parsing.convert_bool import boolean
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ProtectionError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks import runner
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.text_files import decode_text
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.progress import ASKING
+
+from ...module_utils.base.errors import ProtectionError
+from ...module_utils.base.playbooks import runner
+from ...module_utils.base.text_files import decode_text
+from .progress import ASKING
 
 QUIET_SECONDS = 0.5
 """The longest pause within a paste. SSH delivers a paste in parts."""

@@ -11,18 +11,15 @@ from pathlib import Path
 from typing import Any
 
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import NEVER, Report
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.outcome import REMARKS, Outcome, judge
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.page import write_files
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.terminal import (
-    Line,
-    render_lines,
-    render_remarks,
-)
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.run_state import show_lines
+
+from ...filter.controller_path import controller_path
+from ...module_utils.base.text import escape_line
+from ...module_utils.report.model import NEVER, Report
+from ...module_utils.report.outcome import REMARKS, Outcome, judge
+from ...module_utils.report.page import write_files
+from ...module_utils.report.terminal import Line, render_lines, render_remarks
+from .. import run_state
+from ..run_state import show_lines
 
 
 def show(report: Report) -> None:

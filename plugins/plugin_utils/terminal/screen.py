@@ -17,8 +17,8 @@ from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from typing import Any, TextIO
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks import runner
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.progress import Progress
+from ...module_utils.base.playbooks import runner
+from ...module_utils.report.progress import Progress
 
 OWNER = "CUSTODES_SCREEN_PID"
 """The variable that names the process with a screen."""

@@ -10,15 +10,9 @@ from functools import partial
 from itertools import combinations
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.expected_shares import (
-    ExpectedShares,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import (
-    SHARES_REFUSED,
-    collect_shares,
-    drop_repeated,
-)
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.prompts import ask
+from ...module_utils.vault.objects.expected_shares import ExpectedShares
+from ...module_utils.vault_api.login.key_shares import SHARES_REFUSED, collect_shares, drop_repeated
+from .prompts import ask
 
 Result = Mapping[str, Any]
 

@@ -13,13 +13,9 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli, raft_log, snapshot
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import BusyError, SnapshotError
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import heartbeat
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import (
-    job,
-    own_site,
-    restore_note,
-    state,
-)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import job, restore_note, state
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import log_node as raft_log_node
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.sites import own_site
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log.status import Mailbox
 from unit.closed_port import CLOSED
 

@@ -14,7 +14,7 @@ from ansible.module_utils.testing import patch_module_args
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import watchdog
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import rollout
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.report import render_markdown
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history.report import render_markdown
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix, OpenPoint
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent, Risk, RiskError

@@ -9,9 +9,9 @@ import shlex
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill import affected
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault_commands import Fault
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.vault_servers import Server
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults import affected
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults.fault_commands import Fault
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults.vault_servers import Server
 
 NO_PROCESS = 2**30
 HEALTH = "curl https://vault.example.com:8200/v1/sys/health"

@@ -8,7 +8,7 @@ from __future__ import annotations
 from dataclasses import asdict, replace
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.renewal_schedules import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.parts.renewal_schedules import (
     Certificate,
     find_schedule,
 )

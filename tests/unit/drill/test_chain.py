@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history import chain
 from hypothesis import given
 from hypothesis import strategies as st
 

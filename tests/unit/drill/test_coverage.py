@@ -9,24 +9,28 @@ from types import SimpleNamespace
 from unittest.mock import patch
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill import backups, chain, part
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.coverage import PART_LABELS
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.data_loss import judge_loss
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import Drill, render_metrics
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.report import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill import backups, part
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history import chain
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history.coverage import PART_LABELS
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history.record import Drill, render_metrics
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history.report import (
     list_quarters,
     list_statuses,
     render_html,
     render_markdown,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.evidence import add_trial, read_tallies
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.proven import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.parts.data_loss import judge_loss
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.trials.evidence import (
+    add_trial,
+    read_tallies,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.trials.proven import (
     PROOF,
     RESTORE,
     RESTORE_TEST,
     make_trial,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.tallies import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.trials.tallies import (
     MAX_TALLIES,
     sum_by_quarter,
 )

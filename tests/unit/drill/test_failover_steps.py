@@ -9,9 +9,10 @@ from datetime import datetime, timezone
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain, report, steps
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill import steps
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history import chain, report
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history.record import Drill
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedure import Code, Step, decide
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import Drill
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note, OpenPoint
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.journal import Journal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import INITIAL

@@ -16,11 +16,14 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError, FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill import rollback_timer
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault import FaultInjector
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault_commands import Fault, systemd_fault
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults import rollback_timer
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults.fault import FaultInjector
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults.fault_commands import (
+    Fault,
+    systemd_fault,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history.signature import SshSigner
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.part import result_from_failure
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.signature import SshSigner
 
 LOKI = systemd_fault("logs", "loki.service")
 

@@ -27,7 +27,7 @@ def fault(capsys: pytest.CaptureFixture[str], tmp_path: Path, healthy: Path) -> 
         "check": ["test", "-e", str(healthy)],
     }
     runner = Runner(
-        capsys, "drill.fault_tasks.ensure_fault", commands=commands, directory=str(tmp_path / "state"), wait=5
+        capsys, "drill.faults.fault_tasks.ensure_fault", commands=commands, directory=str(tmp_path / "state"), wait=5
     )
     runner.options["name"] = "healthy"
     return runner

@@ -11,10 +11,10 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.user import user_name
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.conclusion import conclude
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.isolated_node import record_proof
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.kit_key import provide_key
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history.kit_key import provide_key
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history.signature import SshSigner
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.parts.isolated_node import record_proof
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.preflight import check
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.signature import SshSigner
 from unit.drill.samples import CONFIRMED, NOW, running, settings
 
 UNSET = (

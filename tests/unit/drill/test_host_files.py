@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Test what a host tells a drill about its files."""
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill import fault
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults import fault
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.hosts import survey
 
 

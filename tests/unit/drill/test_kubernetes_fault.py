@@ -12,8 +12,8 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, DrillError
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault import FaultInjector
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.kubernetes_fault import kubernetes_fault
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults.fault import FaultInjector
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults.kubernetes_fault import kubernetes_fault
 
 FAULT = kubernetes_fault("logs", {"workload": "statefulset/loki", "namespace": "logging"})
 READY = {"metadata": {}, "status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}}

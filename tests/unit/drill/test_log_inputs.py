@@ -9,7 +9,7 @@ from types import SimpleNamespace
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill import log_steps
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.parts import log_steps
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedure import Code, Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.running_part import RunningPart
 

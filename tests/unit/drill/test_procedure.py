@@ -11,9 +11,9 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import steps
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.conclusion import conclude
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history.record import Drill
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.part import judge
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedure import Code, Progress, Step, decide
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import Drill
 from unit.drill.samples import NOW, ROLE, running, settings
 
 DRY, ENDED = {"dry_run": True}, {"ended": True}

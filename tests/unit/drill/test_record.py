@@ -20,8 +20,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbook
     Holder,
     LockHeldError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import JOURNAL, Drill, render_metrics
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history import chain
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history.record import (
+    JOURNAL,
+    Drill,
+    render_metrics,
+)
 
 START = datetime(2026, 11, 27, 9, tzinfo=timezone.utc)
 SCHEMA = json.loads((Path(__file__).parents[3] / "docs/reference/schemas/drill-record.schema.json").read_text())

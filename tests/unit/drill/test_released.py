@@ -22,12 +22,12 @@ from unittest.mock import Mock
 import jsonschema
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain, report, signature
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.dr_cluster import read_state
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault import FaultInjector
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault_commands import systemd_fault
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.kubernetes_fault import kubernetes_fault
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import Drill, render_metrics
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults.fault import FaultInjector
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults.fault_commands import systemd_fault
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults.kubernetes_fault import kubernetes_fault
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history import chain, report, signature
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history.record import Drill, render_metrics
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.parts.dr_cluster import read_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.drill import records as record_tasks
 from unit.door.controller import build_task
 from unit.drill.test_kubernetes_fault import READY, Kubectl
@@ -151,7 +151,11 @@ def test_fault_that_its_timer_rolled_back_is_collected(tmp_path, capsys, monkeyp
     monkeypatch.chdir(tmp_path)
     commands = {"inject": ["rm", "healthy"], "rollback": ["touch", "healthy"], "check": ["test", "-e", "healthy"]}
     run = Runner(
-        capsys, "drill.fault_tasks.ensure_fault", commands=commands, directory=str(directory), state="rolled_back"
+        capsys,
+        "drill.faults.fault_tasks.ensure_fault",
+        commands=commands,
+        directory=str(directory),
+        state="rolled_back",
     )
     undone = (directory / "expired.undone").read_text().strip()
     run.options["name"] = "expired"

@@ -15,8 +15,8 @@ from xml.etree import ElementTree
 import jsonschema
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import parse_timestamp
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.report import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history import chain
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history.report import (
     list_findings,
     list_quarters,
     render_html,

@@ -9,7 +9,7 @@ from datetime import datetime, timezone
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault_options import fault_options
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults.fault_options import fault_options
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.preflight import check
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent, RiskError
 from unit.drill.samples import CONFIRMED, NOW, PRODUCTION, settings

@@ -15,8 +15,11 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import write_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain, signature
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.signature import SshSigner, TransitSigner
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history import chain, signature
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history.signature import (
+    SshSigner,
+    TransitSigner,
+)
 from lab.drill_records import sample_records
 from tools.checkout import ROOT
 

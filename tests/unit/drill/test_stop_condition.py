@@ -12,8 +12,12 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill import fault_options, part, stop_condition
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.stop_condition import SPEC, StopCondition
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill import part
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults import fault_options, stop_condition
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults.stop_condition import (
+    SPEC,
+    StopCondition,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.api import Alertmanager
 from unit.closed_port import CLOSED
 

@@ -7,8 +7,10 @@ from __future__ import annotations
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill import unreachable_fault as module
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.unreachable_fault import unreachable_fault
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults import unreachable_fault as module
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults.unreachable_fault import (
+    unreachable_fault,
+)
 
 NFT = "/simulated/nft"
 IPS = {"loki": ["127.0.0.7", "::1"], "ca": ["127.0.0.8"]}

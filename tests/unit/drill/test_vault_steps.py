@@ -10,7 +10,7 @@ import json
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import steps
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.dr_cluster import STATE_FILE, read_state
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.parts.dr_cluster import STATE_FILE, read_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedure import Code, Step
 from unit.drill.samples import running
 

@@ -34,7 +34,7 @@ class StoppedError(Exception):
 
 @cache
 def get_argument_spec(name: str) -> Mapping[str, Mapping[str, Any]]:
-    """Return the argument spec of a module or of a function on a host, or an empty one if an action plugin runs the module."""
+    """Return the argument spec of a module or of a function on a host. That of an action is empty."""
     if "." in name:
         return signature.read_spec(host.load(name))
     module = importlib.import_module(get_import_name(name))

@@ -15,7 +15,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.as
     explain_silence,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.paging import PagingLabels
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.rulebook import Rulebook
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.prediction.rulebook import (
+    Rulebook,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Sample, Target
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring.settings import choose_forecast_host
 

@@ -16,7 +16,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.al
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.time_intervals import (
     find_wait,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.expressions import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.prediction.expressions import (
     find_inputs,
     move_clock,
 )

@@ -17,7 +17,7 @@ from typing import Any
 from ...base.disk.files import explain
 from ...base.disk.paths import remove_tree
 from ...base.errors import DrillError
-from ..rollback_timer import read_start_time
+from ..faults.rollback_timer import read_start_time
 
 _NAME = "xmrig"
 

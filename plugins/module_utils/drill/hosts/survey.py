@@ -25,9 +25,9 @@ from ...pki.users.search import Request, search
 from ...proc.procfs import Proc
 from ...proc.sockets import format_address
 from ...vault.node.agent import status as agent_status
-from .. import fault
-from ..rollback_timer import SYSTEMD
-from ..unreachable_fault import find_nft
+from ..faults import fault
+from ..faults.rollback_timer import SYSTEMD
+from ..faults.unreachable_fault import find_nft
 from .scanner import describe_scanner
 
 Json = dict[str, Any]

@@ -15,7 +15,7 @@ from ...net import http_api
 from ...net.tls import create_tls_context
 from ...pki.endpoints import Endpoint, fetch_peer_chain
 from ...pki.rotation.family import is_ca, parse, split_pems
-from ..fault_options import read_ca
+from ..faults.fault_options import read_ca
 from .hosts import Json
 
 # The action checks chain.IMPORT_ERROR for missing libraries.

@@ -13,7 +13,7 @@ from ...base.errors import CaError
 from ...pki.dependents import find_below
 from ...pki.rotation.family import is_ca, is_expired, is_root, list_shown, parse
 from ...pki.users.found import Listener
-from ..renewal_schedules import Certificate
+from ..parts.renewal_schedules import Certificate
 from .hosts import Host
 
 

@@ -11,7 +11,7 @@ from ...base.text import join_names
 from ...pki.chain import get_alt_names, matches_host
 from ...pki.rotation.family import parse
 from ...pki.users.found import Listener
-from ..renewal_schedules import Certificate, find_schedule
+from ..parts.renewal_schedules import Certificate, find_schedule
 from ..settings import get_address
 from .ca_users import User
 from .hosts import Host, Json, Survey

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from ...report.model import Evidence, Fix, Level, Notice, Report, Row, Section, Verdict
-from ..coverage import get_label
+from ..history.coverage import get_label
 from ..settings import Settings
 from .draft import Draft
 from .file import NAME

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from enum import Enum, auto
 
 from .nodes import Estate, Node, Reading
-from .seal import UNSEALED
+from .prediction.seal import UNSEALED
 
 _PLACE_LABELS = ("cluster", "namespace", "env", "environment")
 _ROLES = '{__name__=~"vault_(.+_)?core_active|probe_http_status_code"}'

@@ -16,12 +16,12 @@ from ..alertmanager.own import HEARTBEAT_ALERTS
 from ..alertmanager.routing import Route, iter_matchers, iter_silence_matchers, list_ordinary_receivers, route_alert
 from ..alertmanager.time_intervals import find_wait
 from ..prometheus.matchers import Labels, matches
-from .forms import Failure
 from .outcomes import LATE, NOBODY, PAGED, UNKNOWN, Outcome, format_bound
+from .prediction.forms import Failure
+from .prediction.rulebook import LoadedRule
+from .prediction.simulation import Firing
 from .receivers import Health, Receivers
 from .relabeling import relabel
-from .rulebook import LoadedRule
-from .simulation import Firing
 from .stack import Monitor, Notifier, Server, Stack
 from .unrouted import find_route_fix
 

@@ -14,12 +14,12 @@ from urllib.parse import urlsplit
 from ...base.errors import AlertingError
 from .cut_off import explain_cut_off, explain_silence
 from .delivery import Delivery
-from .effects import stop
-from .failures import Failures
-from .forms import Failure
 from .nodes import Estate, View, get_address
 from .outcomes import NOBODY
 from .paging import PagingLabels
+from .prediction.effects import stop
+from .prediction.failures import Failures
+from .prediction.forms import Failure
 from .relabeling import relabel
 from .stack import Monitor, Stack, read_clock
 from .verdicts import Judge
@@ -33,7 +33,7 @@ _WATCH_HORIZON = 1800
 _DEFAULT_PORTS = {"http": 80, "https": 443}
 
 ExpectedAlert = dict[str, str]
-"""A regular expression for each label, as drill/stop_condition.py reads it."""
+"""A regular expression for each label, as drill/faults/stop_condition.py reads it."""
 
 
 @dataclass

@@ -16,10 +16,10 @@ from ...base.errors import AlertingError
 from ...base.times import format_utc
 from ..alerts.rules import reject_unknown
 from .delivery import Delivery, is_heartbeat
-from .failures import ROWS, Failures, Row
-from .forms import Failure
 from .nodes import Estate
 from .outcomes import UNKNOWN, Outcome
+from .prediction.failures import ROWS, Failures, Row
+from .prediction.forms import Failure
 from .stack import Stack, read_clock
 from .verdicts import Judge, iter_unread
 

@@ -17,8 +17,8 @@ from ...base.errors import AlertingError
 from ..alertmanager.routing import iter_matchers, iter_silence_matchers
 from ..prometheus.api import Target
 from ..prometheus.matchers import Labels, Matcher, matches
+from .prediction.series import query_bounded
 from .relabeling import relabel
-from .series import query_bounded
 from .stack import Monitor, Server, Stack
 
 _GROUPING_LABELS = ("job", "cluster", "namespace")

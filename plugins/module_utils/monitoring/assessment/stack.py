@@ -27,7 +27,7 @@ from ..prometheus.coverage import DISCOVERY_SECONDS
 from ..prometheus.matchers import Labels, format_selector, require
 from .discovery import Systems, discover
 from .links import find_link_problem
-from .rulebook import Rulebook
+from .prediction.rulebook import Rulebook
 
 MAX_SERVERS = 8
 _TIMEOUT = 10

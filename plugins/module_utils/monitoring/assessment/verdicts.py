@@ -11,12 +11,12 @@ from collections.abc import Iterator, Sequence
 from ...base.errors import AlertingError
 from ..prometheus.matchers import Labels
 from .delivery import HEARTBEAT_FIX, Delivery
-from .forms import Failure
 from .outcomes import DEPLOY, LATE, NO_RULE, NOBODY, PAGED, UNKNOWN, Outcome, choose_best
-from .promtool import Promtool
+from .prediction.forms import Failure
+from .prediction.promtool import Promtool
+from .prediction.series import Copier, Effect
+from .prediction.simulation import Simulation, list_horizons
 from .relabeling import get_external_labels
-from .series import Copier, Effect
-from .simulation import Simulation, list_horizons
 from .stack import Monitor, Stack
 
 MAX_SECONDS = 300

@@ -19,8 +19,8 @@ from ...net.kubernetes_objects import Object, get_field
 from ...report.model import Fix, Note, Remark
 from ..alertmanager.routing import parse_config
 from ..alerts.rendering import Plan
+from ..assessment.prediction.rulebook import Rulebook
 from ..assessment.receivers import Finding
-from ..assessment.rulebook import Rulebook
 from ..assessment.stack import Access, Monitor, Server, Stack
 from . import scraping
 from .choice import Choice, Wishes, list_alerts

@@ -10,7 +10,7 @@ from dataclasses import replace
 
 from ...base.times import format_time
 from ..catalog.escrows import Fit, compare_keys
-from ..recovery.restore.risks import find_login_problem
+from ..recovery.restore.planning.risks import find_login_problem
 from ..sandbox.node_options import SEAL_TYPES
 from ..snapshot.manifest import known_dependencies
 from ..stores.base import get_type

@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 from ...pki.vault_deadlines import Deadlines
 from ..catalog.kit_record import KitRecord
 from ..catalog.lineage import Identity, identify_cluster
-from ..catalog.proven import Trial
+from ..catalog.trials.proven import Trial
 from ..snapshot.manifest import Manifest
 from ..snapshot.passport import Passport
 

@@ -13,11 +13,11 @@ from ...base.errors import FileError
 from ...base.times import format_time
 from ..backup.capacity import read_leases, read_state_size
 from ..catalog.copies import MAX_COMPARED
-from ..catalog.evidence import summarize
 from ..catalog.fetch import FetchResult
 from ..catalog.lineage import identify, relate
-from ..catalog.proven import find_last_passed_test
-from ..recovery.restore.requirements import check_space
+from ..catalog.trials.evidence import summarize
+from ..catalog.trials.proven import find_last_passed_test
+from ..recovery.restore.planning.requirements import check_space
 from .estate import Estate, Finding, format_age
 from .facts import Growth, Snapshot
 

@@ -1,15 +1,15 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Add the evidence of restores to the verdicts. vault/catalog/proven.py decides what it proves."""
+"""Add the evidence of restores to the verdicts. vault/catalog/trials/proven.py decides what it proves."""
 
 from __future__ import annotations
 
 from dataclasses import replace
 
 from ...base.times import format_utc
-from ..catalog.evidence import summarize, summarize_cluster
-from ..catalog.proven import COUNTS, ESCROW, LOGIN, SECRET, SHARES, Trial, find_escrow_proofs, judge, make_trial
+from ..catalog.trials.evidence import summarize, summarize_cluster
+from ..catalog.trials.proven import COUNTS, ESCROW, LOGIN, SECRET, SHARES, Trial, find_escrow_proofs, judge, make_trial
 from ..snapshot.manifest import Manifest
 from ..snapshot.passport import describe_rotation, get_passport
 from .estate import SURVIVES, UNKNOWN, Estate, Verdict

@@ -13,7 +13,7 @@ from ...base.durations import parse_duration
 from ...base.errors import VaultError
 from ...base.untrusted import sanitize
 from ...vault_api.nodes.health import PERMANENT_NON_VOTERS
-from ..backup.standby import MAX_LAG_SECONDS
+from ..backup.sites.standby import MAX_LAG_SECONDS
 from ..snapshot.passport import describe_node
 from .facts import Elector, Follower, Unknown, Voters
 

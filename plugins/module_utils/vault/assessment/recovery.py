@@ -10,7 +10,7 @@ from dataclasses import replace
 from ...base.times import format_time
 from ...vault_api.nodes.health import NodeHealth
 from ..catalog.lineage import Identity, Relation, identify, relate
-from ..recovery.restore.requirements import Check, Source, check_seal, check_version
+from ..recovery.restore.planning.requirements import Check, Source, check_seal, check_version
 from ..snapshot.passport import Passport
 from .agents import require_backups
 from .estate import ALL, CLOCK_TOLERANCE, FAILS, SOME, SURVIVES, UNKNOWN, Estate, Verdict, format_age

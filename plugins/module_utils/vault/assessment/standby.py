@@ -11,7 +11,7 @@ from dataclasses import replace
 
 from ...vault_api.products import OPENBAO
 from ..backup.objective import Objective
-from ..backup.standby import MAX_LAG_SECONDS
+from ..backup.sites.standby import MAX_LAG_SECONDS
 from ..catalog.lineage import identify, relate
 from .estate import ALL, CLOCK_TOLERANCE, FAILS, SOME, SURVIVES, UNKNOWN, Estate, Verdict, format_age, rank
 from .facts import Follower, Staged, Unknown

@@ -18,13 +18,13 @@ from ..catalog.choice import CANDIDATES
 from ..catalog.clusters import read_keys
 from ..catalog.copies import order, sort_newest_first
 from ..catalog.escrows import Escrow, find_best, list_escrows, locate_escrow
-from ..catalog.evidence import read_trials, summarize_cluster
 from ..catalog.fetch import FetchResult, preview
 from ..catalog.inventory import take_inventory
 from ..catalog.kit_record import KitRecord, read_kit_record
-from ..catalog.proven import Trial, find_escrow_proofs
 from ..catalog.request import NEWEST, Request
 from ..catalog.retrieval import choose_in_stores
+from ..catalog.trials.evidence import read_trials, summarize_cluster
+from ..catalog.trials.proven import Trial, find_escrow_proofs
 from ..recovery.restore.escrow_choice import find_newest_opened, find_obstacle, find_source, predict_by_marks
 from ..snapshot.passport import get_passport
 from ..stores import open_store

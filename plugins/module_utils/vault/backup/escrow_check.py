@@ -14,8 +14,8 @@ from ...base.errors import FileError
 from ...net.deadline import run_within
 from ...report.model import Note, Remark
 from ..catalog.escrows import Escrow, Fit, find_best, list_escrows
-from ..catalog.evidence import read_trials
-from ..catalog.proven import Trial, find_escrow_proofs
+from ..catalog.trials.evidence import read_trials
+from ..catalog.trials.proven import Trial, find_escrow_proofs
 from ..snapshot.manifest import Manifest
 from ..snapshot.passport import get_passport
 from ..stores.base import Store

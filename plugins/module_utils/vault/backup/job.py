@@ -46,7 +46,7 @@ from ..catalog.kit_record import check_kit, read_kit_record
 from ..catalog.lineage import Identity, Line, Relation, identify, identify_cluster, list_replaced_names, relate
 from ..snapshot.archive import SnapshotInfo
 from ..snapshot.manifest import Manifest, Origin, build_manifest
-from . import metrics, pki_metrics, server_files, take
+from . import metrics, pki_metrics, take
 from .capacity import read_free_bytes
 from .dependencies import read_dependencies
 from .download import Source
@@ -54,6 +54,7 @@ from .escrow_check import check_escrow
 from .key_loss import KeyComparison
 from .restore_note import RestoreNote, read_note
 from .schedule import describe_load, read_rpo
+from .servers import server_files
 from .settings import Settings
 from .state import State, load, save
 from .take import Upload

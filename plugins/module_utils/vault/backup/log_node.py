@@ -34,8 +34,8 @@ from . import job, restore_note, state
 from .defaults import LOG_KEEP_DAYS
 from .download import Source
 from .log_retention import prune_log
-from .own_site import OwnSite, read_own_record
 from .settings import Settings
+from .sites.own_site import OwnSite, read_own_record
 
 
 class OwnNode:

@@ -16,8 +16,8 @@ from functools import partial
 from ...base.errors import FileError
 from ...base.times import format_utc, parse_time
 from ...net.deadline import run_within
-from ..catalog.evidence import REPEATED, read_record, read_tallies, write_record
-from ..catalog.proven import RESTORE_TEST, Trial, judge, list_own
+from ..catalog.trials.evidence import REPEATED, read_record, read_tallies, write_record
+from ..catalog.trials.proven import RESTORE_TEST, Trial, judge, list_own
 from ..snapshot.manifest import Manifest
 from ..stores.base import EVIDENCE, MANIFEST_SUFFIX, Store
 

@@ -23,7 +23,7 @@ from ..stores.options import parse_stores
 from .defaults import FIRST_BYTE_TIMEOUT, LOG_KEEP_DAYS, MAX_KEY_LOSS_PERCENT, READ_BACK_EVERY
 from .retention import Retention
 from .schedule import read_rpo
-from .server_files import get_lock_days, locate_plain
+from .servers.server_files import get_lock_days, locate_plain
 
 _NUMERIC_OPTIONS = {
     "first_byte_timeout": (float(FIRST_BYTE_TIMEOUT), 0.0),

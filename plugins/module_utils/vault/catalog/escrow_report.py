@@ -14,7 +14,7 @@ from ..snapshot.manifest import Manifest
 from ..stores import open_store
 from .escrows import Escrow, get_marks, list_escrows, locate_escrow
 from .history import History, read_history
-from .proven import ESCROW, judge
+from .trials.proven import ESCROW, judge
 
 
 def report_escrows(store: Mapping[str, Any]) -> list[Manifest]:

@@ -25,7 +25,7 @@ from .choice import State
 from .copies import MAX_COMPARED, Copy, iter_valid_copies
 from .inventory import take_inventory
 from .lineage import get_source_index
-from .proven import SHARES, Trial, find_escrow_proofs
+from .trials.proven import SHARES, Trial, find_escrow_proofs
 
 MARKS = ("root_key_mark", "recovery_key_mark")
 """The fields of the source's passport that ``escrow_of`` repeats."""

@@ -13,9 +13,9 @@ from ..snapshot.manifest import Manifest
 from ..snapshot.passport import get_passport
 from ..stores.base import Store
 from .copies import iter_valid_copies
-from .evidence import read_trials, summarize
 from .inventory import take_inventory
-from .proven import Standing, Trial, judge
+from .trials.evidence import read_trials, summarize
+from .trials.proven import Standing, Trial, judge
 
 
 class History(TypedDict):

@@ -25,7 +25,7 @@ from ..snapshot.passport import describe_node, get_passport
 from ..stores import open_store
 from ..stores.base import KIT_RECORD, Store
 from .copies import isolate_store
-from .evidence import read_if_present
+from .trials.evidence import read_if_present
 
 FORMAT = 1
 OUTDATED = "The recovery kit is outdated"

@@ -27,7 +27,7 @@ from .copies import (
 )
 from .fetch import preview
 from .inventory import Inventory, take_inventory
-from .restore_tests import read_restore_test
+from .trials.restore_tests import read_restore_test
 
 
 def summarize_stores(stores: Sequence[Store], limit: int, now: datetime, events: str | None = None) -> dict[str, Any]:

@@ -31,8 +31,8 @@ from .choice import Reason, State, add_replay
 from .fetch import FetchResult, fetch
 from .log_offers import Findings, Offer, describe_chosen, list_flagged, list_offers
 from .request import Request
-from .restore_tests import describe_damage
 from .timeline import Reach, find_unreached, find_upgrade, is_enough
+from .trials.restore_tests import describe_damage
 
 ACCEPT_VARIABLE = "vault_recovery_accept_unauthenticated_log"
 MAX_KEY_LOSS_PERCENT = 50.0

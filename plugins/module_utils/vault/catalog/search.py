@@ -22,7 +22,7 @@ from .clusters import is_same_line
 from .copies import MAX_CLOCK_SKEW, Copy, affects_one_item, date_by_header, isolate_store
 from .inventory import get_likely_time
 from .request import Request
-from .restore_tests import describe_damage, read_restore_test
+from .trials.restore_tests import describe_damage, read_restore_test
 
 _ROUNDING = 0.5
 """The server rounds the time in a tar header to the nearest second."""

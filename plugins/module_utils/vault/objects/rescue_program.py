@@ -15,7 +15,7 @@ from typing import Any
 from ...base.disk.paths import open_for_reading
 from ...base.errors import RecoveryError, RestoredNodeError, StoreError
 from ...base.host.programs import find_installed
-from ..backup import server_files
+from ..backup.servers import server_files
 from ..kit.servers import SavedServers
 from ..node.server.saved import get_program_entry
 from ..recovery.rebuild.program import find_program_problem, read_binary

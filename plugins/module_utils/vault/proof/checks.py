@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from ..catalog.proven import ESCROW, LOGIN, RESTORE, SECRET, SHARES
+from ..catalog.trials.proven import ESCROW, LOGIN, RESTORE, SECRET, SHARES
 
 PROVEN, FAILED, NOT_TESTED = "proven", "failed", "not tested"
 TITLES = {

@@ -16,8 +16,8 @@ from ...base.errors import CustodesError, RestoredNodeError
 from ...report.model import Remark
 from ...vault_api.own_objects import CANARY
 from ..catalog.fetch import FetchResult
-from ..catalog.proven import ESCROW, SHARES
 from ..catalog.request import LATEST
+from ..catalog.trials.proven import ESCROW, SHARES
 from ..objects.rescue_sources import FileSource
 from ..objects.rescue_state import Opener, download_state
 from ..recovery.engine.context import Context, Terminal

@@ -15,7 +15,7 @@ from ...vault_api.client import VaultClient
 from ...vault_api.login.generate_root import generate_root
 from ...vault_api.mounts.secrets import check_secret
 from ..catalog.fetch import FetchResult
-from ..catalog.proven import ESCROW, LOGIN, RESTORE, SECRET, SHARES
+from ..catalog.trials.proven import ESCROW, LOGIN, RESTORE, SECRET, SHARES
 from ..recovery.restore.escrow_choice import find_obstacle, list_candidates
 from ..sandbox.node import Restored
 from ..sandbox.node_options import SEAL_TYPES

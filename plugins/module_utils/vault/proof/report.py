@@ -25,7 +25,7 @@ from ...report.model import (
     Table,
     Verdict,
 )
-from ..catalog.proven import ESCROW, RESTORE, SHARES
+from ..catalog.trials.proven import ESCROW, RESTORE, SHARES
 from .checks import FAILED, NOT_TESTED, PROVEN
 from .upgrade import BREAKS, SAFE, UNKNOWN
 

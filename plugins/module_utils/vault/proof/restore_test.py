@@ -35,14 +35,14 @@ from ...vault_api.mounts.secrets import check_secret
 from ..backup.defaults import RESTORE_TEST_MAX_KEY_LOSS_PERCENT
 from ..backup.restore_schedule import ROUND_SECONDS, end_schedule, find_overdue_time
 from ..catalog.copies import isolate_store, iter_valid_copies, sort_newest_first
-from ..catalog.evidence import add_trial, read_record, summarize_found
 from ..catalog.fetch import FetchResult
 from ..catalog.history import EMPTY, judge_newest, read_history
 from ..catalog.inventory import get_likely_time, take_inventory
 from ..catalog.passed_over import omit_described
-from ..catalog.proven import COUNTS, RESTORE, RESTORE_TEST, Trial, find_last_passed_test, list_own, make_trial
 from ..catalog.request import NEWEST, Request
-from ..catalog.restore_tests import DAMAGED, FAILED, PASSED, RESULTS
+from ..catalog.trials.evidence import add_trial, read_record, summarize_found
+from ..catalog.trials.proven import COUNTS, RESTORE, RESTORE_TEST, Trial, find_last_passed_test, list_own, make_trial
+from ..catalog.trials.restore_tests import DAMAGED, FAILED, PASSED, RESULTS
 from ..node.agent import units as agent_units
 from ..objects import secrets_compare, secrets_objects
 from ..sandbox.node import Restored, download, restored_node

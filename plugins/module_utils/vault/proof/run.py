@@ -13,10 +13,10 @@ from typing import Any
 from ...base.errors import CustodesError, RestoredNodeError, SnapshotError
 from ...base.times import format_utc
 from ..catalog import passed_over
-from ..catalog.evidence import add_trial, summarize_found
 from ..catalog.fetch import FetchResult
-from ..catalog.proven import ESCROW, PROOF, RESTORE, SECRET, SHARES, Trial, make_trial
 from ..catalog.request import NEWEST
+from ..catalog.trials.evidence import add_trial, summarize_found
+from ..catalog.trials.proven import ESCROW, PROOF, RESTORE, SECRET, SHARES, Trial, make_trial
 from ..recovery.engine import manifest_defaults
 from ..sandbox.bubblewrap import find_obstacle
 from ..sandbox.node import choose_binary, download, find_program

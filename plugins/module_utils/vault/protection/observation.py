@@ -25,12 +25,12 @@ from ..assessment.cluster import read_present_keys
 from ..assessment.stores import MAX_DOWNLOAD
 from ..catalog.escrow_report import has_failed
 from ..catalog.escrows import Escrow, Fit, compare_keys, find_best, list_escrows, locate_escrow
-from ..catalog.evidence import summarize_cluster
 from ..catalog.fetch import preview
 from ..catalog.history import EMPTY, History, judge_newest, read_history
 from ..catalog.lineage import Relation, identify, identify_cluster, relate
-from ..catalog.proven import Standing, find_escrow_proofs
 from ..catalog.request import Request
+from ..catalog.trials.evidence import summarize_cluster
+from ..catalog.trials.proven import Standing, find_escrow_proofs
 from ..snapshot.passport import get_passport
 from ..stores import open_store
 from ..stores.spec import StoreSpec, read_stores

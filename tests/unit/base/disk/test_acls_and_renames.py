@@ -21,7 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.dir
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.owned_files import Content
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError, FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault import FaultInjector
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults.fault import FaultInjector
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.files import (
     ConfigFiles,
     serialize_config,

@@ -22,8 +22,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.host imp
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks import playbook_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.state import alert_log
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.state.scan_state import ScanState
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault import FaultInjector
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault_commands import Fault
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults.fault import FaultInjector
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults.fault_commands import Fault
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.marker import append_to_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.services.desired_state import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.journal import (

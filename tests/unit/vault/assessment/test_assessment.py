@@ -39,7 +39,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessm
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.fixes import Fixes
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.job import conclude
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.kit_record import describe_kit
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.proven import PROOF, make_trial
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.trials.proven import PROOF, make_trial
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.passport import get_passport
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.options import parse_store
 from lab.reports import as_text, as_words

@@ -11,9 +11,9 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.stores import observe_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.escrow_check import check_escrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.escrows import MARKS
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.evidence import add_trial
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.fetch import find
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.proven import ESCROW, SHARES
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.trials.evidence import add_trial
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.trials.proven import ESCROW, SHARES
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.checks import FAILED, PROVEN, Check
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.rehearsal import Rehearsal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.run import _make_trial

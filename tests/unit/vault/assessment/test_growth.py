@@ -14,13 +14,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessm
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.facts import Growth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.findings import list_findings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import capacity
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.proven import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.trials.proven import (
     PROOF,
     RESTORE,
     RESTORE_TEST,
     make_trial,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.requirements import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.planning.requirements import (
     FREE_SPACE_FACTOR,
 )
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.agent_results import collect_free_bytes

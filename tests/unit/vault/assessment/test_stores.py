@@ -20,7 +20,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessm
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.escrows import list_escrows
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.history import EMPTY
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.proven import PROOF, judge, make_trial
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.trials.proven import (
+    PROOF,
+    judge,
+    make_trial,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import observation
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.manifest import Origin, write_manifest

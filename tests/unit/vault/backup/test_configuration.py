@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigurationError
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.servers import (
     configuration_files,
     configuration_snapshots,
 )

@@ -21,7 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     SnapshotError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding import redaction
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.signature import TransitSigner
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history.signature import TransitSigner
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import take
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.download import file_name
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.retention import Retention

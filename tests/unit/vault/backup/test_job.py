@@ -16,9 +16,10 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RefusedError
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import server_files, settings, take
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import settings, take
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.download import Source
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.job import Report
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.servers import server_files
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.copies import (
     list_store,
     sort_newest_first,

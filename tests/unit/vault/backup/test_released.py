@@ -27,18 +27,18 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     NewerFormatError,
     RecoveryError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import (
-    configuration_snapshots as configuration,
-)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import state
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.pruning import select_expired
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.retention import Retention
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.staging import list_staged
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.evidence import read_trials
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.servers import (
+    configuration_snapshots as configuration,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.sites.staging import list_staged
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.fetch import fetch as fetch_snapshot
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.lineage import Identity, Line
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.proven import judge
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import Request
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.trials.evidence import read_trials
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.trials.proven import judge
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import export
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import restore_test
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.cluster_lock import lock_store

@@ -15,8 +15,8 @@ import pyrage
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.job import run_job
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.own_site import OwnSite
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.standby import run_standby
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.sites.own_site import OwnSite
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.sites.standby import run_standby
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store

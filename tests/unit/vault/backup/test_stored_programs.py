@@ -11,7 +11,7 @@ import io
 import pyrage
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import StoreError
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import server_files
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.servers import server_files
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 
 DATA = b"program" * 1000

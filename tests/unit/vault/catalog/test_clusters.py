@@ -15,7 +15,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
     choose_in_stores,
     require_one_cluster,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.requirements import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.planning.requirements import (
     Source,
     check_version,
 )

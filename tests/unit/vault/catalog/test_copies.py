@@ -17,7 +17,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     ProtectionError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import restore_note
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.staging import list_staged, stage_newest
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.sites.staging import (
+    list_staged,
+    stage_newest,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.clusters import is_same_line
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.history import read_history

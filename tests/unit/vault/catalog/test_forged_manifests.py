@@ -12,7 +12,9 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import Request
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.risks import find_risks
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.planning.risks import (
+    find_risks,
+)
 from lab import archives
 from unit.modules.runner import Runner
 from unit.vault.backup.test_job import serve, world  # noqa: F401 - world is a fixture

@@ -5,7 +5,7 @@
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import format_utc
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.proven import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.trials.proven import (
     COUNTS,
     LOGIN,
     PROOF,

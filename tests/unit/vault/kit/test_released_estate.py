@@ -19,10 +19,10 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import NewerFormatError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import parse_datetime
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import restore_note
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.evidence import read_record
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.kit_record import read_kit_record
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.retrieval import fetch_state
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.trials.evidence import read_record
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit import directory as kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.servers import SavedServers, read_servers

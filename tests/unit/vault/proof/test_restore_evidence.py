@@ -22,16 +22,16 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.
     check_schedule,
     find_overdue_time,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.evidence import (
-    add_trial,
-    read_record,
-    read_tallies,
-)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.history import (
     judge_newest,
     read_history,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.proven import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.trials.evidence import (
+    add_trial,
+    read_record,
+    read_tallies,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.trials.proven import (
     PROOF,
     RESTORE,
     make_trial,

@@ -9,7 +9,7 @@ from dataclasses import replace
 from itertools import product
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.action import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.planning.action import (
     CONTINUE,
     INITIALIZE,
     NOTHING,
@@ -23,7 +23,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     TemporaryKeys,
     choose_action,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.refusals import MESSAGES
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.planning.refusals import (
+    MESSAGES,
+)
 
 EMPTY = Cluster()
 SEALED = Cluster(initialized_nodes=3, sealed_nodes=3)

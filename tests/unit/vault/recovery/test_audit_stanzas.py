@@ -7,7 +7,7 @@
 import json
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.requirements import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.planning.requirements import (
     find_missing_stanzas,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.configuration import Configuration

@@ -20,10 +20,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     PlanInputs,
     plan,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.plan_summary import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.planning.plan_summary import (
     describe_plan,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.requirements import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.planning.requirements import (
     FREE_SPACE_FACTOR,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.health import NodeHealth

@@ -47,7 +47,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.host_steps import (
     note_inspection,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.risks import find_risks
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.planning.risks import (
+    find_risks,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.manifest import DEPENDENCIES
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.passport import SCHEMA
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.health import HEALTH_CODES

@@ -19,12 +19,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.copies import Copy
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.fetch import FetchResult
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.proven import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import Request
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.trials.proven import (
     PROOF,
     RESTORE,
     make_trial,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common import canary_steps, join_steps
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common.one_plan import OnePlan
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import (

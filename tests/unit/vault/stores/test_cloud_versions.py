@@ -12,7 +12,7 @@ from urllib.parse import parse_qsl, unquote, urlsplit
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.facts import Backups, Snapshot
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.locks import observe_lock
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import server_files
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.servers import server_files
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.names import UNKNOWN_TIME
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.sdk import Properties

@@ -17,9 +17,9 @@ from ....base.disk.paths import make_directory
 from ....base.errors import CustodesError
 from ....vault_api.own_objects import AUTH_MOUNT, CANARY
 from ....vault_api.products import OPENBAO
-from ...catalog.evidence import write_record
 from ...catalog.history import EMPTY, History, judge_newest, read_history
-from ...catalog.restore_tests import PASSED
+from ...catalog.trials.evidence import write_record
+from ...catalog.trials.restore_tests import PASSED
 from ...proof import restore_test
 from ...sandbox.node_options import NodeOptions
 from ...sandbox.workspace import get_default_directory, temporary_directory

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from ....base.errors import RecoveryError, StoreError
 from ....report.model import Fact
 from ....vault_api.route import open_socket
-from ...backup.server_files import download
+from ...backup.servers.server_files import download
 from ...node.check_results import FAILED
 from ...node.new_host.blank_host import NEW_STATES
 from ...node.origin_query import query_nodes
@@ -21,10 +21,10 @@ from ..common import one_plan
 from ..engine.context import Context
 from ..restore import escrow_steps, preflight_steps
 from ..restore.origin import check_origin, describe_living_source
-from ..restore.plan_summary import count_nodes, iter_data, name_recovery
+from ..restore.planning.plan_summary import count_nodes, iter_data, name_recovery
+from ..restore.planning.requirements import FREE_SPACE_FACTOR, Source
+from ..restore.planning.risks import check_key_shares, find_risks
 from ..restore.progress import RestoreRun
-from ..restore.requirements import FREE_SPACE_FACTOR, Source
-from ..restore.risks import check_key_shares, find_risks
 from ..restore.snapshot_choice import make_downloads
 from . import questions
 from .program import choose_programs, find_program_problem, read_binary

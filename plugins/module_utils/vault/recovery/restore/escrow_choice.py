@@ -15,7 +15,7 @@ from ....vault_api.products import is_enterprise
 from ...catalog.clusters import read_keys
 from ...catalog.copies import Copy, may_affect_one_item
 from ...catalog.escrows import Escrow, list_escrows, list_opened_marks
-from ...catalog.proven import Trial
+from ...catalog.trials.proven import Trial
 from ...snapshot.chosen import ChosenSnapshot
 from ...snapshot.keys import Keys
 from ...snapshot.manifest import Manifest

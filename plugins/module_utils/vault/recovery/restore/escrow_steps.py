@@ -22,11 +22,11 @@ from ...catalog.choice import Reason, add_replay, fall_back
 from ...catalog.clusters import is_same_line, read_keys
 from ...catalog.copies import Copy
 from ...catalog.escrows import get_marks
-from ...catalog.evidence import read_trials
 from ...catalog.fetch import FetchResult, fetch
-from ...catalog.proven import Trial
 from ...catalog.request import Kind, Request
-from ...catalog.restore_tests import describe_damage
+from ...catalog.trials.evidence import read_trials
+from ...catalog.trials.proven import Trial
+from ...catalog.trials.restore_tests import describe_damage
 from ...snapshot import combination
 from ...snapshot.archive import SnapshotInfo
 from ...snapshot.chosen import ChosenSnapshot, describe_content
@@ -46,8 +46,8 @@ from .escrow_choice import (
     list_candidates,
     predict_by_marks,
 )
+from .planning.requirements import get_seal_type
 from .progress import RestoreRun
-from .requirements import get_seal_type
 from .snapshot_choice import describe_found, find_snapshot, make_downloads, replay_while_opened
 
 _OTHER_ROOT_KEY = "it has another root key than the escrow snapshot, so only its seal key opens it"

@@ -33,11 +33,11 @@ from ..engine.facts import NEW_NODES
 from ..engine.journal import ABANDONED_AFTER, INIT_FILE, Journal
 from ..report.record import RECOVERED, RecoveryRecord, read_record
 from ..report.remarks import read_remarks
-from .action import INITIALIZE, NOTHING
 from .plan import Plan, plan
-from .plan_inputs import PlanInputs
-from .plan_summary import describe_plan, describe_recovered
-from .requirements import find_storage_problems
+from .planning.action import INITIALIZE, NOTHING
+from .planning.plan_inputs import PlanInputs
+from .planning.plan_summary import describe_plan, describe_recovered
+from .planning.requirements import find_storage_problems
 
 
 @dataclass(frozen=True)

@@ -16,12 +16,12 @@ from ....vault_api.products import common_product, serves_reads_on_standby
 from ...node.check_results import FAILED, NOT_CHECKED
 from ...snapshot.manifest import known_product
 from ..common.login_check import login_problems
-from . import action_facts, requirements
-from .action import CONTINUE, INITIALIZE, NOTHING, REPLACE, VERIFY, Action, Refusal, choose_action
 from .origin import describe_living_source
-from .plan_inputs import PlanInputs
-from .refusals import describe_refusal, describe_replacement
-from .requirements import Check, Source
+from .planning import action_facts, requirements
+from .planning.action import CONTINUE, INITIALIZE, NOTHING, REPLACE, VERIFY, Action, Refusal, choose_action
+from .planning.plan_inputs import PlanInputs
+from .planning.refusals import describe_refusal, describe_replacement
+from .planning.requirements import Check, Source
 
 __all__ = ["CONTINUE", "INITIALIZE", "NOTHING", "REPLACE", "VERIFY", "Plan", "PlanInputs", "plan"]
 

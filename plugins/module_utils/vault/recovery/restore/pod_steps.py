@@ -22,7 +22,7 @@ from ....vault_api.pods.statefulset import NOT_CREATED, StatefulSet
 from ..common.join_steps import get_join_pause, unseal_node
 from ..engine.context import Context
 from ..quorum.pods import read_peers
-from .action import INITIALIZE, REPLACE
+from .planning.action import INITIALIZE, REPLACE
 from .progress import RestoreRun
 
 POD_SECONDS = 300.0

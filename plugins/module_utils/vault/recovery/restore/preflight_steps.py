@@ -26,9 +26,9 @@ from ....vault_api.products import common_product
 from ....vault_api.route import open_socket
 from ...catalog import passed_over
 from ...catalog.copies import Copy
-from ...catalog.evidence import read_trials, summarize_found
 from ...catalog.fetch import FetchResult
-from ...catalog.proven import judge
+from ...catalog.trials.evidence import read_trials, summarize_found
+from ...catalog.trials.proven import judge
 from ...node.origin_query import query_nodes
 from ...snapshot.chosen import ChosenSnapshot
 from ...snapshot.manifest import Manifest, known_dependencies
@@ -43,18 +43,19 @@ from ..engine.procedure_options import RestoreOptions
 from ..engine.run import Operation, Question
 from ..engine.settings import TARGET_TOKEN
 from ..report.record import CHOICE_STEP
-from . import newer_state, plan_summary
+from . import newer_state
 from .host_steps import refuse_without_restart
 from .identity import identify
 from .nodes import needs_restart, stopped_nodes
 from .observation import plan_recovery
 from .origin import check_origin, describe_living_source
 from .plan import NOTHING, REPLACE, VERIFY
+from .planning import plan_summary
+from .planning.refusals import REPLACE_CLUSTER
+from .planning.requirements import SPACE_CHECK, find_missing_stanzas
+from .planning.risks import LEASES, UNCHECKED_SHARES, Finding, assess, describe_finding
 from .pod_steps import check_absent, find_absent
 from .progress import RestorePlan, RestoreRun
-from .refusals import REPLACE_CLUSTER
-from .requirements import SPACE_CHECK, find_missing_stanzas
-from .risks import LEASES, UNCHECKED_SHARES, Finding, assess, describe_finding
 from .snapshot_choice import describe_found, find_snapshot, forget_unused_pick, is_decided
 
 _QUERY_SECONDS = 3.0

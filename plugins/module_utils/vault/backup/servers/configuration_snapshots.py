@@ -1,0 +1,223 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Store the configuration of all hosts beside the Raft snapshots, and fetch it for a rebuild.
+
+A configuration snapshot is an age-encrypted tar.gz archive with ``HOST/index.json`` and ``HOST/files/PATH``. It is in
+the directory ``configuration`` of a store.
+"""
+
+from __future__ import annotations
+
+import gzip
+import hashlib
+import os
+import posixpath
+import re
+import shutil
+import tarfile
+import tempfile
+import zlib
+from collections.abc import Callable, Mapping, Sequence
+from datetime import datetime, timedelta, timezone
+from pathlib import Path
+from typing import IO, Any
+
+from ....base.disk.files import new_file, read_json
+from ....base.disk.paths import make_directory, make_temporary_directory
+from ....base.errors import ConfigurationError, CustodesError, FileError
+from ....report.model import Remark
+from ...catalog.copies import list_copies, sort_newest_first
+from ...snapshot.manifest import FORMAT, Manifest
+from ...stores import open_store
+from ...stores.base import Store, limit_size
+from ..take import verify_new_copy
+from .configuration_files import INDEX, VARIABLES
+
+DIRECTORY = "configuration"
+MAX_AGE = timedelta(days=7)
+_CHUNK = 2**20
+_SAVED_OPTION = re.compile(
+    r"vault_server_(?!(tls_cert|tls_key|ca_cert|auth|group|environment|"
+    r"unseal_keys|protect_data|upgrade_\w+)$)\w+"
+)
+
+
+def _open(options: Mapping[str, Any], key: str) -> Store:
+    if not options.get(key):
+        raise ConfigurationError(
+            f"A configuration snapshot is always encrypted, but the store has no {key}. Nothing was changed. See "
+            "docs/guides/backups.md."
+        )
+    name = "path" if options["type"] == "filesystem" else "prefix"
+    return open_store({**options, name: posixpath.join(options.get(name) or "", DIRECTORY)})
+
+
+def _merge(archives: Sequence[Path], output: IO[bytes]) -> None:
+    # Equal files give an equal archive, so that an unchanged configuration is not stored again.
+    with (
+        gzip.GzipFile("", "wb", 1, output, mtime=0) as compressed,
+        tarfile.open(fileobj=compressed, mode="w|") as merged,
+    ):
+        for path in archives:
+            with tarfile.open(path, "r|gz") as archive:
+                for member in filter(tarfile.TarInfo.isfile, archive):
+                    # A compromised host must not replace the files of another host.
+                    copy = tarfile.TarInfo(f"{path.name.removesuffix('.tar.gz')}/{_check_name(member.name)}")
+                    copy.size, copy.mode = member.size, 0o600
+                    merged.addfile(copy, archive.extractfile(member))
+
+
+def _check_name(name: str) -> str:
+    if {"", ".", ".."} & set(name.split("/")) or "\0" in name:
+        raise ConfigurationError(f"The archive has the invalid path {name!r:.100}. Find out who has written it.")
+    return name
+
+
+def save(
+    stores: Sequence[Mapping[str, Any]], directory: Path, report: Callable[[Remark], None], *, check_mode: bool
+) -> dict[str, Any]:
+    """Store the archives ``HOST.tar.gz`` in a directory as one snapshot. Raises ConfigurationError and FileError."""
+    opened, archives = [_open(one, "age_recipients") for one in stores], sorted(directory.glob("*.tar.gz"))
+    if not archives:
+        raise ConfigurationError(f"{directory} has no archive of a host. Nothing was stored.")
+    now = datetime.now(timezone.utc)
+    name, copies, changed = f"configuration-{now:%Y%m%dT%H%M%SZ}.snap", [], False
+    # Not through base/: the file has no name.
+    with tempfile.TemporaryFile(dir=directory) as file:
+        try:
+            _merge(archives, file)
+        except (tarfile.TarError, OSError, EOFError, zlib.error) as error:
+            raise ConfigurationError(
+                f"Cannot merge the archives in {directory}: {error}. Nothing was stored. Check the free space there, "
+                "and run this again."
+            ) from error
+        size, digest = file.tell(), hashlib.sha256()
+        file.seek(0)
+        for chunk in iter(lambda: file.read(_CHUNK), b""):
+            digest.update(chunk)
+        manifest: Manifest = {
+            "format": FORMAT,
+            "name": name,
+            "taken_at": now.isoformat(),
+            "size": size,
+            "sha256": digest.hexdigest(),
+        }
+        for options, store in zip(stores, opened):
+            # After a change of the keys, the same content is stored again.
+            manifest["recipients"] = hashlib.sha256(str(sorted(options["age_recipients"])).encode()).hexdigest()
+            newest = sort_newest_first(list_copies([store])[0], now)[:1]
+            previous = (newest[0].manifest() or {}) if newest else {}
+            is_changed = any(previous.get(key) != manifest[key] for key in ("sha256", "recipients"))
+            # The stored copy may be damaged, and cannot be verified without the private key.
+            is_changed = is_changed or previous.get("stored_size") != newest[0].entry.size
+            is_changed = is_changed or now - newest[0].entry.taken_at > MAX_AGE
+            copies.append({"store": store.label, "name": name if is_changed else newest[0].entry.name})
+            changed = changed or is_changed
+            if is_changed and not check_mode:
+                file.seek(0)
+                with store.writer(name) as writer:
+                    shutil.copyfileobj(file, writer, _CHUNK)
+                verify_new_copy(store, name, digest.hexdigest(), True, report)
+                store.write_manifest(name, manifest)
+    return {"changed": changed, "copies": copies}
+
+
+def fetch(stores: Sequence[Mapping[str, Any]], name: str, directory: Path) -> dict[str, Any]:
+    """Verify and unpack a snapshot into a new subdirectory. Raises ConfigurationError and FileError.
+
+    Args:
+        name: ``latest``, or the name of a configuration snapshot.
+    """
+    copies, unreachable = list_copies([_open(one, "age_identity") for one in stores])
+    unverified = [one.entry for one in copies if not one.entry.has_manifest]
+    copies = sort_newest_first(copies, datetime.now(timezone.utc))
+    chosen = [one for one in copies if one.entry.name == (copies[0].entry.name if name == "latest" else name)]
+    problems = [one["problem"] for one in unreachable]
+    names = sorted({one.entry.name for one in copies}, reverse=True)[:10]
+    for copy in chosen:
+        try:
+            make_directory(directory)
+            # Not through base/: the file has no name.
+            with tempfile.TemporaryFile(dir=directory) as file:
+                manifest, digest = copy.manifest() or {}, hashlib.sha256()
+                with copy.store.reader(copy.entry.name) as chunks:
+                    for chunk in limit_size(chunks, copy.entry.name, manifest.get("size") or 0):
+                        digest.update(chunk)
+                        file.write(chunk)
+                if manifest.get("flagged") or manifest.get("sha256") != digest.hexdigest():
+                    raise FileError(f"{copy.entry.name} in {copy.store.label} does not match its manifest.")  # noqa: TRY301
+                file.seek(0)
+                target = Path(make_temporary_directory(directory, copy.entry.name.replace(".snap", "-")))
+                broken = _unpack(file, target)
+        except (FileError, OSError, tarfile.TarError) as error:
+            problems.append(str(error))
+            continue
+        problems += [f"{one.name} is newer, but has no manifest." for one in unverified if one.name > copy.entry.name]
+        hosts = {}
+        for host in sorted(set(os.listdir(target)) - broken.keys()):
+            try:
+                hosts[host] = _describe_host(target / host)
+            except (CustodesError, OSError, TypeError, AttributeError) as error:
+                broken[host] = str(error)
+        problems += [f"The files of {host} are invalid: {reason}" for host, reason in broken.items()]
+        facts = {"name": copy.entry.name, "store": copy.store.label, "path": str(target), "hosts": hosts}
+        return {"changed": False, **facts, "names": names, "problems": problems}
+    raise ConfigurationError(
+        f"Cannot fetch the configuration snapshot {name}. {' '.join(problems)} No host was changed. The newest "
+        f"configuration snapshots are: {', '.join(names) or 'none'}. The playbook back_up_configuration takes them."
+    )
+
+
+def _unpack(file: IO[bytes], target: Path) -> dict[str, str]:
+    """Unpack an archive, and return the errors by host. One host must not block the rebuild of the others."""
+    broken = {}
+    with tarfile.open(fileobj=file, mode="r|gz") as archive:
+        for member in filter(tarfile.TarInfo.isfile, archive):
+            try:
+                path = target / _check_name(member.name)
+                make_directory(path.parent)
+                with new_file(path, sync=False) as output:
+                    shutil.copyfileobj(archive.extractfile(member), output)  # type: ignore[arg-type]
+            except (CustodesError, OSError) as error:
+                broken[member.name.partition("/")[0]] = str(error)
+    return broken
+
+
+def _list_controller_sources(variables: Mapping[str, Any]) -> list[str]:
+    """Return the options that make the role copy a file of the controller. A host must not choose that file."""
+    sources = {
+        "vault_server_archive": variables.get("vault_server_archive"),
+        "vault_server_kms_plugin": (variables.get("vault_server_kms_plugin") or {}).get("archive"),
+    }
+    names = [name for name, source in sources.items() if source and not re.match("https?://", source)]
+    is_on_host = str(variables.get("vault_server_binary_on_host")).lower() in ("true", "yes", "on", "1")
+    return [*names, *(["vault_server_binary"] if variables.get("vault_server_binary") and not is_on_host else [])]
+
+
+def _describe_host(directory: Path) -> dict[str, Any]:
+    """Return the options of vault_server for a host, its plugins, and what the operator must bring."""
+    index, files = read_json(directory / INDEX), f"{directory}/files"
+    # A compromised host wrote its own index and options. They must not name other files on the controller.
+    saved = [path for path in index.get("files") or () if os.path.isfile(f"{files}/{_check_name(path[1:])}")]
+    record = read_json(files + VARIABLES) if VARIABLES in saved else {}
+    variables = {name: value for name, value in record.items() if _SAVED_OPTION.fullmatch(name)}
+    bring = {}
+    if variables:
+        certificates = {
+            "vault_server_ca_cert": f"{variables.get('vault_server_config_directory')}/ca.pem",
+            "vault_server_tls_cert": variables.get("vault_server_tls_cert_file"),
+            "vault_server_tls_key": variables.get("vault_server_tls_key_file"),
+        }
+        variables.update({name: f"{files}{path}" for name, path in certificates.items() if path in saved})
+        variables["vault_product"] = variables.get("vault_server_product")
+        for name in {"vault_server_tls_cert", "vault_server_tls_key"} - variables.keys():
+            bring[name] = f"the path of a copy of {certificates[name]}"
+        for name in _list_controller_sources(variables):
+            bring[name] = f"the old value {variables.pop(name)}, or a new one. It names a file on the controller"
+        if names := record.get("environment_names"):
+            bring["vault_server_environment"] = f"the values of {', '.join(map(str, names))}"
+    prefixes = tuple(f"{path}/" for path in index.get("plugin_directories") or ())
+    plugins = [{"src": files + path, "dest": path} for path in saved if path.startswith(prefixes)]
+    key_files = [key[len("file://") :] for key in index.get("seal_keys") or () if key.startswith("file://")]
+    return {"variables": variables, "bring": bring, "plugins": plugins, "seal_key_files": key_files}

@@ -1,0 +1,160 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Decide what is proven. The newest evidence wins, for and against. This is pure, and all times are Unix times."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple, TypedDict
+
+from ....base.times import format_utc, parse_time
+from ...snapshot.manifest import Manifest
+from ...snapshot.passport import get_passport
+from ..lineage import Relation, identify, relate
+
+SHARES, RESTORE, LOGIN, SECRET, ESCROW = "key_shares", "restore", "login", "secret", "escrow"
+COUNTS = "secret_counts"
+"""No mount has lost most of its secrets. Only the restore test checks this."""
+RESTORE_TEST, PROOF = "the restore test", "prove_vault"
+KEY_MARKS = ("cluster_mark", "key_generation", "root_key_mark")
+"""The fields of a passport that change with a key."""
+
+_CLOCK_TOLERANCE = 300
+
+
+class Trial(TypedDict):
+    """One attempt to restore a snapshot.
+
+    Attributes:
+        by: RESTORE_TEST, PROOF, or another subject of a sentence.
+        snapshot: the part of a manifest that identifies the snapshot. It is empty if none could be read.
+        passed, failed: the checks. A check that did not run is in neither list.
+        secrets: the number of secrets in each mount, if COUNTS has passed.
+        overdue_at: the time by which the schedule must have repeated the test, or 0 if there is no schedule.
+        escrow: the name of the escrow snapshot with which ESCROW has passed, or "" if that is not recorded.
+        seconds: the duration of a restore test, or 0 if that is not recorded.
+    """
+
+    by: str
+    ended_at: float
+    snapshot: Manifest
+    passed: list[str]
+    failed: list[str]
+    problem: str
+    secrets: dict[str, int]
+    overdue_at: int
+    escrow: str
+    seconds: int
+
+
+class Standing(NamedTuple):
+    """The newest trial that has passed, and the failures that no pass has ended, oldest first."""
+
+    last_pass: Trial | None = None
+    failures: Sequence[Trial] = ()
+
+    @property
+    def proof(self) -> Trial | None:
+        """The trial that proves the snapshot."""
+        return None if self.failures else self.last_pass
+
+    @property
+    def proven_at(self) -> float:
+        """The time of the proof, or 0."""
+        return self.proof["ended_at"] if self.proof else 0
+
+    def describe_failure(self) -> str:
+        """Return a sentence about the newest failure, or ""."""
+        if not self.failures:
+            return ""
+        trial = self.failures[-1]
+        problem = trial["problem"] or f"Failed checks: {', '.join(trial['failed'])}."
+        return f"At {format_utc(trial['ended_at'])}, {trial['by']} has failed. {problem.rstrip('.')}."
+
+
+def make_trial(
+    by: str, at: float, snapshot: Manifest, *, passed: Sequence[str] = (), failed: Sequence[str] = (), problem: str = ""
+) -> Trial:
+    """Return a trial without numbers of secrets and without a schedule."""
+    return Trial(
+        by=by,
+        ended_at=at,
+        snapshot=snapshot,
+        passed=[*passed],
+        failed=[*failed],
+        problem=problem,
+        secrets={},
+        overdue_at=0,
+        escrow="",
+        seconds=0,
+    )
+
+
+def judge(
+    trials: Sequence[Trial], snapshot: Manifest, now: float, check: str = RESTORE, logins_since: int = 0
+) -> Standing:
+    """Return what the trials show about one check of a snapshot. A trial of another snapshot counts if its keys fit.
+
+    Args:
+        logins_since: a snapshot from before this time lacks the kit's logins, and proves nothing.
+    """
+    own = [trial for trial in list_own(trials, snapshot) if not _has_other_keys(trial["snapshot"], snapshot)]
+    passes = [trial for trial in own if check in trial["passed"] and trial["ended_at"] <= now + _CLOCK_TOLERANCE]
+    proofs = [trial for trial in passes if _stands_for(trial["snapshot"], snapshot, logins_since)]
+    failures = [trial for trial in own if check in trial["failed"] and not _has_ended(trial, passes, snapshot)]
+    return Standing(proofs[-1] if proofs else None, failures)
+
+
+def find_escrow_proofs(trials: Sequence[Trial], snapshot: Manifest, now: float) -> dict[str, Trial]:
+    """Return the name of each escrow snapshot that is proven to open a snapshot with these keys, and its proof."""
+    proofs = {}
+    for name in {trial["escrow"] for trial in trials if trial.get("escrow")}:
+        # A pass counts only for the escrow snapshot that it has used. A failure counts for all.
+        relevant = [trial for trial in trials if trial.get("escrow") == name or ESCROW in trial["failed"]]
+        if proof := judge(relevant, snapshot, now, ESCROW).proof:
+            proofs[name] = proof
+    return proofs
+
+
+def find_last_passed_test(trials: Sequence[Trial], snapshot: Manifest) -> Trial | None:
+    """Return the newest restore test of a snapshot's cluster that has passed, on any host."""
+    passes = [trial for trial in list_own(trials, snapshot) if trial["by"] == RESTORE_TEST and trial["passed"]]
+    return passes[-1] if passes else None
+
+
+def list_own(trials: Sequence[Trial], snapshot: Manifest) -> list[Trial]:
+    """Return the trials of a snapshot's cluster and of its predecessors, oldest first."""
+    own = [trial for trial in trials if _relate(trial["snapshot"], snapshot).is_one_line]
+    return sorted(own, key=lambda trial: trial["ended_at"])
+
+
+def _relate(tried: Manifest, snapshot: Manifest) -> Relation:
+    return relate(identify(tried), identify(snapshot))
+
+
+def _has_other_keys(tried: Manifest, snapshot: Manifest) -> bool:
+    then, today = get_passport(tried), get_passport(snapshot)
+    pairs = [(then.get(name), today.get(name)) for name in KEY_MARKS]
+    return any(one and other and one != other for one, other in pairs)
+
+
+def _stands_for(tried: Manifest, snapshot: Manifest, logins_since: int) -> bool:
+    then, today = get_passport(tried), get_passport(snapshot)
+    has_same_keys = then["key_generation"] == today["key_generation"]
+    is_after_rotation = today["newer_key_id"] in ("", then["newer_key_id"])
+    has_logins = _get_time(tried) >= logins_since
+    return has_same_keys and is_after_rotation and has_logins and _relate(tried, snapshot) is Relation.SAME
+
+
+def _has_ended(failure: Trial, passes: Sequence[Trial], snapshot: Manifest) -> bool:
+    later = [trial for trial in passes if trial["ended_at"] > failure["ended_at"]]
+    if COUNTS in failure["failed"]:
+        later = [trial for trial in later if COUNTS in trial["passed"]]
+    # The restore of an older snapshot says nothing about the one that has failed, or about its successors.
+    oldest = min(_get_time(failure["snapshot"]), _get_time(snapshot))
+    return any(_get_time(trial["snapshot"]) >= oldest for trial in later)
+
+
+def _get_time(snapshot: Manifest) -> int:
+    return parse_time(snapshot.get("taken_at"))

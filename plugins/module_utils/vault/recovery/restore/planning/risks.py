@@ -1,0 +1,309 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Compare the dependencies of a snapshot with the nodes, the key shares and the time of the recovery."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from typing import Any, Union
+
+from .....base.errors import VaultUnreachableError
+from .....base.text import shorten_output
+from .....base.times import format_time, parse_time
+from .....base.untrusted import sanitize
+from .....report.model import Note, OpenPoint, Remark
+from .....report.risks import Risk
+from .....vault_api.client import VaultClient
+from .....vault_api.login.key_shares import describe_invalid
+from .....vault_api.mounts.dead import format_mounts, predict_dead
+from .....vault_api.products import detect_product
+from ....node.checks import is_official
+from ....node.server.config import has_key
+from ....snapshot.chosen import ChosenSnapshot, get_moment
+from ....snapshot.key_check import shares_match
+from ....snapshot.manifest import known_dependencies
+from ....snapshot.passport import Passport, get_passport, secret_leases
+from ...report.diagnosis import audit_target, explain_key_shares
+from ...report.summary import duration, name_data
+
+CLOCK_NOTE, CLOCK_LIMIT = 60, 300
+"""Clock offsets in seconds. Vault allows 60 s for JWT logins by default, and AWS allows 300 s for signed requests."""
+
+LEASE_MARGIN = 300
+"""A lease that expires within this number of seconds may expire before the recovery ends."""
+
+Hosts = Mapping[str, Mapping[str, Any]]
+"""Result of `inspect_server` by host. For a node that was not checked, ``msg`` has the reason."""
+
+
+Finding = Union[Risk, Remark]
+"""A risk stops the restore. An open point is a fault of a node that the API does not show after the restore."""
+
+UNCHECKED_SHARES = Note("Not checked: the key shares must have been valid when the snapshot was taken.")
+LEASES = "leases"
+
+
+def assess(
+    snapshot: ChosenSnapshot,
+    nodes: Sequence[VaultClient],
+    node_checks: Sequence[Mapping[str, Any]],
+    key_shares: Sequence[str],
+    restored: bool,
+) -> list[Finding]:
+    """Read the clocks of the nodes, and return all findings.
+
+    Args:
+        node_checks: results of `node_checks.inspect_server`, each with its host in ``item``.
+        restored: whether the snapshot is already restored, so that its leases are no longer a risk.
+    """
+    hosts = {result["item"]: result for result in node_checks if not result.get("skipped")}
+    if len(node_checks) < len(nodes):
+        hosts["the other nodes" if hosts else "the nodes"] = {"msg": "not in the inventory"}
+    clocks, servers = {}, set()
+    for node in nodes:
+        with suppress(VaultUnreachableError):
+            health = node.status("sys/health")[1]
+            if node_time := sanitize(health.get("server_time_utc"), int):
+                clocks[node.connection.url] = round(node_time - time.time())
+            version = sanitize(health.get("version"), str)
+            servers.add((detect_product(version, health) or "", version))
+    findings = find_risks(snapshot, hosts, clocks, time.time(), restored=restored)
+    findings += check_key_shares(snapshot, key_shares)
+    return findings + [one for server in sorted(servers) for one in check_built_in_plugins(snapshot, *server)]
+
+
+def find_risks(
+    snapshot: ChosenSnapshot, hosts: Hosts, clocks: Mapping[str, int], now: float, *, restored: bool = False
+) -> list[Finding]:
+    """Return all findings about restoring the snapshot, except those of `check_key_shares`.
+
+    Args:
+        snapshot: result of vault_snapshot_fetch or vault_raft_snapshot_find.
+        hosts: see `Hosts`.
+        clocks: seconds by which the clock of each node is ahead of the controller's clock.
+        now: Unix time on the controller.
+    """
+    manifest, passport = snapshot.get("manifest") or {}, get_passport(snapshot)
+    dependencies, taken_at = known_dependencies(manifest), parse_time(get_moment(snapshot))
+    has_audit_salt = "audit" in (snapshot.get("key_counts") or manifest.get("key_counts") or {})
+    node_time, rekey = now + max(clocks.values(), default=0), snapshot.get("rekey")
+    leases = _check_leases(passport, dependencies["lease_expiry"], taken_at, node_time, name_data(snapshot))
+    return [
+        *_check_audit_devices(dependencies, has_audit_salt, hosts),
+        *_check_plugins(passport, dependencies, hosts),
+        *_check_seal_key(passport, hosts),
+        *_check_clocks(clocks, hosts, snapshot.get("store_clock_offset"), taken_at - now, name_data(snapshot)),
+        *(() if restored else leases),
+        *_check_static_roles(dependencies),
+        *_check_access(passport, dependencies, node_time),
+        *([Note(rekey)] if rekey else []),
+    ]
+
+
+def describe_finding(finding: Finding) -> dict[str, Any]:
+    """Return the form for the record."""
+    if isinstance(finding, Risk):
+        return {"kind": finding.name, "message": finding.text, "stops": True}
+    return {"kind": finding.kind, "message": finding.text, "stops": False}
+
+
+def check_built_in_plugins(snapshot: ChosenSnapshot, product: str, version: str) -> Iterator[Finding]:
+    """Yield a note if this server lacks the plugin of a mount in the manifest."""
+    mounts = known_dependencies(snapshot.get("manifest") or {})["mounts"]
+    if dead := predict_dead(mounts, product, version):
+        yield Note(
+            f"{product} {version} lacks the built-in plugins of {shorten_output(format_mounts(dead))}. These mounts "
+            "will be listed, but will not work, and the previous server may not run on the data afterward.",
+        )
+
+
+def check_key_shares(snapshot: ChosenSnapshot, key_shares: Sequence[str]) -> Iterator[Finding]:
+    """Yield a risk if the key shares cannot unseal a snapshot with a Shamir seal."""
+    passport = get_passport(snapshot)
+    matches = shares_match(key_shares, passport["key_check"]) if key_shares else None
+    if matches is None and passport["seal_type"] == "shamir":
+        yield UNCHECKED_SHARES
+    elif matches is False:
+        reason = describe_invalid(key_shares, "key_shares") or explain_key_shares(snapshot)
+        yield Risk("key_shares", f"The key shares do not unseal this snapshot. {reason}")
+
+
+def _group_results(hosts: Hosts, section: str, index: int) -> dict[str | None, str]:
+    """Group the host names by their problem with one audit device or plugin. The key None means "not checked"."""
+    groups: dict[str | None, list[str]] = {}
+    for host, result in hosts.items():
+        problem = next(iter(result.get(section, [])[index:]), None)
+        reason = f" ({sanitize(result.get('msg'), str).rstrip('.')})" if section not in result else ""
+        groups.setdefault(problem, []).append(host + reason)
+    return {problem: ", ".join(names) for problem, names in groups.items() if problem != ""}
+
+
+def _report_fault(name: str, text: str, *, stops: bool) -> Iterator[Finding]:
+    """An accepted risk does not repair the node."""
+    if stops:
+        yield Risk(name, text)
+    yield OpenPoint(text)
+
+
+def _check_audit_devices(dependencies: Mapping[str, Any], has_salt: bool, hosts: Hosts) -> Iterator[Finding]:
+    if has_salt and "audit_devices" in dependencies["unreadable"]:
+        yield Note(
+            "Not checked: the cluster has or had audit devices, but no manifest lists them. Every node needs the log "
+            "directories, sockets and syslog that those devices use. If no audit device works, Vault rejects all "
+            "requests.",
+        )
+    elif has_salt and not dependencies["audit_devices"]:
+        yield Note("The cluster once had an audit device. According to the manifest, none is enabled.")
+    failing = [result for result in hosts.values() if any(result.get("audit_devices", ()))]
+    # Vault serves requests as long as at least one audit device logs them.
+    stops = any("" not in result["audit_devices"] for result in failing)
+    for index, device in enumerate(dependencies["audit_devices"]):
+        target = audit_target(device)
+        for problem, names in _group_results(hosts, "audit_devices", index).items():
+            if problem:
+                message = f"The audit device {device['path']} cannot log to {target} on {names}: {problem}."
+                yield from _report_fault("audit", message, stops=stops)
+            else:
+                requirement = f"the server must be able to log to {target} for the audit device {device['path']}"
+                yield Note(f"Not checked on {names}: {requirement}.")
+    if directories := sorted({directory for result in failing for directory in result["creatable_directories"]}):
+        offer = (
+            "To let the playbook create the directories, set vault_recovery_create_directories to "
+            f"{','.join(directories)}."
+        )
+        yield Risk("audit", offer) if stops else Note(offer)
+
+
+def _check_plugins(passport: Passport, dependencies: Mapping[str, Any], hosts: Hosts) -> Iterator[Finding]:
+    if len(passport["plugins"]) > len(dependencies["plugins"]):
+        yield Note(f"Not checked: every node needs the external plugins {', '.join(passport['plugins'])}.")
+    for index, plugin in enumerate(dependencies["plugins"]):
+        name = f"{plugin['name']} {plugin['version']}".strip()
+        mounts = [
+            mount["path"] for mount in dependencies["mounts"] if mount["running_sha256"] == plugin["sha256"] != ""
+        ]
+        requirement = f"{plugin['oci_image'] or plugin['command']} with the SHA-256 {plugin['sha256']}"
+        # A manifest can list each mount for each plugin, and the size of a record is limited.
+        shown = shorten_output(", ".join(mounts), 300)
+        impact = f" Without the plugin, these mounts are unavailable: {shown}." if mounts else ""
+        if is_official(plugin):
+            requirement += ", and the other files of its release"
+            impact = " Without an official plugin, no node becomes active."
+        for problem, names in _group_results(hosts, "plugins", index).items():
+            if problem:
+                message = f"The plugin {name} cannot start on {names}: {problem}. Install {requirement}.{impact}"
+                yield from _report_fault("plugins", message, stops=is_official(plugin))
+            else:
+                yield Note(f"Not checked on {names}: the plugin {name} needs {requirement}.")
+
+
+def _check_seal_key(passport: Passport, hosts: Hosts) -> Iterator[Finding]:
+    key_id, is_static = passport["key_id"], passport["seal_type"] == "static"
+    unchecked = []
+    for host, result in hosts.items():
+        keys = result.get("key_ids", ())
+        matches = has_key(keys, key_id, passport["seal_type"])
+        if matches is None or not (is_static or result.get("kms")):
+            unchecked.append(host)
+        if key_id and matches is False:
+            advice = (
+                "Configure the snapshot's key as current_key or previous_key, with its ID, and restart the node."
+                if is_static
+                else "The restore works only if the node still has permission to decrypt with the snapshot's key."
+            )
+            difference = f"This snapshot was sealed with the key {key_id}, but {host} has the key {', '.join(keys)}."
+            yield Risk("seal_key", f"{difference} {advice}") if is_static else Note(f"{difference} {advice}")
+        if problem := result.get("kms", {}).get("problem"):
+            yield Note(f"{host} cannot reach the KMS of its {passport['seal_type']} seal: {problem}.")
+    if key_id and unchecked:
+        yield Note(f"Not checked on {', '.join(unchecked)}: the seal needs access to the key {key_id}.")
+
+
+def _check_clocks(
+    nodes: Mapping[str, int], hosts: Hosts, store: int | None, snapshot: float, data: str
+) -> Iterator[Finding]:
+    comparisons = [
+        *((node, "the controller", offset) for node, offset in nodes.items()),
+        *(("the KMS", host, result.get("kms", {}).get("clock_offset")) for host, result in hosts.items()),
+        ("the snapshot store", "the controller", store),
+    ]
+    for name, reference, offset in comparisons:
+        if offset and abs(offset) > CLOCK_NOTE:
+            text = (
+                f"The clock of {name} is {duration(abs(offset))} {'ahead of' if offset > 0 else 'behind'} the clock of "
+                f"{reference}. A wrong clock makes leases and tokens expire at the wrong time, and can invalidate "
+                "certificates and signed requests. Synchronize the clocks."
+            )
+            is_harmful = abs(offset) > CLOCK_LIMIT and name != "the snapshot store"
+            yield Risk("clock", text) if is_harmful else Note(text)
+    # Raft's certificates are valid from 30 seconds before their creation. A node that is further behind rejects them.
+    if nodes and (spread := max(nodes.values()) - min(nodes.values())) > 30:
+        yield Note(f"The clocks of the nodes differ by {spread} s, so they may reject each other's certificates.")
+    if snapshot > CLOCK_NOTE:
+        yield Note(f"The {data} is dated {duration(snapshot)} in the future. Check the controller's clock.")
+
+
+def _check_leases(
+    passport: Passport, expiry: Mapping[str, Any], taken_at: int, now: float, data: str
+) -> Iterator[Finding]:
+    estimates, any_expired = [], False
+    for path, count in secret_leases(passport).items():
+        times = expiry.get(path, [])
+        expired = sum(end <= now + LEASE_MARGIN for end in times)
+        if times and not expired:
+            continue
+        any_expired = any_expired or expired > 0
+        estimate = (
+            f"{'about ' if len(times) < count else ''}{round(count * expired / len(times))}" if times else "unknown"
+        )
+        estimates.append(f"{path}: {estimate} of {count}")
+    if estimates:
+        age = (
+            f"is {duration(max(0, now - taken_at))} old" if 0 < taken_at <= now + LEASE_MARGIN else "has an unknown age"
+        )
+        text = (
+            f"The {data} {age} and lacks all later lease renewals. The restored "
+            "cluster immediately revokes each expired lease and each lease of an expired token, even if an application "
+            f"still uses the credentials. Leases that are expired or about to expire: {'; '.join(estimates)}. To keep "
+            "the credentials valid, block the nodes' access to the databases and other target systems first "
+            "(on every node: ip rule add to ADDRESS dport PORT prohibit)."
+        )
+        # Without the expiry times, only a new snapshot excludes the harm.
+        is_new = abs(now - taken_at) <= LEASE_MARGIN
+        yield Risk(LEASES, text) if any_expired or not is_new else Note(text)
+
+
+def _check_static_roles(dependencies: Mapping[str, Any]) -> Iterator[Finding]:
+    if paths := [mount["path"] for mount in dependencies["mounts"] if mount["type"] in ("database", "openldap")]:
+        yield Note(
+            f"If {', '.join(paths)} has static roles, the restored cluster rotates overdue passwords immediately."
+        )
+
+
+def find_login_problem(login: Mapping[str, Any], now: float) -> str:
+    """Return why the ``recovery_login`` of a manifest cannot work, as the end of a sentence about it, or ""."""
+    if not login["secret_ids"]:
+        return "has no secret ID in this snapshot"
+    if 0 < login["last_expiry"] < now:
+        return f"has no valid secret ID in this snapshot: the last one expired at {format_time(login['last_expiry'])}"
+    return ""
+
+
+def _check_access(passport: Passport, dependencies: Mapping[str, Any], now: float) -> Iterator[Finding]:
+    login = dependencies["recovery_login"]
+    if login["role"]:
+        limit = f"accepts only secret IDs issued at or before {format_time(login['newest_created'])}"
+        state = find_login_problem(login, now) or limit
+        yield Note(f"The AppRole {login['role']} {state}.")
+    quotas = [
+        f"{item['path'] or 'all paths'}: {item['rate']} per {item['interval']} s" for item in dependencies["quotas"]
+    ]
+    if names := "; ".join(quotas or passport["quotas"]):
+        yield Note(f"The snapshot has rate limit quotas ({names}). They can slow down the verification.")
+    if count := passport["sealed_namespaces"]:
+        yield Note(
+            f"Namespaces with their own seal: {count}. They are sealed after the restore. Contact their key holders.",
+        )
