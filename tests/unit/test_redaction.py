@@ -180,7 +180,7 @@ def test_drill_fault_keeps_secrets_out_of_its_description_and_the_journal(
         return int(argv == ["check"] and any(call[0] == "stop" for call in calls)), ""
 
     injector = fault.FaultInjector(tmp_path, simulate, systemd=True)
-    monkeypatch.setattr(fault, "FaultInjector", lambda _directory: injector)
+    monkeypatch.setattr(fault_tasks, "FaultInjector", lambda _directory: injector)
     commands = {"inject": ["stop", "--token", "sesame"], "rollback": ["start"], "check": ["check"]}
     result = run("drill.faults.fault_tasks.ensure_fault", capsys, name="logs", state="injected", commands=commands)
     assert result["fault"]["description"] == "stop (hidden)"
