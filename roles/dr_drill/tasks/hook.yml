@@ -15,7 +15,6 @@
   failed_when: false
   # failed_when does not apply if the task times out.
   ignore_errors: true
-  # The module's timeout restarts with every byte of the response.
   timeout: 120
 
 - name: Report a failed webhook request
