@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Plant secrets in the options of all modules. The options come from the argument specs.
+"""Plant secrets in the options of all modules and functions on hosts. The options come from the argument specs.
 
 As a program, this file listens on /dev/log, runs every module in check mode, and prints the results and the syslog
 messages as JSON. It must run in its own mount and network namespaces.
@@ -9,7 +9,6 @@ messages as JSON. It must run in its own mount and network namespaces.
 
 from __future__ import annotations
 
-import importlib
 import io
 import json
 import re
@@ -26,13 +25,14 @@ from unittest import mock
 from ansible.module_utils.basic import AnsibleModule
 from ansible.module_utils.testing import patch_module_args
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import is_hidden
-from tools.checkout import find_plugins, get_import_name
+from tools.checkout import find_plugins
 from unit.closed_port import CLOSED
+from unit.door.marked import list_host_functions, load_main
 
 Spec = dict[str, dict[str, Any]]
 
 PLUGINS = Path(__file__).resolve().parents[2] / "plugins"
-MODULES = sorted(find_plugins("modules").keys() - find_plugins("action").keys() | {"vault_cluster_info"})
+MODULES = sorted(find_plugins("modules").keys() - find_plugins("action").keys()) + list_host_functions()
 SECRET = "Planted0Secret1Of2The3Test"
 ORIGIN = f"http://{CLOSED}"
 URLS = (f"http://user:{SECRET}@{CLOSED}", f"{ORIGIN}/hook/{SECRET}", f"{ORIGIN}/?q={{marker}}&k={SECRET}")
@@ -48,14 +48,10 @@ _ALSO_REQUIRED: dict[str, dict[str, Any]] = {
 }
 
 
-def _load(name: str) -> Any:
-    return importlib.import_module(get_import_name(name))
-
-
 def read_spec(name: str) -> Spec:
     """Return the argument spec of a module, including the shared options."""
     with mock.patch.object(AnsibleModule, "__init__", side_effect=SystemExit) as init, suppress(SystemExit):
-        _load(name).main()
+        load_main(name)()
     spec: Spec = init.call_args.kwargs["argument_spec"]
     return spec
 
@@ -138,7 +134,7 @@ def main(directory: str, outer_namespace: str) -> None:
                 }
                 with patch_module_args(arguments), redirect_stdout(io.StringIO()) as output, suppress(SystemExit):
                     try:
-                        _load(name).main()
+                        load_main(name)()
                     except Exception as error:  # noqa: BLE001 - Ansible prints the message of any exception
                         output.write("".join(traceback.format_exception_only(error)))
                 messages = []

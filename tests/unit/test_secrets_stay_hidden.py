@@ -19,17 +19,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils import module
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api import client as vault_client
 from tools.checkout import get_import_name
 from unit import planted_secrets
+from unit.door.marked import load_main
 from unit.vault_api.fake import URL, FakeVault
 
 PLUGINS = Path(__file__).resolve().parents[2] / "plugins"
-# A module with an action plugin contains only documentation.
-MODULES = sorted(
-    path
-    for prefix in ("", "_")
-    for pattern in ("vault_*.py", "ca_*.py")
-    for path in (PLUGINS / "modules").rglob(prefix + pattern)
-    if not any((PLUGINS / "action").rglob(path.name))
-)
 SECRET_OPTIONS = {
     "token",
     "secret_id",
@@ -43,9 +36,8 @@ SECRET_OPTIONS = {
 
 
 def run(name: str, capsys: pytest.CaptureFixture[str], /, **options: Any) -> dict[str, Any]:
-    module = importlib.import_module(get_import_name(name))
     with patch_module_args(options), pytest.raises(SystemExit):
-        module.main()
+        load_main(name)()
     result: dict[str, Any] = json.loads(capsys.readouterr().out)
     return result
 
@@ -60,21 +52,12 @@ def client(vault: FakeVault, monkeypatch: pytest.MonkeyPatch) -> FakeVault:
     return vault
 
 
-@pytest.mark.parametrize("path", MODULES, ids=lambda path: path.stem)
-def test_every_secret_option_is_hidden(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    specs: list[dict[str, Any]] = []
-
-    def capture_spec(_self: Any, argument_spec: dict[str, Any], **_kwargs: Any) -> None:
-        specs.append(argument_spec)
-        raise SystemExit
-
-    monkeypatch.setattr(glue.AnsibleModule, "__init__", capture_spec)
-    module = importlib.import_module(get_import_name(path.stem))
-    with pytest.raises(SystemExit):
-        module.main()
-    for name in SECRET_OPTIONS & set(specs[0]):
-        if specs[0][name]["type"] != "int":  # In vault_operator_init, key_shares is a count.
-            assert specs[0][name].get("no_log") is True, name
+@pytest.mark.parametrize("module", planted_secrets.MODULES)
+def test_every_secret_option_is_hidden(module: str) -> None:
+    spec = planted_secrets.read_spec(module)
+    for name in SECRET_OPTIONS & set(spec):
+        if spec[name]["type"] != "int":  # In vault_operator_init, key_shares is a count.
+            assert spec[name].get("no_log") is True, name
 
 
 @pytest.mark.parametrize(

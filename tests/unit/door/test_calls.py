@@ -17,6 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.module import
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.door import functions
 from jinja2 import nodes
 from tools.checkout import ROOT
+from unit.door.marked import list_marked, read_plugins
 
 DOOR = "custodes.security_dr._call"
 SHARED = {"HostTask": {}, "NodeTask": CONNECTION_SPEC, "LoginTask": {**CONNECTION_SPEC, **AUTH_SPEC}}
@@ -82,20 +83,6 @@ def test_each_call_fits_its_signature(file):
                 declared = inspect.signature(functions.load(name, place))
                 passed = {"variables", "templar"} & set(declared.parameters)
                 declared.bind(*range(count), **dict.fromkeys([*named, *passed]))
-
-
-@cache
-def read_plugins():
-    return {path.relative_to(functions.PLUGINS): path.read_text() for path in functions.PLUGINS.rglob("*.py")}
-
-
-def list_marked():
-    places = "|".join(place.value for place in Place)
-    for path, text in read_plugins().items():
-        found = re.findall(rf"(?m)^@({places})\ndef (\w+)", text)
-        found += [(place, name) for name, place in re.findall(rf"(?m)^(\w+) = ({places})\(", text)]
-        for place, name in found:
-            yield ".".join([*path.with_suffix("").parts[1:], name]), Place(place)
 
 
 def test_each_marked_function_has_a_caller_and_a_valid_signature():
