@@ -15,7 +15,7 @@
 
 - name: Remove the agent and the restore test
   custodes.security_dr._call:
-    on_host: vault.deployment.tasks.remove
+    on_host: agent.snapshot_tasks.remove
     job:
       name: "{{ __vault_protect_removal.plan.hosts[inventory_hostname] }}"
   become: true

@@ -18,7 +18,11 @@ from ansible.module_utils.common.parameters import PASS_VARS
 from ansible.module_utils.testing import patch_module_args
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ServiceError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding import redaction
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults import fault, fault_commands
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults import (
+    fault,
+    fault_commands,
+    fault_tasks,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.services.desired_state import DesiredState
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.secrets import hide_secrets

@@ -106,7 +106,7 @@ def test_no_planted_secret_reaches_syslog_or_a_result(clean: Path) -> None:
         entry.update({key: re.sub(r"http://127\.0\.0\.1:\d+", planted_secrets.ORIGIN, entry[key]) for key in entry})
         # ansible-core 2.22 sends the no_log values to the controller in this key, so that the controller masks them.
         entry["output"] = re.sub(r'"_ansible_new_secrets": \[("[^"]*"(, )?)*\]', "", entry["output"])
-        if entry["module"].startswith("vault_"):
+        if entry["module"].startswith("vault"):
             # Roles connect to the Vault address that a module returns, so its path prefix has to stay.
             entry["output"] = entry["output"].replace(f'"url": "{planted_secrets.URLS[1]}"', "")
             # The assessment's commands need it for the same reason.

@@ -117,7 +117,7 @@ class _Installation:
             if problems := self._facts["problems"]:
                 raise ProtectionError(f"Cannot install the snapshot agent: {', '.join(problems)}. Nothing was changed.")
             job = self._renderer.build_job(_PLACEHOLDER, _PLACEHOLDER, checks_login=False, is_requested=False)
-            result = self._call("vault.deployment.tasks.check", {"snapshot": job})
+            result = self._call("agent.snapshot_tasks.check", {"snapshot": job})
             if result.get("failed"):
                 return result
             python = self._facts["python"]
@@ -142,7 +142,7 @@ class _Installation:
         plan, secret_id = self._plan, granted.get("secret_id")
         sources = {"wheels": plan.packages.wheels} if plan.packages.wheels else {}
         with uploaded(self._task.connection, self._host, sources) as uploads:
-            result = self._call("vault.deployment.tasks.install", {**self._build_job(granted), **uploads})
+            result = self._call("agent.snapshot_tasks.install", {**self._build_job(granted), **uploads})
         if plan.program_from and not (result.get("failed") or self._task.check_mode):
             server, path = read_pod_server(open_statefulset(plan.program_from)), restore_test.POD_PROGRAM
             if install_program(server, self._task.run_command, self._task.connection, self._host, path):
@@ -199,7 +199,7 @@ class _Installation:
             if plan.proves_log:
                 runs["log_config"] = f"{self._renderer.directory}/snapshot.json"
             runs.update(self._plan_proof() if plan.restore_test else {})
-        result: Result = self._call("vault.deployment.tasks.verify", {**runs, "host": self._host}) if runs else {}
+        result: Result = self._call("agent.snapshot_tasks.verify", {**runs, "host": self._host}) if runs else {}
         if self._task.check_mode or result.get("failed") or not plan.restore_test:
             return result
         if plan.proof.escrow and self._host in self._list_provers()[:1]:
@@ -226,7 +226,7 @@ class _Installation:
         return runs
 
     def roll_back(self) -> Result:
-        return {} if self._task.check_mode else self._call("vault.deployment.tasks.roll_back", self._facts["files"])
+        return {} if self._task.check_mode else self._call("agent.snapshot_tasks.roll_back", self._facts["files"])
 
     def _call(self, function: str, job: Mapping[str, Any]) -> Result:
         return self._task.call(function, {"job": job})

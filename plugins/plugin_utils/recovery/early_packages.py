@@ -42,7 +42,7 @@ def send(task: Task, python: Python, *, needs_optional: bool) -> None:
     def install(path: str) -> None:
         try:
             with uploaded(task.connection, host, {"wheels": path}) as job:
-                task.call("vault.deployment.tasks.prepare", {"job": job})
+                task.call("agent.snapshot_tasks.prepare", {"job": job})
         finally:
             task.cleanup(force=True)
 

@@ -87,7 +87,7 @@ dr_drill_host_detection_receiver: "{{ dr_drill_receiver }}"
 dr_drill_host_detection_objective: 120
 
 dr_drill_monitoring_fault: {}
-dr_drill_monitoring_labels: {alertname: PrometheusDown}
+dr_drill_monitoring_labels: "{{ __dr_drill_monitoring_labels_default }}"
 dr_drill_monitoring_objective: 120
 
 dr_drill_failover_objective: 300

@@ -83,6 +83,8 @@ __dr_drill_step_arguments:
   part: "{{ dr_drill_part }}"
   step: "{{ __dr_drill_step }}"
 
+__dr_drill_monitoring_labels_default: {alertname: PrometheusDown}
+
 __dr_drill_abort_labels_default: {severity: critical}
 __dr_drill_abort_labels: >-
   {{ dr_drill_abort_labels

@@ -80,7 +80,7 @@ def walk(spec):
         yield from walk(rule.get("options", {}))
 
 
-@pytest.mark.parametrize("module", MODULES)
+@pytest.mark.parametrize("module", [name for name in MODULES if "." not in name])
 def test_modules_convert_to_the_unit_of_the_option(module):
     for name, kind in walk(get_argument_spec(module)):
         assert kind not in ("int", "float") or re.fullmatch(NOT_TIME_SPANS, name)

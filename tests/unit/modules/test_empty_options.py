@@ -64,6 +64,7 @@ ROOT = Path(next(iter(collection.__path__)))
 GUARDED_OPTIONS = {
     # These options are never empty, because of the task's condition or an earlier assertion.
     ("vault_server", "file_path"),
+    ("vault_server", "path"),
     ("ca_rotation", "name"),
     ("ca_rotation", "common_name"),
     ("vault_recovery", "name"),

@@ -8,17 +8,17 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any, cast
 
-from ...agent import zipapp
-from ...base.errors import CustodesError
-from ...door.marks import Private, on_host
-from ...door.tasks import HostTask
-from ...services.desired_state import inline_secrets
-from ...vault_api.sites.record import STAGE_DIRECTORY
-from ..catalog.history import read_history
-from ..node.agent.jobs import FirstRuns, Job
-from ..stores import open_store
-from . import first_runs
-from .job import Deployment
+from ..base.errors import CustodesError
+from ..door.marks import Private, on_host
+from ..door.tasks import HostTask
+from ..services.desired_state import inline_secrets
+from ..vault.catalog.history import read_history
+from ..vault.deployment import first_runs
+from ..vault.deployment.job import Deployment
+from ..vault.node.agent.jobs import FirstRuns, Job
+from ..vault.stores import open_store
+from ..vault_api.sites.record import STAGE_DIRECTORY
+from . import zipapp
 
 Result = dict[str, Any]
 Work = Private[Mapping[str, Any]]
