@@ -186,7 +186,7 @@ def test_drill_fault_keeps_secrets_out_of_its_description_and_the_journal(
     injector = fault.FaultInjector(tmp_path, simulate, systemd=True)
     monkeypatch.setattr(fault_tasks, "FaultInjector", lambda _directory: injector)
     commands = {"inject": ["stop", "--token", "sesame"], "rollback": ["start"], "check": ["check"]}
-    result = run("drill.faults.fault_tasks.ensure_fault", capsys, name="logs", state="injected", commands=commands)
+    result = Runner(capsys, "drill.faults.fault_tasks.ensure_fault")(name="logs", state="injected", commands=commands)
     assert result["fault"]["description"] == "stop (hidden)"
     assert "sesame" not in str(result) + str(injector.state("logs"))
     (timer,) = (call for call in calls if call[0] == "systemd-run")
