@@ -14,7 +14,7 @@ class Procedure(Enum):
     ROTATION = "rotation"
     RECOVERY = "recovery"
     OWN_ACTIVATION = "own_activation"
-    """A rotation with the variables of release 1.4.0."""
+    """A rotation with a typed old root, listed endpoints and the operator's activation tasks."""
 
 
 class Trust(Enum):
