@@ -1,7 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Conclude whether the backups run now, and whether they continue under each node that can become the leader."""
+"""Conclude whether the backups run now, and whether they continue under each node that can become the leader.
+
+Every voter needs an agent, and so does a node that autopilot will promote. A problem on the present leader makes the
+rows that need a recent backup unknown. A disabled unit that still runs is only a finding.
+"""
 
 from __future__ import annotations
 

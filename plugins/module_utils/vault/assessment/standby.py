@@ -1,7 +1,12 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Decide whether a failover to the second site would work."""
+"""Decide whether a failover to the second site would work.
+
+OpenBao's standby is ready if a healthy non-voter had recent contact, and reaches the leader's Raft index within
+MAX_LAG_SECONDS. Vault's standby is ready if a host has staged a snapshot of this cluster that has today's keys, and is
+younger than the limit of the alert VaultStandbySiteLagging.
+"""
 
 from __future__ import annotations
 

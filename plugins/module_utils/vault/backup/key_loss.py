@@ -1,7 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Compare the lasting keys of a new snapshot with those of an earlier one, whose manifest may not have their number."""
+"""Compare the lasting keys of a new snapshot with those of an earlier one, whose manifest may not have their number.
+
+If the earlier snapshot is from release 1.3 or before and cannot be read, as in an encrypted store, the comparison
+leaves out only the tokens, leases and counters of the root namespace.
+"""
 
 from __future__ import annotations
 

@@ -4,6 +4,8 @@
 """Let the backup's heartbeat report a restore test that keeps failing or has stopped.
 
 The test may run on another host. So each run leaves in the store the time by which the next one must have ended.
+
+A killed run records no result, so it counts as a test that has stopped.
 """
 
 from __future__ import annotations

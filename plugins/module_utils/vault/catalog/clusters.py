@@ -1,7 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Find out which clusters write to a store, from a sample of its snapshots. `lineage` compares them."""
+"""Find out which clusters write to a store, from a sample of its snapshots. `lineage` compares them.
+
+A recovery refuses to choose while another cluster counts as a rival. A copy that began later stops counting two days
+after its last snapshot. An unrelated cluster counts only if it has one of the closest snapshots.
+"""
 
 from __future__ import annotations
 

@@ -4,6 +4,8 @@
 """Find the snapshots that need previous key shares or a previous seal key.
 
 A *key generation* lasts until the next rekey or change of the seal key.
+
+On OpenBao with a Shamir seal, sys/rotate/root also starts a new generation, although the key shares stay valid.
 """
 
 from __future__ import annotations

@@ -4,7 +4,12 @@
 """Decide whether snapshots are of one cluster, of its successor, of a copy, or of another cluster. This is pure.
 
 A restore keeps the cluster ID, so an equal ID proves only a common ancestor. A *line* is a cluster together with its
-predecessors. docs/reference/snapshot-stores.md has the rules as a table.
+predecessors. With an equal ID, the cluster name and the Raft ID and address of each node decide:
+
+- The same name and a common node, or a failover between the two, mean one cluster.
+- Other nodes, or another name, mean a successor. If both have stored snapshots in the same period, one is a copy.
+- Another name together with other nodes, or with a single node on another machine, means a copy. Only a takeover or
+  ``--accept-flagged`` confirms such a cluster as the successor.
 """
 
 from __future__ import annotations

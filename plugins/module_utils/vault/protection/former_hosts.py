@@ -1,7 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Find the secret IDs of agents whose hosts have left the cluster."""
+"""Find the secret IDs of agents whose hosts have left the cluster.
+
+A secret ID is destroyed only if it was on a node, and every remaining Raft peer is a host of the run. Otherwise, a host
+outside of the inventory may still use it, so the run only shows the command.
+"""
 
 from __future__ import annotations
 

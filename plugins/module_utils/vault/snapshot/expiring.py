@@ -6,6 +6,10 @@
 The mount table is encrypted, and in KV version 1, users choose the names. A name that they could choose therefore
 expires only if the other names in its mount show the engine. Changing these rules changes the meaning of
 ``lasting_keys`` in the stored passports.
+
+The removal of expiring keys is no loss, and a flood of them must not hide one. A KV version 1 mount that has only
+folders named like cubbyholes counts as expiring. The events of the log judge each name alone, so they also omit KV
+secrets with a name such as ``certs/SERIAL``.
 """
 
 from __future__ import annotations

@@ -1,7 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Find the stores that a run of protect_vault leaves, and note the move there for the old copies of the kit."""
+"""Find the stores that a run of protect_vault leaves, and note the move there for the old copies of the kit.
+
+No later run repeats a note that has failed. A move between servers with different private CAs may get no note, because
+the run replaces the kit's CA file first.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,10 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Rewrite the configuration of a saved server for a new host. This is pure."""
+"""Rewrite the configuration of a saved server for a new host. This is pure.
+
+A file in JSON becomes HCL under the same name, which the server also reads.
+"""
 
 from __future__ import annotations
 
