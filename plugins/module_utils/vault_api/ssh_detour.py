@@ -1,7 +1,10 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Reach a node through the SSH connection of its host, if the controller cannot connect to it directly."""
+"""Reach a node through the SSH connection of its host, if the controller cannot connect to it directly.
+
+TLS is verified as on the direct way. The detour applies neither to a loopback address nor to one that uses a proxy.
+"""
 
 from __future__ import annotations
 

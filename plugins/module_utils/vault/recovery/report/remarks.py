@@ -1,7 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Sort the findings in the record of a recovery into open points and notes."""
+"""Sort the findings in the record of a recovery into open points and notes.
+
+An open point is a part that does not work, or was not shown to work. A fact that no repair can change, such as a
+revoked lease or a missed objective, is a note.
+"""
 
 from __future__ import annotations
 

@@ -185,7 +185,11 @@ def restore(context: Context) -> None:
 def _upload(
     context: Context, leader: VaultClient, nodes: Sequence[VaultClient], cluster_id: str | None
 ) -> tuple[upload.RestoreResult, bool]:
-    """Return the result, and whether the server had to accept the snapshot without checking the sealed checksums."""
+    """Return the result, and whether the server had to accept the snapshot without checking the sealed checksums.
+
+    A Shamir seal always needs force, because the temporary cluster has other key shares. A cloud KMS needs it only if
+    the server cannot decrypt the checksums. The node then stays sealed until it can use the snapshot's key.
+    """
     chosen = context.state["chosen"]
     send = partial(
         upload.restore,

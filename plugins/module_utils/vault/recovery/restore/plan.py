@@ -1,7 +1,12 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Plan a recovery before it changes anything: choose the action, check the requirements, and list the steps."""
+"""Plan a recovery before it changes anything: choose the action, check the requirements, and list the steps.
+
+If it can, a recovery restores on one node and lets the others join, so that no standby keeps the keys or the data of
+the temporary cluster. Otherwise the leader replicates the snapshot to running nodes. Those can keep their old Raft TLS
+keys, and then reject a node that restarts or joins, so all nodes restart afterward.
+"""
 
 from __future__ import annotations
 
