@@ -45,7 +45,6 @@ def test_complete_run() -> None:
         'findings{severity="low",rule="allowlist.expired"}': 1,
         'findings{severity="medium",rule=""}': 0,
         "blind_spots": 1,
-        "blind": 1,
         "baseline_timestamp_seconds": 1_767_225_600,
         "log_store_ready": 0,
         "delivery_waiting": 2,
