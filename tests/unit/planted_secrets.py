@@ -40,7 +40,7 @@ _NO_WAITING = {"wait": 0, "retries": 0, "timeout": 0.01}
 # These modules require options that their argument specs do not mark as required.
 _ALSO_REQUIRED: dict[str, dict[str, Any]] = {
     "ca_issue_probe": {"role": "name"},
-    "fluent_bit_config": {
+    "logs.pipeline_tasks.configure_host": {
         "inputs": [{"type": "journal"}],
         "primary": {"type": "loki", "host": "127.0.0.1"},
         "secondary": {"type": "loki", "host": "::1"},

@@ -36,7 +36,7 @@ def test_a_changed_source_reaches_each_kind_of_copy(monkeypatch):
     assert '{"runAsUser": 1}' in texts["roles/vault_snapshot/vars/main.yml"]
     assert "\nvault_snapshot_log_keep_days: 3\n" in texts["roles/vault_snapshot/defaults/main.yml"]
     assert "`vault_snapshot_log_keep_days`, by default 3." in texts["docs/reference/rpo.md"]
-    assert "'vault_recovery_rto', default=60)" in texts["roles/vault_recovery/defaults/main.yml"]
+    assert "\nvault_recovery_rto: 60\n" in texts["roles/vault_recovery/defaults/main.yml"]
     assert "vault_rpo | default(70, true)" in texts["roles/vault_recovery/defaults/main.yml"]
     assert "default('/run/other')" in texts["roles/vault_quorum/vars/main.yml"]
     assert "snapshots to list. Default: 8." in texts["meta/variables.yml"]

@@ -14,6 +14,8 @@
       custodes.security_dr.vault_raft_snapshot:
         url: "{{ __vault_server_leader }}"
         dest: "{{ vault_server_upgrade_snapshot_directory | custodes.security_dr.controller_path | default(omit, true) }}"
+        # A rollback of the upgrade must return to today's state, whatever was deleted since the last upgrade.
+        accept_flagged: true
       module_defaults:
         group/custodes.security_dr.vault: "{{ __vault_server_login }}"
       delegate_to: localhost

@@ -28,6 +28,7 @@ GROUPS = {
 NOT_VARIABLES = {
     "inventory groups": "vault_site_b vault_dr dr_drill_controller",
     "options and fields": "vault_audit vault_pki vault_transit vault_version vault_region vault_name vault_token",
+    "a setting of the agent": "fluent_bit_config",
     "the option with the pipe for key shares": "custodes_options_pipe",
     "metrics of Vault": "vault_core_active vault_core_unsealed vault_autopilot_failure_tolerance",
     "a module of blackbox_exporter": "vault_health",
