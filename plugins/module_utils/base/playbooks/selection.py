@@ -17,7 +17,7 @@ _CONTROLLER = "localhost"
 
 @dataclass(frozen=True)
 class Needs:
-    """The requirements of a playbook. See the options of the module _check_selection."""
+    """The requirements of a playbook. See plugin_utils/inputs/selection.py."""
 
     any_host_in: Sequence[str]
     all_hosts_in: Sequence[str] = ()

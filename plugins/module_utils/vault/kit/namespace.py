@@ -43,7 +43,7 @@ class SavedNamespace:
         obstacle: why the kit cannot install the release, or "".
         needs, cronjob_needs: the objects that the operator must bring for the server and the backups, as KIND/NAME.
         cronjob: the CronJob and its objects, without the Secret.
-        kit: the options of vault_recovery_kit, without the path, the password and the variables.
+        kit: the options of `write_kit`, without the path, the password and the variables.
         warnings: why the saved release may differ from the running one.
         version: that of the server when the release was saved, or "".
     """

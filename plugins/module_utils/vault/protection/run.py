@@ -35,7 +35,7 @@ class Run:
         admin: the options with which the controller logs in.
         ask: takes a question and whether its answer is secret. Returns None without a terminal.
         read_kit: takes a password or None, and the ID of the cluster. Returns ``exists`` and ``variables``.
-        write_kit: takes the password, and the other options of vault_recovery_kit without the path.
+        write_kit: takes the password, and the other options of `write_kit` without the path.
         nodes: the hosts with a running server, of both sites.
         agents, testers: the hosts that take the snapshots, and those of the group vault_restore_test.
         kit: the variables of the existing kit. Until the run has its password, these are only the agents' settings.

@@ -54,7 +54,7 @@ class Takeover(NamedTuple):
     """The work.
 
     Attributes:
-        kit: the options of vault_recovery_kit, without the path and the password.
+        kit: the options of `write_kit`, without the path and the password.
         problem: why no host gets its agent, or "". The kit must describe the hosts even then.
     """
 

@@ -113,7 +113,7 @@ class ControllerPlan:
     """The work of the controller after the hosts: the recovery kit and the assessment.
 
     Attributes:
-        kit: the options of vault_recovery_kit, without the path and the password.
+        kit: the options of `write_kit`, without the path and the password.
         connection: the options with which the controller reaches the leader and logs in.
         rpo: the objective in seconds.
         expects_proof: a run that proves no restore has an open point.

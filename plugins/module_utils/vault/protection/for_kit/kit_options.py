@@ -29,7 +29,7 @@ PREVIOUS = "vault_protect_previous_auth"
 
 
 def describe_kit(plan: Plan, logins: Logins, connection: Connection, hosts: Mapping[str, HostPlan]) -> Options:
-    """Return the options of vault_recovery_kit, without the path and the password. Raises CustodesError.
+    """Return the options of `write_kit`, without the path and the password. Raises CustodesError.
 
     Without `hosts`, the kit keeps the settings of the agents that it has.
     """

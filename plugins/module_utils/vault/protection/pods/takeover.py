@@ -32,7 +32,7 @@ _STORE = "vault_recovery_store"
 def plan_takeover(
     saved: SavedNamespace, secret: Options, kit: Mapping[str, Any], request: Mapping[str, Any]
 ) -> tuple[Options, list[Options]]:
-    """Return the options of vault_recovery_kit, and the CronJob's objects. Raises CustodesError.
+    """Return the options of `write_kit`, and the CronJob's objects. Raises CustodesError.
 
     `kit` has the kit's variables. playbooks/tasks/take_over.yml describes the request.
     """
