@@ -60,7 +60,7 @@ REVIEWED_PATHS = {
 """Beginnings of paths, by the reason why Ansible's modules may use them."""
 
 CHECKED_FILES = tuple(f"roles/monitoring_rules/tasks/{name}.yml" for name in ("configure", "dashboard", "rollback"))
-"""Files that write to a service's directory after safe_file_info has refused links."""
+"""Files that write to a service's directory after read_files has refused links."""
 
 
 def walk(node: Any) -> Iterator[Task]:

@@ -51,7 +51,7 @@ def load(text):
 
 
 def read(plan, hostvars=None, **changes):
-    """The lookup _log_backends has made the searches from the plan, if that has the logs part."""
+    """A lookup has made the searches from the plan, if that has the logs part."""
     values = asdict(settings(**{**DEFAULTS, "certificates_renew": {"command": ["renew"]}, **changes}))
     hosts = {**values.pop("hostvars"), "web-1": {}, "web-2": {}, **(hostvars or {})}
     return read_settings({**values, "plan": plan}, hosts)

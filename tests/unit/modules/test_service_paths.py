@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test safe_directory, safe_file and safe_file_info against a user who owns a part of the path."""
+"""Test services/safe_files.py against a user who owns a part of the path."""
 
 from __future__ import annotations
 
@@ -32,12 +32,12 @@ def attacker() -> Iterator[Attacker]:
 
 @pytest.fixture
 def directory(capsys: pytest.CaptureFixture[str]) -> Runner:
-    return Runner(capsys, "safe_directory", mode="0770")
+    return Runner(capsys, "services.safe_files.ensure_directory", mode="0770")
 
 
 @pytest.fixture
 def info(capsys: pytest.CaptureFixture[str]) -> Runner:
-    return Runner(capsys, "safe_file_info")
+    return Runner(capsys, "services.safe_files.read_files")
 
 
 def read_permissions(path: Path) -> tuple[int, int]:
@@ -147,7 +147,7 @@ def test_attacker_who_wins_every_race_gains_nothing(
 
 @pytest.fixture
 def file(capsys: pytest.CaptureFixture[str]) -> Runner:
-    return Runner(capsys, "safe_file", content=base64.b64encode(b"new text\n").decode())
+    return Runner(capsys, "services.safe_files.ensure_file", content=base64.b64encode(b"new text\n").decode())
 
 
 def test_file_keeps_its_owner_and_can_be_emptied_and_removed(attacker: Attacker, file: Runner) -> None:
@@ -198,5 +198,5 @@ def test_monitoring_rules_applies_a_saved_mode_only_with_the_saved_owner() -> No
     tasks = [
         task for name in ("configure", "rollback") for task in yaml.safe_load((directory / f"{name}.yml").read_text())
     ]
-    calls = [task.get("custodes.security_dr.safe_file", {}) for task in tasks]
+    calls = [task.get("custodes.security_dr._call", {}) for task in tasks]
     assert {"uid" in call and "gid" in call for call in calls if "{{" in call.get("mode", "")} == {True}
