@@ -105,18 +105,6 @@
     - name: Ask for a token
       ansible.builtin.import_tasks: tasks/ask_token.yml
 
-    - name: Ask for the key shares
-      custodes.security_dr._call:
-        on_controller: sandbox.logins.ask_snapshot_shares
-        stores: "{{ __vault_secrets_stores }}"
-        snapshot: "{{ __vault_secrets_source.snapshot }}"
-      no_log: true
-      register: __vault_secrets_shares
-      when:
-        - __vault_secrets_node.key_shares is not defined and vault_key_shares | default([], true) | length == 0
-        - __vault_secrets_node.restored_role_id is not defined or (__vault_secrets_node.seal_options is not defined and
-          __vault_secrets_node.seal_credentials is not defined)
-
     - name: Show where to follow the progress
       ansible.builtin.debug:
         msg: >-
@@ -124,11 +112,11 @@
 
     - name: Compare and restore the objects
       block:
-        - name: Compare the snapshot with the live cluster
+        - name: Ask for the key shares, until the isolated node accepts them
           custodes.security_dr._call:
-            on_controller: sandbox.operations.compare_with_cluster
+            on_controller: sandbox.operations.ask_and_compare
             defaults: "{{ __vault_secrets_defaults }}"
-            options:
+            options: &comparison_options
               stores: "{{ __vault_secrets_stores }}"
               snapshot: "{{ __vault_secrets_source.snapshot }}"
               paths: "{{ [vault_secrets_paths] | flatten }}"
@@ -137,6 +125,21 @@
               allow_other_cluster: "{{ vault_secrets_allow_other_cluster | default(false) }}"
               max_requests_per_second: "{{ vault_secrets_max_requests_per_second | default(omit) }}"
               directory: "{{ __vault_secrets_directory }}"
+          delegate_to: "{{ __vault_sandbox.host | default(inventory_hostname) }}"
+          become: "{{ true if __vault_sandbox.host is defined else omit }}"
+          no_log: true
+          register: __vault_secrets_shares
+          when:
+            - __vault_secrets_node.key_shares is not defined and vault_key_shares | default([], true) | length == 0
+            - __vault_secrets_node.restored_role_id is not defined or (__vault_secrets_node.seal_options is not defined and
+              __vault_secrets_node.seal_credentials is not defined)
+
+        - name: Compare the snapshot with the live cluster
+          custodes.security_dr._call:
+            on_controller: sandbox.operations.compare_with_cluster
+            defaults: "{{ __vault_secrets_defaults }}"
+            options: *comparison_options
+            compared: "{{ __vault_secrets_shares.comparison | default(omit) }}"
           delegate_to: "{{ __vault_sandbox.host | default(inventory_hostname) }}"
           become: "{{ true if __vault_sandbox.host is defined else omit }}"
           register: __vault_secrets_comparison

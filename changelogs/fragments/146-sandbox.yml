@@ -7,3 +7,7 @@ removed_features:
     ``review_lost_window`` or ``recover_vault_login``.
   - >-
     Assessment: the internal module ``vault_assessment_report`` is removed. Run ``assess_vault`` for the table and the page.
+bugfixes:
+  - >-
+    Key shares: with auto-unseal and no escrow snapshot, ``prove_vault`` and ``recover_vault_secrets`` ask again if the isolated node refuses a typed
+    share. Each correction starts a new node.

@@ -26,7 +26,7 @@ def protect(worlds, kind, directory):
     return world, node_options(world.lab, world.cluster, directory / "work")
 
 
-def type_shares(world, playbook, answers=None, **variables):
+def type_shares(world, playbook, answers=None, status=0, **variables):
     """The first holder makes a mistake, and corrects it after the second holder."""
     first, second = world.shares
     answers = answers or {"key share 1 of 2": spoil(first), "key share 2 of 2": second, "corrected key share": first}
@@ -35,7 +35,7 @@ def type_shares(world, playbook, answers=None, **variables):
     environment["PATH"] += f"{os.pathsep}{world.cluster.server.path.parent}"
     command = f"ansible-playbook custodes.security_dr.{playbook} -e @own.json"
     run = type_command(command, world.directory, environment, answers, timeout=300)
-    assert (run.rc, [pattern for pattern in answers if pattern not in run.asked]) == (0, []), run.output
+    assert (run.rc, [pattern for pattern in answers if pattern not in run.asked]) == (status, []), run.output
     assert not [share for share in world.shares if share in run.output]
     return run.output
 
@@ -105,3 +105,44 @@ def test_the_snapshot_of_another_cluster_is_a_risk(worlds, tmp_path):
     assert (refused.rc, "-e vault_secrets_allow_other_cluster=true" in refused.flat_output) == (2, True), refused.output
     accepted = playbook.run("--check", custodes_accept_risks="other_cluster")
     assert (accepted.rc, "Accepted risk" in accepted.output) == (0, True), accepted.output
+
+
+@pytest.mark.extra
+def test_without_an_escrow_the_restore_of_secrets_asks_again(worlds, tmp_path):
+    world, node = protect(worlds, "one", tmp_path)
+    world.cluster.client().delete("secret/metadata/dr/canary")
+    first, second = world.shares
+    answers = {"key share 1 of 2": spoil(first), "key share 2 of 2": second, "corrected key share": first}
+    live = {"url": world.connection.url, "ca_cert": str(world.cluster.ca_file), "token": world.origin.root_token}
+    own = {"store": world.store, "node": node, "paths": "secret/dr/canary", "vault": live}
+    variables = {f"vault_secrets_{name}": value for name, value in own.items()}
+    type_shares(world, "recover_vault_secrets", {**answers, "Type yes": "yes"}, **variables)
+    assert world.is_readable()
+
+
+@pytest.mark.extra
+def test_without_an_escrow_the_rescue_asks_again(worlds, tmp_path):
+    world, node = protect(worlds, "one", tmp_path)
+    own = {"store": world.store, "node": node, "paths": "secret/dr/canary", "to": "rescued.json"}
+    type_shares(world, "recover_vault_secrets", **{f"vault_secrets_{name}": value for name, value in own.items()})
+    assert list(json.loads((tmp_path / "rescued.json").read_text())) == ["secret/dr/canary"]
+
+
+@pytest.mark.extra
+def test_without_an_escrow_the_proof_asks_again(worlds, tmp_path):
+    world, node = protect(worlds, "one", tmp_path)
+    first, second, third = world.origin.keys
+    variables = {"vault_store": world.store, "vault_recovery_auth": world.login, "vault_secrets_node": node}
+    answers = {"key share 1 of 1": third, "key share 1\\.": f"{first} {second} {spoil(third)}", "key share 4": ""}
+    # The check of the escrow snapshot fails.
+    output = type_shares(world, "prove_vault", answers, status=2, **variables)
+    assert "All 3 different shares are right" in " ".join(output.split())
+
+
+def test_the_failure_of_a_comparison_without_key_shares_is_not_hidden(worlds, tmp_path):
+    world, node = protect(worlds, "shamir", tmp_path)
+    live = {"url": world.connection.url, "ca_cert": str(world.cluster.ca_file), "token": world.origin.root_token}
+    own = {"store": world.store, "node": node, "paths": "secret/dr/canary", "vault": live}
+    variables = {f"vault_secrets_{name}": value for name, value in own.items()}
+    run = Playbook(variables, tmp_path / "run", None, "playbooks/recover_vault_secrets.yml").run()
+    assert (run.rc, "neither restored_role_id nor key_shares is set" in run.flat_output) == (2, True), run.output

@@ -1,43 +1,25 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Get the key shares and the logins with which a playbook opens a snapshot or a restored cluster."""
+"""Get a login that a restored cluster accepts."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from ansible.utils.display import Display
-
-from ...module_utils.base.errors import ConfigError, CustodesError
+from ...module_utils.base.errors import CustodesError
 from ...module_utils.door.marks import Private, on_controller
-from ...module_utils.vault.catalog.escrows import locate_escrow
-from ...module_utils.vault.catalog.request import Request
-from ...module_utils.vault.objects.expected_shares import ExpectedShares, find_expected_shares
+from ...module_utils.vault.objects.expected_shares import ExpectedShares
 from ...module_utils.vault_api.connection import Connection
 from ...module_utils.vault_api.login.history import LoginHistory
 from ..ansible_core import Result
 from ..door.task import Task
 from ..inputs.ssh_hosts import allow_ssh
-from ..terminal.share_questions import ask_key_shares, run_with_key_shares
+from ..terminal.share_questions import run_with_key_shares
 from ..values import hide, list_login_secrets
 
 Options = dict[str, Any]
-
-
-@on_controller
-def ask_snapshot_shares(task: Task, stores: Private[list[Options]], snapshot: str) -> Result:
-    """Return the ``key_shares`` of a stored snapshot, for several later tasks. Without a terminal, there are none."""
-    if not task.definition.no_log:
-        raise ConfigError("Cannot prompt: the result would show the key shares. Set no_log: true.")
-    try:
-        expected = find_expected_shares(stores, Request.parse(snapshot), [*map(locate_escrow, stores)])
-        return {"key_shares": ask_key_shares(expected)}
-    except CustodesError as error:
-        # no_log hides the message of the result.
-        Display().error(str(error))
-        raise
 
 
 @on_controller

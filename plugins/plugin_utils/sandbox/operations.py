@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import os
 from abc import ABC, abstractmethod
+from collections.abc import Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, replace
 from functools import partial
@@ -54,7 +55,12 @@ from ..hosts.uploads import uploaded
 from ..inputs.paths import operator_path
 from ..inputs.ssh_hosts import allow_ssh
 from ..terminal.share_questions import run_with_key_shares
-from ..values import list_login_secrets, read_task_variables, to_plain
+from ..values import (
+    hide,
+    list_login_secrets,
+    read_task_variables,
+    to_plain,
+)
 from .channel import Channel
 from .pod_lender import Lender, explain_obstacle
 
@@ -62,10 +68,42 @@ Options = dict[str, Any]
 
 
 @on_controller
-def compare_with_cluster(task: Task, options: Private[Options], defaults: Private[Options]) -> Result:
-    """Compare the secrets, policies and roles of a snapshot with the live cluster."""
+def ask_and_compare(task: Task, options: Private[Options], defaults: Private[Options]) -> Result:
+    """Return typed ``key_shares`` for the later tasks, and the result of the ``comparison`` that has tested them.
+
+    Without an escrow snapshot, only a node can test recovery key shares. This task needs no_log, which would hide its
+    own failure, so `compare_with_cluster` shows the result.
+    """
+    if not task.definition.no_log:
+        raise ConfigError("Cannot prompt: the result would show the key shares. Set no_log: true.")
+    tried: list[str] = []
+
+    def compare(shares: Sequence[str]) -> Result:
+        tried[:] = shares
+        return _compare(task, {**defaults, **options, "key_shares": list(shares)})
+
+    stores = options["stores"]
+    try:
+        expected = find_expected_shares(stores, Request.parse(options["snapshot"]), [*map(locate_escrow, stores)])
+        result = run_with_key_shares(expected, compare)
+    except (CustodesError, AnsibleError) as error:
+        result = {"failed": True, "msg": hide(str(error), {**defaults, **options}, tried)}
+    # Ansible's own objects in these fields cannot be inside of a variable.
+    plain = {name: value for name, value in result.items() if name not in ("exception", "warnings", "deprecations")}
+    return {"key_shares": tried, "comparison": plain}
+
+
+@on_controller
+def compare_with_cluster(
+    task: Task, options: Private[Options], defaults: Private[Options], compared: Options | None = None
+) -> Result:
+    """Compare the secrets, policies and roles of a snapshot with the live cluster, unless `ask_and_compare` has."""
+    return compared or _compare(task, {**defaults, **options})
+
+
+def _compare(task: Task, options: Options) -> Result:
     comparison = _Comparison.locate(task)
-    given = comparison.resolve(comparison.add_program({**defaults, **options}))
+    given = comparison.resolve(comparison.add_program(options))
     result = comparison.run(given)
     if risks := result.get(RISKS):
         # The only risk is the snapshot of another cluster.

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import os
 import shutil
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import ExitStack
 from dataclasses import asdict, replace
 from pathlib import Path
@@ -21,12 +21,16 @@ from ...module_utils.base.errors import ConfigError, CustodesError
 from ...module_utils.base.hiding.redaction import list_values, mask_values
 from ...module_utils.door.marks import EMPTY, on_controller
 from ...module_utils.vault.catalog.request import NEWEST
+from ...module_utils.vault.catalog.trials.proven import SHARES
 from ...module_utils.vault.objects.expected_shares import find_expected_shares
 from ...module_utils.vault.proof.bench import Request
+from ...module_utils.vault.proof.checks import FAILED
 from ...module_utils.vault.proof.controller import check_controller
 from ...module_utils.vault.proof.report import build_report
-from ...module_utils.vault.proof.run import prove
-from ...module_utils.vault.recovery.engine.settings import Settings
+from ...module_utils.vault.proof.run import Record, prove
+from ...module_utils.vault.recovery.engine.settings import (
+    Settings,
+)
 from ...module_utils.vault.sandbox.node_options import NodeOptions
 from ...module_utils.vault_api.login.key_shares import find_key_shares
 from ..ansible_core import Result
@@ -34,8 +38,13 @@ from ..door.task import Task
 from ..hosts.uploads import uploaded
 from ..terminal.prompts import ask
 from ..terminal.reports import conclude
-from ..terminal.share_questions import ask_all_key_shares
-from ..values import hide, list_login_secrets, read_set, to_plain
+from ..terminal.share_questions import ask_all_key_shares, correct_key_shares
+from ..values import (
+    hide,
+    list_login_secrets,
+    read_set,
+    to_plain,
+)
 from .channel import Channel
 from .pod_lender import Lender
 from .restore_input import VARIABLES, ask_seal_secret, read_node, read_recovery
@@ -72,7 +81,8 @@ def prove_kit(task: Task, servers: Mapping[str, Any] = EMPTY, for_drill: bool = 
             node = lender.lend(stack, node) if lender else node
             _require_program(node)
             node = ask_seal_secret(node)
-        request = _build_request(variables, servers, recovery, node)
+        shares, may_correct = _get_shares(variables, recovery)
+        request = _build_request(variables, servers, recovery, node, shares)
         secrets = [
             lender.loan.secrets if lender else [],
             request.key_shares,
@@ -81,12 +91,16 @@ def prove_kit(task: Task, servers: Mapping[str, Any] = EMPTY, for_drill: bool = 
             list_login_secrets(request.recovery.login),
             *map(list_login_secrets, request.recovery.previous_auth),
         ]
-        Display().display("Restoring the newest snapshot on isolated nodes.")
-        if host:
-            loan, programs = lender.pack(stack) if lender else ({}, {})
-            record = _prove_on(task, host, request, loan, programs)
-        else:
-            record = prove(request, os.environ, stores_result=not task.check_mode)
+        run = _prepare_run(task, stack, host, lender)
+        record = run(request)
+        while may_correct and _has_refused_shares(record):
+            corrected = correct_key_shares(request.key_shares, record["wrong_shares"])
+            if corrected == request.key_shares:
+                break
+            secrets.append(corrected)
+            request = replace(request, key_shares=corrected)
+            record = run(request)
+        del record["wrong_shares"]
         if not for_drill:
             record["checks"].append(check_controller(request, record))
         record = mask_values(record, [value for value in list_values(secrets) if len(value) >= 8])
@@ -101,12 +115,24 @@ def prove_kit(task: Task, servers: Mapping[str, Any] = EMPTY, for_drill: bool = 
         stack.close()
 
 
-def _prove_on(task: Task, host: str, request: Request, loan: dict[str, Any], programs: dict[str, str]) -> Result:
-    channel = Channel.open(task.run_command, task.variables, host)
-    options = {"request": asdict(request), "stores_result": not task.check_mode}
-    program = {"program": request.new_program} if "/" in request.new_program else {}
-    with uploaded(task.connection, host, program | programs) as uploads:
-        return channel.run("prove_recovery", {**options, **loan, **uploads})
+def _prepare_run(task: Task, stack: ExitStack, host: str, lender: Lender | None) -> Callable[[Request], Record]:
+    loan, programs = lender.pack(stack) if host and lender else ({}, {})
+
+    def run(request: Request) -> Record:
+        Display().display("Restoring the newest snapshot on isolated nodes.")
+        if not host:
+            return prove(request, os.environ, stores_result=not task.check_mode)
+        channel = Channel.open(task.run_command, task.variables, host)
+        options = {"request": asdict(request), "stores_result": not task.check_mode}
+        program = {"program": request.new_program} if "/" in request.new_program else {}
+        with uploaded(task.connection, host, program | programs) as uploads:
+            return channel.run("prove_recovery", {**options, **loan, **uploads})
+
+    return run
+
+
+def _has_refused_shares(record: Record) -> bool:
+    return any(check["id"] == SHARES and check["result"] == FAILED for check in record["checks"])
 
 
 def _require_equipment(host_variables: Mapping[str, Any]) -> None:
@@ -114,14 +140,21 @@ def _require_equipment(host_variables: Mapping[str, Any]) -> None:
         raise ConfigError(f"No isolated node was started: {problem}")
 
 
-def _build_request(
-    variables: Mapping[str, Any], servers: Mapping[str, Mapping[str, Any]], recovery: Settings, node: NodeOptions
-) -> Request:
+def _get_shares(variables: Mapping[str, Any], recovery: Settings) -> tuple[list[str], bool]:
+    """Return the key shares, and whether they are typed ones that only a node can test."""
     if "vault_key_shares" in variables:
-        shares = find_key_shares(variables["vault_key_shares"])
-    else:
-        escrow_stores = recovery.list_escrow_stores(recovery.stores)
-        shares = ask_all_key_shares(find_expected_shares(recovery.stores, NEWEST, escrow_stores))
+        return find_key_shares(variables["vault_key_shares"]), False
+    expected = find_expected_shares(recovery.stores, NEWEST, recovery.list_escrow_stores(recovery.stores))
+    return ask_all_key_shares(expected), not expected.is_conclusive
+
+
+def _build_request(
+    variables: Mapping[str, Any],
+    servers: Mapping[str, Mapping[str, Any]],
+    recovery: Settings,
+    node: NodeOptions,
+    shares: list[str],
+) -> Request:
     program, token = str(variables.get("vault_binary", "")), variables.get("vault_proof_token", "")
     if program and not shares and not token:
         token = ask("Without key shares, the comparison needs an administrator's token from before the snapshot", True)

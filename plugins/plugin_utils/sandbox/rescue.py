@@ -6,10 +6,9 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable
+from collections.abc import Sequence
 from contextlib import ExitStack
 from dataclasses import replace
-from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -24,7 +23,6 @@ from ...module_utils.settings.parsers import to_bool
 from ...module_utils.vault.catalog.request import LATEST
 from ...module_utils.vault.kit.location import find_kit
 from ...module_utils.vault.kit.servers import SavedServers, recall_servers
-from ...module_utils.vault.objects.expected_shares import ExpectedShares
 from ...module_utils.vault.objects.path_lists import split_paths
 from ...module_utils.vault.objects.rescue import check_destination, rescue
 from ...module_utils.vault.objects.rescue_program import provide_program
@@ -46,8 +44,12 @@ from ..door.task import Task
 from ..inputs.paths import operator_path
 from ..inputs.stores import snapshot_source
 from ..terminal.prompts import ask
-from ..terminal.share_questions import ask_key_shares
-from ..values import hide, list_login_secrets, read_task_variables
+from ..terminal.share_questions import run_with_key_shares
+from ..values import (
+    hide,
+    list_login_secrets,
+    read_task_variables,
+)
 from . import restore_input
 
 Options = dict[str, Any]
@@ -77,8 +79,6 @@ def _rescue(task: Task, stack: ExitStack, variables: Options, secrets: list[Any]
     node, settings = _read_node(task.variables, variables), _read_settings(variables)
     work = stack.enter_context(workspace(node.directory))
     context, wanted = download_state(settings, work, Terminal(Display().display, run_state.report))
-    node, login = _ask_access(node, variables, partial(expect_shares, context, wanted))
-    secrets += [node.key_shares, node.seal_credentials, node.restored_secret_id, *list_login_secrets(login)]
 
     def equip(options: NodeOptions) -> NodeOptions:
         _require_sandbox()
@@ -91,10 +91,23 @@ def _rescue(task: Task, stack: ExitStack, variables: Options, secrets: list[Any]
 
     # Only the open state shows whether a comma separates two paths or belongs to a name.
     readings = [*paths, *split_paths(paths)]
-    opener = Opener(stack, context, readings, node, login, os.environ, equip, restore_input.ask_seal_secret)
-    source = opener.open(wanted)
+    opener = Opener(stack, context, readings, node, {}, os.environ, equip, restore_input.ask_seal_secret)
     directory = controller_path(variables.get("vault_secrets_directory") or "~/vault-secrets-recovery")
-    return rescue(source, paths, dest, Path(directory, RECORD), check_mode=task.check_mode)
+    downloaded = [wanted]
+
+    def attempt(shares: Sequence[str]) -> Result:
+        opener.node = replace(opener.node, key_shares=shares)
+        opener.login = _ask_login(opener.node, variables)
+        secrets.extend([shares, node.seal_credentials, node.restored_secret_id, *list_login_secrets(opener.login)])
+        try:
+            source = opener.open(downloaded.pop() if downloaded else opener.download_again())
+        except CustodesError as error:
+            return {**error.fields, "failed": True, "msg": hide(str(error), variables, secrets)}
+        return rescue(source, paths, dest, Path(directory, RECORD), check_mode=task.check_mode)
+
+    if node.key_shares:
+        return attempt(node.key_shares)
+    return dict(run_with_key_shares(expect_shares(context, wanted), attempt))
 
 
 def _read_wish(variables: Options) -> tuple[list[str], Path]:
@@ -146,15 +159,12 @@ def _read_settings(variables: Options) -> Settings:
     )
 
 
-def _ask_access(
-    node: NodeOptions, variables: Options, expect: Callable[[], ExpectedShares]
-) -> tuple[NodeOptions, Options]:
-    """Return the node with the key shares, and the login that replaces them."""
-    node = replace(node, key_shares=node.key_shares or ask_key_shares(expect()))
-    login = variables.get("vault_secrets_vault", {})
+def _ask_login(node: NodeOptions, variables: Options) -> Options:
+    """Return the login that replaces the key shares."""
+    login: Options = variables.get("vault_secrets_vault", {})
     if node.key_shares or node.restored_role_id or any(list_login_secrets(login)):
-        return node, login
+        return login
     login = auth.with_token(login, ask("Without key shares, enter a token from before the snapshot", True))
     if not auth.find_token(login, os.environ):
         raise ConfigError("Cannot read a secret without key shares or a login. Enter them, or set vault_key_shares.")
-    return node, login
+    return login

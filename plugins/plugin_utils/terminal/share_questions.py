@@ -54,6 +54,21 @@ def ask_all_key_shares(expected: ExpectedShares) -> list[str]:
     return drop_repeated(_correct(share, number, quorum, expected) for number, share in enumerate(shares, 1))
 
 
+def correct_key_shares(shares: Sequence[str], wrong: Sequence[int]) -> list[str]:
+    """Return the shares with the holders' corrections, after a node has refused some.
+
+    Args:
+        wrong: the positions of the wrong shares, from 1. There are none if too few are right to find them.
+    """
+    if not wrong:
+        more = collect_shares(_ask_hidden, "Too few of these shares fit. Enter a corrected or another one.")
+        return drop_repeated([*shares, *more])
+    corrected = list(shares)
+    for number in wrong:
+        corrected[number - 1] = _ask_correction(shares[number - 1], number, lambda _candidates: None)
+    return drop_repeated(corrected)
+
+
 def _find_quorum(shares: Sequence[str], threshold: int, expected: ExpectedShares) -> Sequence[str] | None:
     return next((choice for choice in combinations(shares, threshold) if expected.are_right(choice) is not False), None)
 
@@ -64,5 +79,9 @@ def _correct(share: str, number: int, quorum: Sequence[str], expected: ExpectedS
 
     if fits([share]):
         return share
+    return _ask_correction(share, number, fits)
+
+
+def _ask_correction(share: str, number: int, fits: Callable[[Sequence[str]], bool | None]) -> str:
     purpose = f"Key share {number} is wrong. Unless its holder corrects it, the check of the shares fails."
     return next(iter(collect_shares(_ask_hidden, purpose, 1, fits)), share)

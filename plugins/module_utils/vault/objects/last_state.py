@@ -19,6 +19,7 @@ from ...base.text import escape_line
 from ...base.times import format_utc
 from ...report.model import Note, OpenPoint, Remark
 from ...report.outcome import REMARKS
+from ...vault_api.login.key_shares import marking_refused_shares
 from ..catalog.fetch import FetchResult
 from ..catalog.inventory import take_inventory
 from ..catalog.lineage import Relation, identify, identify_cluster, relate
@@ -68,6 +69,7 @@ class Trace(NamedTuple):
     gone: Optional[Point]
 
 
+@marking_refused_shares()
 def compare(job: Job, request: Request, wish: Wish) -> Result:
     """Return the result of `run_comparison`. For ``latest``, search for the lost paths. Raises CustodesError."""
     first = _FirstComparison(job, request, wish)

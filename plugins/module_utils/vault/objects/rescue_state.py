@@ -11,10 +11,10 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from ...base.errors import RestoredNodeError, SecretsError, UnknownFormatError
+from ...base.errors import RecoveryError, RestoredNodeError, SecretsError, UnknownFormatError
 from ...vault_api.configuration import Configuration
 from ...vault_api.login import auth
-from ...vault_api.login.key_shares import check_key_shares, drop_repeated
+from ...vault_api.login.key_shares import check_key_shares, drop_repeated, marking_refused_shares
 from ..catalog.fetch import FetchResult
 from ..recovery.engine.context import Context, Terminal
 from ..recovery.engine.journal import Journal
@@ -70,6 +70,7 @@ class Opener:
     equip: Callable[[NodeOptions], NodeOptions]
     add_seal_secret: Callable[[NodeOptions], NodeOptions]
 
+    @marking_refused_shares()
     def open(self, wanted: FetchResult) -> Source:
         """Raises CustodesError. The escrow comes before the KMS, whose credentials may be among the lost secrets."""
         context, shares = self.context, self.node.key_shares
@@ -78,18 +79,31 @@ class Opener:
         if seal_type == "shamir":
             return self._open_with_shares(wanted, None)
         has_escrow = bool(shares) and escrow_steps.is_opened(context, wanted)
-        if not has_escrow and not context.settings.restore.seal_lost:
-            context.say([f"Using the {seal_type} seal. If its key is lost, add -e vault_recovery_seal_lost=true."])
-            try:
-                return self._start(self.add_seal_secret(self.equip(self.node)), wanted, self.environ)
-            except RestoredNodeError as error:
-                if not shares:
-                    raise
-                context.note(str(error))
-            # The node has left its data there, and may have consumed the file.
-            remove_directory(make_downloads(context))
-            wanted = find_snapshot(context)
-        return self._open_with_shares(*escrow_steps.choose_opened(context, wanted))
+        if has_escrow or context.settings.restore.seal_lost:
+            return self._open_with_shares(*escrow_steps.choose_opened(context, wanted))
+        context.say([f"Using the {seal_type} seal. If its key is lost, add -e vault_recovery_seal_lost=true."])
+        try:
+            # A further attempt does not ask for the seal's secret again.
+            self.node = self.add_seal_secret(self.equip(self.node))
+            return self._start(self.node, wanted, self.environ)
+        except RestoredNodeError as error:
+            if not shares:
+                raise
+            return self._open_after_failure(error)
+
+    def download_again(self) -> FetchResult:
+        """Return the state for a further attempt. A node leaves its data there, and may have consumed the file."""
+        remove_directory(make_downloads(self.context))
+        return find_snapshot(self.context)
+
+    def _open_after_failure(self, failure: RestoredNodeError) -> Source:
+        try:
+            found, escrow = escrow_steps.choose_opened(self.context, self.download_again())
+        except RecoveryError as error:
+            # The cause shows whether the node has refused the key shares.
+            raise RecoveryError(f"{failure} {error}") from failure
+        self.context.note(str(failure))
+        return self._open_with_shares(found, escrow)
 
     def _open_with_shares(self, found: FetchResult, escrow: Candidate | None) -> Source:
         keys = escrow.keys if escrow else Keys.read_file(found.path)

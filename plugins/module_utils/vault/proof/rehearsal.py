@@ -45,6 +45,7 @@ class Rehearsal:
     Attributes:
         checks: the results by ID. A check that is missing had no running node.
         quorum: just enough of today's key shares.
+        wrong_shares: the positions of the entered shares that do not fit that quorum, from 1.
         escrow: the name of the escrow snapshot whose root key fits, or "".
         has_tried: whether a node was asked to restore the snapshot.
         restorable: the forms of the snapshot that a node has restored: with its own seal, and with the escrow's.
@@ -54,6 +55,7 @@ class Rehearsal:
         self._request, self._bench, self._subject = request, bench, Subject(snapshot)
         self.checks: dict[str, Check] = {}
         self.quorum: Sequence[str] = ()
+        self.wrong_shares: Sequence[int] = ()
         self.escrow = ""
         self.has_tried = False
         self.restorable: list[Subject] = []
@@ -71,7 +73,7 @@ class Rehearsal:
             self.checks[RESTORE] = self._restore(replace(subject, key_shares=self.quorum))
 
     def _note_shares(self, shares: Shares) -> None:
-        self.checks[SHARES], self.quorum = shares
+        self.checks[SHARES], self.quorum, self.wrong_shares = shares
 
     def _check_offline(self, threshold: int, key_check: str) -> Shares:
         return check_shares(self._request.key_shares, threshold, lambda shares: bool(shares_match(shares, key_check)))

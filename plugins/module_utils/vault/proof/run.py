@@ -30,7 +30,7 @@ from .upgrade import Comparison
 
 FORMAT = 1
 Record = dict[str, Any]
-"""See docs/guides/proof.md. The key ``source`` is for the drill, and is not in the proof's files."""
+"""See docs/guides/proof.md. The proof's files lack ``source``, for the drill, and ``wrong_shares``, for a prompt."""
 
 
 def prove(request: Request, environ: Mapping[str, str], *, stores_result: bool = True) -> Record:
@@ -73,6 +73,7 @@ def prove(request: Request, environ: Mapping[str, str], *, stores_result: bool =
         "upgrade": upgrade.to_dict() if upgrade else None,
         "notes": [*map(str, snapshot.list_remarks()), *filter(None, [snapshot.tampering]), *notes],
         "rejected": [one.entry.name for one in snapshot.rejected_copies if one.entry.name != snapshot.copy.entry.name],
+        "wrong_shares": list(rehearsal.wrong_shares),
         "source": _describe_source(snapshot, started_at),
     }
 

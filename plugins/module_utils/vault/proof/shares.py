@@ -17,10 +17,14 @@ Accepts = Callable[[Sequence[str]], bool]
 
 
 class Shares(NamedTuple):
-    """The result, and just enough right shares. There are none if too few are right."""
+    """The result, and just enough right shares. There are none if too few are right.
+
+    `wrong` has the positions of the shares that are known to be wrong, from 1.
+    """
 
     check: Check
     quorum: Sequence[str] = ()
+    wrong: Sequence[int] = ()
 
 
 def check_shares(entered: Sequence[str], threshold: int, accepts: Accepts) -> Shares:
@@ -46,5 +50,6 @@ def check_shares(entered: Sequence[str], threshold: int, accepts: Accepts) -> Sh
             f"No {threshold} of the {len(distinct)} shares fit the snapshot's keys. To find the wrong ones, enter more."
         )
     if problems:
-        return Shares(Check(FAILED, " ".join(problems)), quorum)
+        positions = [number for number, share in enumerate(entered, 1) if share in wrong]
+        return Shares(Check(FAILED, " ".join(problems)), quorum, positions)
     return Shares(Check(PROVEN, f"All {len(distinct)} different shares are right. {threshold} are needed."), quorum)

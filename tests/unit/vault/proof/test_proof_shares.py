@@ -25,7 +25,7 @@ RIGHT = {SHARES[name] for name in "abcd"}
     ],
 )
 def test_each_wrong_share_is_named_by_its_position(entered, result, positions, has_quorum):
-    check, quorum = check_shares([SHARES[name] for name in entered], 2, lambda shares: set(shares) <= RIGHT)
+    check, quorum, _wrong = check_shares([SHARES[name] for name in entered], 2, lambda shares: set(shares) <= RIGHT)
     assert (check.result, bool(quorum)) == (result, has_quorum)
     assert [number for number in range(1, 7) if f"position {number}" in check.detail] == positions
     assert not any(share in check.detail for share in SHARES.values())
