@@ -15,6 +15,7 @@ from unit.test_skeleton import COLLECTION, MODULES, ROOT, fragments, tasks
 # These tasks need a login. The operator or the role sets it with module_defaults or with a dictionary of options.
 NEEDS_LOGIN = {
     "roles/vault_server/tasks/upgrade_snapshot.yml": {"vault_raft_snapshot"},
+    "playbooks/review_lost_window.yml": {"vault.lost_window.tasks.review", "vault.lost_window.tasks.repair"},
     "playbooks/snapshot_vault.yml": {"vault_raft_snapshot"},
     "playbooks/review_lost_window.yml": {"vault.lost_window.tasks.review", "vault.lost_window.tasks.repair"},
     "playbooks/verify_drill_records.yml": {"drill_signature"},
