@@ -56,6 +56,9 @@ removed:
   log_pipeline_ask_from: log_pipeline_query_host
   trust_store_census: trust_store_endpoint_scan
   trust_store_census_max_age: trust_store_endpoint_scan_max_age
+  vault_escrow_key_shares: vault_key_shares
+  vault_protect_key_shares: vault_key_shares
+  vault_recovery_key_shares: vault_key_shares
   vault_recovery_objective: vault_recovery_rto
   vault_recovery_redundant_timeout: vault_recovery_redundancy_timeout
   watchdog_patience: watchdog_grace_period
@@ -173,7 +176,6 @@ playbooks:
       vault_escrow_seal: "Parameters of the source cluster's seal stanza: region, kms_key_id, endpoint, ..."
       vault_escrow_seal_type: "Seal type of the source cluster: awskms (default), azurekeyvault, gcpckms, static or transit."
       vault_escrow_seal_credentials: Secret parameters of the seal stanza. Needed only if neither the environment nor the host's identity provides credentials.
-      vault_escrow_key_shares: "Enough recovery key shares to meet the threshold. Default: vault_key_shares. If neither is set, the playbook asks."
       vault_escrow_canaries: KV paths that must be readable in the escrow snapshot without the KMS.
       vault_escrow_binary: Path or name of the Vault binary. Defaults to vault_binary, or else to `vault`, or to `bao` for a snapshot of OpenBao.
       vault_escrow_extra_config: Additional HCL for the ephemeral nodes, such as OpenBao's audit stanzas and KMS plugin.
@@ -224,7 +226,6 @@ playbooks:
       vault_failover_command: "With a second site, the command of fail_over_vault, for the kit. Default: that of the last run."
       vault_protect_vault: "Connection and login options of the Vault modules. Default: the environment and ~/.vault-token."
       vault_kubernetes: NAMESPACE/STATEFULSET, if Vault runs in Kubernetes. The playbook then writes a CronJob, and needs no inventory.
-      vault_protect_key_shares: Overrides vault_key_shares.
   prove_log_pipeline:
     only_reads: true
     also: [fluent_bit_primary, fluent_bit_secondary, fluent_bit_kubernetes]
@@ -265,8 +266,7 @@ playbooks:
     also: [vault_store, vault_store_credentials, vault_escrow_stores, vault_rpo, vault_key_shares, vault_api_addr, vault_product, vault_binary,
            vault_kubernetes, vault_active_site]
   recover_vault_login:
-    also: [vault_recovery_ca_cert, vault_recovery_key_shares, vault_recovery_kubernetes, vault_recovery_tls_server_name, vault_recovery_resolve,
-           vault_key_shares]
+    also: [vault_recovery_ca_cert, vault_recovery_kubernetes, vault_recovery_tls_server_name, vault_recovery_resolve, vault_key_shares]
     variables:
       vault_login_url: "Address of the leader. Default: VAULT_ADDR."
       vault_kubernetes: NAMESPACE/STATEFULSET, if Vault runs in Kubernetes. It replaces VAULT_ADDR.

@@ -134,7 +134,7 @@
             on_controller: sandbox.operations.create_escrow
             options: *escrow_options
             defaults:
-              key_shares: "{{ vault_escrow_key_shares | default(vault_key_shares) | default([]) | custodes.security_dr._call('inputs.logins.key_shares', 'vault_escrow_key_shares') }}"
+              key_shares: "{{ vault_key_shares | default([]) | custodes.security_dr._call('inputs.logins.key_shares', 'vault_key_shares') }}"
             key_threshold: "{{ __vault_escrow_snapshot.passport.threshold }}"
           delegate_to: "{{ __vault_sandbox.host | default(inventory_hostname) }}"
           become: "{{ true if __vault_sandbox.host is defined else omit }}"

@@ -65,7 +65,7 @@
       custodes.security_dr.vault_cluster_info:
         nodes: ["{{ __vault_login_url }}"]
       register: __vault_login_health
-      when: not ansible_check_mode and vault_recovery_key_shares | default(vault_key_shares) | default([], true) | length == 0
+      when: not ansible_check_mode and vault_key_shares | default([], true) | length == 0
 
     - name: Create the credential with a temporary root token
       custodes.security_dr._call:
@@ -73,7 +73,7 @@
         connection: *connection
         key_threshold: "{{ __vault_login_health.nodes[0].seal.threshold | default(omit) }}"
         options:
-          key_shares: "{{ vault_recovery_key_shares | default(vault_key_shares) | default([]) | custodes.security_dr._call('inputs.logins.key_shares', 'vault_recovery_key_shares') }}"
+          key_shares: "{{ vault_key_shares | default([]) | custodes.security_dr._call('inputs.logins.key_shares', 'vault_key_shares') }}"
           role: "{{ vault_login_role | default(omit) }}"
           policies: "{{ vault_login_policies | default(omit) }}"
           cancel_existing: "{{ vault_login_cancel | default(false) }}"

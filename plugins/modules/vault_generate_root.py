@@ -61,7 +61,7 @@ EXAMPLES = r"""
   custodes.security_dr.vault_generate_root:
     url: https://vault-1:8200
     ca_cert: /etc/vault.d/ca.pem
-    key_shares: "{{ vault_recovery_key_shares }}"
+    key_shares: "{{ vault_key_shares }}"
   no_log: true
   register: vault_root
 

@@ -102,7 +102,7 @@ def prepare_recovery(sites: Sites, directory: Path) -> Playbook:
         vault_recovery_snapshot=str(directory / name),
         vault_recovery_directory=str(directory / "recovery"),
         vault_recovery_auth={"token": sites.state["token"]},
-        vault_recovery_key_shares=sites.key_shares,
+        vault_key_shares=sites.key_shares,
         vault_recovery_canaries=[SECRET],
         vault_recovery_origin_isolated=True,
     )

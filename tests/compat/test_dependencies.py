@@ -59,7 +59,7 @@ class Cluster:
         self.variables: dict[str, Any] = {
             "vault_recovery_directory": str(site.lab.directory / "recovery"),
             "vault_recovery_auth": {"auth_method": "approle", **vars(login)},
-            "vault_recovery_key_shares": self.keys[:2],
+            "vault_key_shares": self.keys[:2],
             "vault_recovery_canaries": ["kv1/dr/canary"],
             "vault_recovery_redundancy_timeout": 0,
             "vault_recovery_wait_timeout": 40,
@@ -241,7 +241,7 @@ def test_rekey_lost_log_host_and_unusable_audit_targets(tmp_path: Path, server: 
             f"chown -R root {logs}/foreign; "
             f"mount -t tmpfs -o size=4k tmpfs {logs}/full; fallocate -l 4k {logs}/full/data"
         )
-        options = {"vault_recovery_key_shares": new_keys, "vault_recovery_create_directories": f"{logs}/foreign"}
+        options = {"vault_key_shares": new_keys, "vault_recovery_create_directories": f"{logs}/foreign"}
         problem = cluster.recover(**options).record["problem"]
         for expected in (
             "before the rekey",
@@ -254,7 +254,7 @@ def test_rekey_lost_log_host_and_unusable_audit_targets(tmp_path: Path, server: 
         assert cluster.shell(f"stat --printf=%U {logs}/foreign") == ["root"]
 
         cluster.variables["vault_recovery_accept_risks"] = "audit,key_shares"
-        problem = cluster.recover(vault_recovery_key_shares=new_keys[:2]).record["problem"]
+        problem = cluster.recover(vault_key_shares=new_keys[:2]).record["problem"]
         assert re.search("refused key share.* from before the rekey", problem)
         assert "Possible causes" not in problem
         assert cluster.recover().record["problem"].startswith("The audit devices cannot log")

@@ -248,7 +248,7 @@ def test_the_pasted_fix_for_the_seal_key_works(world, tmp_path):
     assert row["verdict"] == "fails"
     additions = tmp_path / "additions.json"
     shares, binary = world.origin.keys[:2], str(world.cluster.server.path)
-    additions.write_text(json.dumps({"vault_escrow_key_shares": shares, "vault_escrow_binary": binary}))
+    additions.write_text(json.dumps({"vault_key_shares": shares, "vault_escrow_binary": binary}))
     env = {"VAULT_CACERT": str(world.cluster.ca_file), "VAULT_TOKEN": world.origin.root_token}
     moto = world.lab.moto
     playbook = Playbook({}, tmp_path / "run", env={**env, **moto.environment})

@@ -195,7 +195,7 @@ def playbook(origin: Origin, options: dict[str, Any]) -> Playbook:
     return Playbook(
         {
             "vault_escrow_snapshot": str(origin.snapshots),
-            "vault_escrow_key_shares": options["key_shares"],
+            "vault_key_shares": options["key_shares"],
             "vault_escrow_seal_type": options["seal_type"],
             "vault_escrow_extra_config": options["extra_config"],
             "vault_escrow_seal": options["seal_options"],

@@ -455,7 +455,7 @@ def test_refusals_and_check_mode_change_nothing(user):
         ({"vault_store": "/home/me/snapshots"}, "/home/me"),
         ({"vault_store": {"prefix": "prod"}}, "type"),
         ({"vault_rpo": "soon"}, "vault_rpo"),
-        ({"vault_protect_key_shares": "not-a-share"}, "vault_protect_key_shares"),
+        ({"vault_key_shares": "not-a-share"}, "vault_key_shares"),
     ):
         with pytest.raises(CustodesError, match=named):
             user.protect(**options)

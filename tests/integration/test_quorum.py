@@ -81,7 +81,7 @@ class QuorumLoss:
             {
                 "vault_quorum_lost": self.names(*lost),
                 "vault_quorum_directory": str(directory / "quorum"),
-                "vault_recovery_key_shares": list(origin.keys[: origin.threshold]),
+                "vault_key_shares": list(origin.keys[: origin.threshold]),
                 "vault_recovery_auth": {} if origin.cluster.server.product == "Vault" else login,
                 "vault_recovery_canaries": [origin.seed.canary, "kv1/dr/last"],
             },
@@ -93,7 +93,8 @@ class QuorumLoss:
     def recovery(self, directory: Path, *lost: VaultNode) -> QuorumRecovery:
         """Return the same recovery as `playbook`, for this process."""
         variables = self.playbook(directory, *lost).variables
-        options = {name: variables[f"vault_recovery_{name}"] for name in ("key_shares", "auth", "canaries")}
+        options = {name: variables[f"vault_recovery_{name}"] for name in ("auth", "canaries")}
+        options["key_shares"] = variables["vault_key_shares"]
         cluster, inventory = self.origin.cluster, self.origin.inventory
         return QuorumRecovery.of_cluster(cluster, inventory, directory / "quorum", lost=self.names(*lost), **options)
 

@@ -84,7 +84,7 @@ def test_operator_types_the_age_key_and_the_key_shares(lab, tmp_path, request):
         login=origin.seed.recovery,
         vault_recovery_snapshot="latest",
         vault_recovery_store=options,
-        vault_recovery_key_shares=[],
+        vault_key_shares=[],
     )
     (variables := tmp_path / "variables.json").write_text(json.dumps(playbook.variables))
     request.addfinalizer((terminal := Terminal()).close)

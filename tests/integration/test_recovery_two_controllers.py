@@ -47,7 +47,7 @@ def inventory(tmp_path: Path) -> Iterator[Path]:
 
 def controller(name: str, inventory: Path, **variables: Any) -> Playbook:
     directory = inventory.parent / name
-    extra_vars = {"vault_recovery_directory": str(directory), "vault_recovery_key_shares": ["ab" * 33], **variables}
+    extra_vars = {"vault_recovery_directory": str(directory), "vault_key_shares": ["ab" * 33], **variables}
     return Playbook(extra_vars, directory, inventory, env={"USER": name, "LOGNAME": name})
 
 

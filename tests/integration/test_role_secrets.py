@@ -128,7 +128,7 @@ def test_escrow_does_not_copy_from_a_shared_directory(tmp_path: Path) -> None:
     variables = {
         "vault_escrow_snapshot": str(link),
         "vault_escrow_host": "escrow",
-        "vault_escrow_key_shares": ["ab" * 33],
+        "vault_key_shares": ["ab" * 33],
     }
     finished = Playbook(variables, tmp_path / "run", inventory, "playbooks/escrow_vault_snapshot.yml").run()
     assert "another user can write to its directory" in finished.flat_output, finished.output

@@ -65,7 +65,7 @@ class Site:
             "vault_snapshot_dest": f"{snapshots}/",
             "vault_recovery_canaries": [CANARY],
             "vault_recovery_auth": {"token": self.pods.root_token},
-            "vault_recovery_key_shares": self.pods.keys,
+            "vault_key_shares": self.pods.keys,
             "vault_recovery_directory": str(directory),
             "vault_quorum_directory": str(directory),
         }
@@ -144,7 +144,7 @@ def test_recovers_from_a_total_loss_and_then_from_a_lost_quorum(
     pods.wait_running()
     wait_for("the survivor has no leader", lambda: not pods.status("vault-1").get("is_self"))
     if shamir:
-        lost = {"vault_quorum_lost": ["vault-0", "vault-2"], "vault_recovery_key_shares": pods.keys[:1]}
+        lost = {"vault_quorum_lost": ["vault-0", "vault-2"], "vault_key_shares": pods.keys[:1]}
         site.run("recover_vault_quorum", fails="Cannot recover with 1 distinct key share", **lost)
     else:
         site.run("recover_vault", fails="run recover_vault_quorum instead")

@@ -60,7 +60,7 @@ def switch(sites: Sites, to: str, directory: Path, **variables: Any) -> Playbook
     defaults = {
         "vault_failover_confirm": f"site-{to}",
         "vault_failover_directory": str(directory),
-        "vault_recovery_key_shares": sites.key_shares,
+        "vault_key_shares": sites.key_shares,
         "vault_recovery_canaries": [SECRET],
     }
     return sites.playbook(PLAYBOOKS[to], directory, **{**defaults, **variables})

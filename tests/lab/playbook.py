@@ -235,7 +235,7 @@ class Origin:
         defaults: dict[str, Any] = {
             "vault_recovery_snapshot": str(self.snapshots),
             "vault_recovery_directory": str(directory / "recovery"),
-            "vault_recovery_key_shares": list(self.keys[: self.threshold]),
+            "vault_key_shares": list(self.keys[: self.threshold]),
             "vault_recovery_canaries": [self.seed.canary, self.seed.canary_v1],
             "vault_recovery_dynamic_canaries": list(self.seed.dynamic_canaries),
         }

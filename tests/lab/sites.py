@@ -120,7 +120,7 @@ class Sites:
             "vault_store_credentials": self.state["store_keys"],
             "vault_kit_directory": str(self.kit),
             "vault_kit_password": KIT_PASSWORD,
-            "vault_protect_key_shares": self.key_shares,
+            "vault_key_shares": self.key_shares,
         }
         check(self.playbook("protect_vault", self.directory / "protect", **variables).run(timeout=1200))
 

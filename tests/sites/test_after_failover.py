@@ -76,7 +76,7 @@ def test_the_agent_and_the_playbooks_act_on_site_b(sites, failover, tmp_path):
         vault_recovery_snapshot="latest",
         vault_recovery_directory=str(tmp_path / "recover_vault"),
         vault_recovery_auth={"token": sites.state["token"]},
-        vault_recovery_key_shares=sites.key_shares,
+        vault_key_shares=sites.key_shares,
         vault_recovery_canaries=[SECRET],
     )
     assert (sites.list_serving(), sites.list_voters("b")) == (B, B)

@@ -38,7 +38,7 @@ def drill(sites, tmp_path):
         dr_drill_alertmanagers=[alertmanager.url],
         vault_failover_directory=str(tmp_path / "failover"),
         vault_failover_command=f"echo $VAULT_ACTIVE_SITE >> {tmp_path / 'moves'}; test $VAULT_ACTIVE_SITE = a",
-        vault_recovery_key_shares=sites.key_shares,
+        vault_key_shares=sites.key_shares,
         vault_recovery_canaries=[SECRET],
     )
     alertmanager.stop()

@@ -53,7 +53,7 @@ def list_declared() -> Defaults:
     """Return the defaults that Python declares, by the name of their variable."""
     declared = {"vault_recovery_lock_path": RECOVERY_LOCK}
     of_recovery = {**asdict(Settings("")), **asdict(RestoreOptions())}
-    # The role finds these three on the controller.
+    # The role finds the first two on the controller, and the key shares have no variable of the role.
     for name in ("directory", "ca_cert", "key_shares"):
         del of_recovery[name]
     declared |= {f"vault_recovery_{name}": value for name, value in of_recovery.items()}

@@ -216,7 +216,7 @@ KEY_SHARE = "Sesame0/Planted1+Key2Share3/Of4The5+TestOnly"
     "command",
     [
         ["vault", "operator", "unseal", KEY_SHARE],
-        ["ansible-playbook", "-e", json.dumps({"vault_recovery_key_shares": [KEY_SHARE]})],
+        ["ansible-playbook", "-e", json.dumps({"vault_key_shares": [KEY_SHARE]})],
         ["vault", "login", VAULT_TOKEN],
         ["curl", f"https://host/services/{SECRET}"],
         ["tool", "--password=a&Sesame"],

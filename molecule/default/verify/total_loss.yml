@@ -67,7 +67,7 @@
           vault_recovery_store: "{{ lab_bucket_store }}"
           vault_recovery_age_identity: "{{ age.stdout.split()[0] }}"
           vault_recovery_directory: "{{ lab_directory }}/recovery"
-          vault_recovery_key_shares: "{{ (lookup('ansible.builtin.file', lab_directory ~ '/init.json') | from_json).recovery_keys_b64 }}"
+          vault_key_shares: "{{ (lookup('ansible.builtin.file', lab_directory ~ '/init.json') | from_json).recovery_keys_b64 }}"
           vault_recovery_canaries: [secret/dr/canary]
 
     - name: Verify that the playbook names the missing keys first

@@ -15,7 +15,7 @@ _MONITORING = ("assess_monitoring", "deploy_monitoring")
 
 
 class Order(NamedTuple):
-    """These playbooks take the value from the first of the names that is set. A released order never changes."""
+    """These playbooks take the value from the first of the names that is set."""
 
     value: str
     playbooks: Sequence[str]
@@ -38,9 +38,6 @@ ORDERS = (
     Order(STORE, ("deploy_vault_restore_test",), ("vault_restore_test_stores", "vault_store")),
     Order(OBJECTIVE, (*_RECOVERIES, "recover_vault_quorum"), ("vault_recovery_rpo", "vault_rpo")),
     Order(OBJECTIVE, ("assess_vault", "dr_drill"), ("vault_rpo", "vault_recovery_rpo")),
-    Order(KEY_SHARES, (*_RECOVERIES, "recover_vault_quorum"), ("vault_recovery_key_shares", "vault_key_shares")),
-    Order(KEY_SHARES, ("protect_vault",), ("vault_protect_key_shares", "vault_key_shares")),
-    Order(KEY_SHARES, ("escrow_vault_snapshot",), ("vault_escrow_key_shares", "vault_key_shares")),
     Order(KEY_SHARES, ("deploy_vault",), ("vault_server_unseal_keys", "vault_key_shares")),
     Order(PRODUCT, ("deploy_vault",), ("vault_server_product", "vault_product")),
     Order(USER, _MONITORING, ("monitoring_username", "monitoring_rules_username")),

@@ -55,7 +55,7 @@ _OF_CLUSTER = [
     *(name for name in RunSettings.list_variables() if name != _ESCROW_STORES),
     *(f"vault_snapshot_{name}" for name in ("destinations", "recovery_role", "heartbeat")),
     *(f"vault_recovery_{name}" for name in ("ca_cert", "tls_server_name", "resolve")),
-    *("vault_key_shares", "vault_protect_vault", LONG, SHORT),
+    *("vault_protect_vault", LONG, SHORT),
 ]
 _OF_HOST = [*HostSettings.list_variables(), *RestoreTestSettings.list_variables(), "vault_api_addr", "ansible_host"]
 
@@ -93,8 +93,6 @@ class RunReader:
             variables.update(self._read(nodes[0], _OF_CLUSTER))
         if pods := select_pods(variables.get(LONG), variables.pop(SHORT, None)):
             variables[LONG] = pods
-        if "vault_key_shares" in variables:
-            variables.setdefault("vault_protect_key_shares", variables.pop("vault_key_shares"))
         # Its value may refer to secrets that the user passes only to the playbooks of the escrow.
         with suppress(AnsibleError):
             variables.update(self._read(next(iter(nodes), "localhost"), [_ESCROW_STORES]))

@@ -11,7 +11,7 @@ argument_specs:
     description:
       - The first step. C(playbooks/recover_vault_quorum.yml)
         then runs C(plan), C(reset), C(create), C(rejoin), C(verify), C(finish) and C(unlock).
-      - C(vault_recovery_ca_cert), C(vault_recovery_key_shares), C(vault_recovery_auth), C(vault_recovery_canaries) and
+      - C(vault_recovery_ca_cert), C(vault_recovery_auth), C(vault_recovery_canaries) and
         the other verification options belong to the C(vault_recovery) role.
     options:
       vault_quorum_lost:

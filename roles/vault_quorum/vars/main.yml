@@ -8,13 +8,14 @@ __vault_quorum_options: >-
     'quorum_wait_timeout': vault_quorum_wait_timeout,
     'directory': vault_quorum_directory,
     'ca_cert': vault_recovery_ca_cert | default(lookup('custodes.security_dr._call', 'inputs.logins.vault_default', 'ca_cert'), true),
+    'key_shares': vault_key_shares | default(none),
     'ask_token': vault_ask_token | default(none),
     'versions': {
       'ansible': ansible_version.full,
     },
   }) }}
 # The options that come from the variables of the role vault_recovery.
-__vault_quorum_shared: [kubernetes, tls_server_name, resolve, namespace, store, key_shares, auth, previous_auth, generate_root_enabled, canaries,
+__vault_quorum_shared: [kubernetes, tls_server_name, resolve, namespace, store, auth, previous_auth, generate_root_enabled, canaries,
                         dynamic_canaries, rpo, rto, wait_timeout, redundancy_timeout, metrics_file, force_unlock, log_command]
 
 # The settings that a host can override, for the host of an operation.

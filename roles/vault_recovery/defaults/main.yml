@@ -53,9 +53,6 @@ vault_recovery_seal_lost: null
 vault_recovery_server_secrets: {}
 vault_recovery_pki_token: ""
 
-# Key shares of the source cluster: recovery key shares for auto-unseal, or unseal key shares for a Shamir seal. Keep
-# them in Ansible Vault.
-vault_recovery_key_shares: "{{ vault_key_shares | default([], true) }}"
 # Authentication options for the restored cluster, such as auth_method, role_id and secret_id.
 vault_recovery_auth: {}
 # Set to true if the node configuration allows generating a root token from key shares. Vault 2 and newer

@@ -44,11 +44,6 @@ argument_specs:
         type: list
         elements: str
         default: []
-      vault_recovery_key_shares:
-        description: >-
-          Unseal or recovery key shares of the source cluster, as a list, one string, or the output of C(operator init). The default is
-          C(vault_key_shares).
-        type: raw
       vault_recovery_confirm:
         description: Name of the cluster whose data may be replaced. If it is empty and the cluster holds data, the playbook asks.
         type: str
@@ -147,7 +142,7 @@ argument_specs:
       vault_recovery_target_key_shares:
         description: >-
           Key shares of the cluster being replaced. Used if O(vault_recovery_target_token) is empty. The default is
-          O(vault_recovery_key_shares).
+          C(vault_key_shares).
         type: raw
         default: []
       vault_recovery_dynamic_canaries:

@@ -23,9 +23,9 @@ OBJECTIVES = {"vault_rpo": "10s", "vault_recovery_rpo": 1800}
         ("assess_vault", OBJECTIVES, "vault_rpo"),
         ("recover_vault", OBJECTIVES, "vault_recovery_rpo"),
         (
-            "recover_vault",
-            {"vault_key_shares": "ab" * 33, "vault_recovery_key_shares": "cd" * 33},
-            "vault_recovery_key",
+            "deploy_vault",
+            {"vault_key_shares": "ab" * 33, "vault_server_unseal_keys": "cd" * 33},
+            "vault_server_unseal_keys",
         ),
     ],
 )

@@ -19,8 +19,6 @@ from ..stores.spec import StoreSpec
 from .destinations.storage import choose_heartbeat_proxy
 from .run import Run
 
-KEY_SHARES = "vault_protect_key_shares"
-
 
 def ask_for_token(run: Run) -> Run:
     """In a kit, add a typed token to the login if there is none. Raises VaultConfigError."""
@@ -101,7 +99,7 @@ class Interview:
         given = self._run.settings.key_shares
         if given is None:
             given = collect_shares(ask, f"{purpose}.", threshold, are_right)
-        shares = parse_key_shares(given, KEY_SHARES)
+        shares = parse_key_shares(given, "vault_key_shares")
         self.secrets += shares
         if answers == [""]:
             return None

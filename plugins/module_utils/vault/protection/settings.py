@@ -138,7 +138,7 @@ class RunSettings(Settings):
     # These answer the questions of one run.
     kit_directory: str = declare("vault-kit", to_text, Kept.NOWHERE, variable="vault_kit_directory")
     kit_password: str = declare("", to_text, Kept.NOWHERE, variable="vault_kit_password")
-    key_shares: Any = declare(None, as_given, Kept.NOWHERE)
+    key_shares: Any = declare(None, as_given, Kept.NOWHERE, variable="vault_key_shares")
     prove_again: bool = declare(False, to_bool, Kept.NOWHERE)
     confirm: str = declare("", to_text, Kept.NOWHERE)
     apply: Any = declare(None, as_given, Kept.NOWHERE)

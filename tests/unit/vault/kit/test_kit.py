@@ -186,7 +186,7 @@ def test_no_planted_secret_reaches_the_kit(write, path, tmp_path, monkeypatch):
     plant(tmp_path, {"id": "PLANTED"})
     secrets = ("ansible_password", "ansible_become_pass", "ansible_private_key", "ansible_private_key_passphrase")
     host = {
-        **dict.fromkeys((*secrets, "vault_token", "vault_recovery_key_shares", "anything"), "PLANTED"),
+        **dict.fromkeys((*secrets, "vault_token", "vault_key_shares", "anything"), "PLANTED"),
         "ansible_ssh_common_args": "-o ProxyCommand='sshpass -p PLANTED ssh -W %h:%p jump'",
         "vault_recovery_stop_command": "VAULT_TOKEN=PLANTED stop-vault",
         "ansible_private_key_file": str(tmp_path / "id"),
@@ -220,7 +220,7 @@ def test_no_planted_secret_reaches_the_kit(write, path, tmp_path, monkeypatch):
     [
         {"variables": {"vault_recovery_auth": {"token": "PLANTED"}}},
         {"variables": {"vault_recovery_target_token": "PLANTED"}},
-        {"variables": {"vault_recovery_key_shares": ["PLANTED"]}},
+        {"variables": {"vault_key_shares": ["PLANTED"]}},
         {"variables": {"vault_secrets_node": {"seal_credentials": {"current_key": "PLANTED"}}}},
         {"variables": {"vault_recovery_store": None}},
         {"variables": {"vault_recovery_ca_cert": "/missing/ca.pem"}},

@@ -22,7 +22,7 @@ RIGHT, OTHER, WRONG = (digit * 66 for digit in "123")
     [
         ({}, {"key share": RIGHT}, False, True),
         ({}, {"key share": ""}, False, True),
-        ({"vault_protect_key_shares": []}, {}, False, True),
+        ({"vault_key_shares": []}, {}, False, True),
         ({}, {}, True, True),
         ({"vault_protect_test_on_nodes": False}, {}, False, False),
         ({"vault_restore_test_verify": False}, {}, False, False),
@@ -36,7 +36,7 @@ def test_only_a_decision_excuses_the_escrow(tmp_path, monkeypatch, variables, an
     assert ["escrow" in point.text for point in Outcome(estate.remarks).open_points] == [True] * is_open
 
 
-@pytest.mark.parametrize(("variables", "expects_proof"), [({}, True), ({"vault_protect_key_shares": ""}, False)])
+@pytest.mark.parametrize(("variables", "expects_proof"), [({}, True), ({"vault_key_shares": ""}, False)])
 def test_no_answer_does_not_excuse_the_proof_of_a_shamir_seal(tmp_path, monkeypatch, variables, expects_proof):
     estate = Estate(tmp_path, monkeypatch)
     estate.seal = "shamir"

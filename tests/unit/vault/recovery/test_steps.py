@@ -254,7 +254,7 @@ def test_journal_has_no_token_that_a_server_quotes(start, vault, tmp_path, monke
     [
         (0, INITIALIZE, "", ""),
         (0, REPLACE, "token", ""),
-        (1, INITIALIZE, "", "vault_recovery_key_shares"),
+        (1, INITIALIZE, "", "vault_key_shares"),
         (0, REPLACE, "", "vault_recovery_target_key_shares"),
     ],
 )

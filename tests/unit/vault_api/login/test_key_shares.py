@@ -83,7 +83,7 @@ def test_an_invalid_share_is_named_by_position_and_not_shown(form, bad):
     text = form.format(A, bad, C)
     with pytest.raises(VaultConfigError, match=r"my_variable.* position 2 ") as module:
         parse_key_shares(text, "my_variable")
-    with pytest.raises(RecoveryError, match=r"vault_recovery_key_shares.* position 2 ") as variable:
+    with pytest.raises(RecoveryError, match=r"vault_key_shares.* position 2 ") as variable:
         read(key_shares=text).check_shares()
     with pytest.raises(RecoveryError, match="position 2 ") as prompt:
         read(typed={"key_shares": text}).check_shares()

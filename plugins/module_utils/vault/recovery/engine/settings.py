@@ -311,7 +311,7 @@ class Settings:
         if of_target and self.target_key_shares:
             problem = describe_invalid(self.target_key_shares, "vault_recovery_target_key_shares")
         elif self.key_shares:
-            problem = describe_invalid(self.key_shares, "vault_recovery_key_shares")
+            problem = describe_invalid(self.key_shares, "vault_key_shares")
         else:
             problem = describe_invalid(find_key_shares(self.typed.get(KEY_SHARES)), "the answer to the prompt")
         if problem:

@@ -28,7 +28,7 @@ def _find_open_point(context: Context) -> OpenPoint | None:
     if not settings.canaries:
         return OpenPoint(unchecked, Fix("List canary secrets in vault_recovery_canaries."))
     if not (settings.login or settings.shares):
-        return OpenPoint(unchecked, Fix("Set vault_recovery_auth or vault_recovery_key_shares."))
+        return OpenPoint(unchecked, Fix("Set vault_recovery_auth or vault_key_shares."))
     if problems := _list_problems(context):
         text = f"The cluster was not shown to serve the recovered data: {context.hide(' '.join(problems))}"
         return OpenPoint(text, Fix("If its data is wrong, set vault_recovery_confirm to the name of the cluster."))
