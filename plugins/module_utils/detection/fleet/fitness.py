@@ -1,7 +1,10 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Find out whether this host is broken already, before the rollout takes its failure for that of our change."""
+"""Find out whether this host is broken already, before the rollout takes its failure for that of our change.
+
+A host that was broken before does not stop the rollout, but the run ends with an error for it.
+"""
 
 from __future__ import annotations
 

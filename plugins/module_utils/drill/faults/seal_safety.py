@@ -1,7 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Decide whether a Vault or OpenBao server unseals itself after a restart, and word the refusal of a fault."""
+"""Decide whether a Vault or OpenBao server unseals itself after a restart, and word the refusal of a fault.
+
+A drill stops a server only if it reports auto-unseal, and its configuration still has that seal. A seal that cannot be
+read counts as unsafe. The configuration of a server in a pod is not read.
+"""
 
 from __future__ import annotations
 

@@ -5,6 +5,9 @@
 
 By default, Fluent Bit 5.1.1 waits up to 11, 21 and 41 seconds before its first three retries, and keeps doubling that
 limit. A pipeline drops a line only after its last retry, so a shorter outage would not show the loss.
+
+The fault lasts long enough for a shipper with few retries to drop the line. The primary backend must lack the line
+during the fault, which shows that the fault was real, and must have it afterward.
 """
 
 from __future__ import annotations

@@ -1,7 +1,10 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The backend's side of an account: compare the counts, and read the lines only where they differ."""
+"""The backend's side of an account: compare the counts, and read the lines only where they differ.
+
+A duplicate in the backend can therefore hide a missing line of the same interval.
+"""
 
 from __future__ import annotations
 

@@ -8,6 +8,9 @@ Sources: RFC 5424, RFC 6587, the Fluent Bit 5.1.1 source code, and tests with th
 - The syslog input drops a message that its parser does not match, so the parser here matches every message.
 - The OTLP input keeps attributes and severity outside the record, where most outputs ignore them and no filter can
   redact the resource's attributes. It also accepts metrics and traces, which some outputs would store as logs.
+
+A syslog record has the time of its arrival, because a backend may reject the time of a sender with a wrong clock. The
+body and the attributes of an OTLP record become strings, so that changing types cause no mapping conflict.
 """
 
 from __future__ import annotations

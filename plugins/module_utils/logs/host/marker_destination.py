@@ -1,7 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Choose a place for the marker line that an input of the pipeline reads."""
+"""Choose a place for the marker line that an input of the pipeline reads.
+
+The first input that can carry the line wins: the journal, a new file that matches a wildcard, a syslog or OTLP port
+without TLS, or an existing file that an input names.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Run the canary once: send the requests of an application, report the result, and leave nothing behind."""
+"""Run the canary once: send the requests of an application, report the result, and leave nothing behind.
+
+In the worst case, the alert takes 116 seconds: 61 for the timer, 20 for the steps, 15 for the scrape, 10 for the
+evaluation and 10 for group_wait.
+"""
 
 from __future__ import annotations
 

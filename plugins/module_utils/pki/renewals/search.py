@@ -1,7 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Search a host for the jobs that renew certificates. The search only reads, and runs no job."""
+"""Search a host for the jobs that renew certificates. The search only reads, and runs no job.
+
+It reads cron's files, systemd's timers and the services of agents, and follows their commands to scripts and
+configuration files. It misses a path or an address that a script computes.
+"""
 
 from __future__ import annotations
 

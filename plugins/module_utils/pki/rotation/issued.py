@@ -1,7 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Find the valid certificates of the old root that Vault has issued, but that no host has shown."""
+"""Find the valid certificates of the old root that Vault has issued, but that no host has shown.
+
+A certificate counts as renewed if a newer one, on a host or from the new root, has the same names. An outside holder of
+a shared name is therefore missed.
+"""
 
 from __future__ import annotations
 

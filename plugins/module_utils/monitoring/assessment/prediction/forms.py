@@ -1,7 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Describe a failure, with each form in which Prometheus may see it. "Paged" needs a page in all forms."""
+"""Describe a failure, with each form in which Prometheus may see it. "Paged" needs a page in all forms.
+
+What Prometheus sees of a failure depends on settings that it does not show, so each form that cannot be ruled out is
+simulated. If only some forms page, the verdict is "unknown".
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,10 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Find by how long a rule group evaluates in the past. The API of Prometheus does not show a group's query_offset."""
+"""Find by how long a rule group evaluates in the past. The API of Prometheus does not show a group's query_offset.
+
+The highest offset in the rule's file counts. If this host lacks that file, a page in time is "unknown".
+"""
 
 from __future__ import annotations
 
