@@ -106,7 +106,7 @@ def stack(tmp_path_factory):
 def plan(stack, report=print, changes=None, **options):
     server = client.Prometheus(client.Http(stack.prometheus.url), stack.prometheus.url)
     rules = monitoring_rules(load_declarations(), [], "", _for_trial=True, **changes or {})
-    return STANDARD | make_plan(server, Request(rules, **options), None, report)
+    return STANDARD | make_plan(server, Request(**{"rules": rules, **options}), None, report)
 
 
 def list_alerts(planned, **options):

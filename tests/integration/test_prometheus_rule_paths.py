@@ -16,6 +16,7 @@ from typing import Any
 
 import pytest
 import yaml
+from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import rule_files
 from lab.prometheus import Prometheus
 from unit.modules.runner import Runner
@@ -117,7 +118,7 @@ def test_mount_of_a_replaced_file_is_reported(
     start: Start, reload: Runner, rules: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     remarks: list[object] = []
-    monkeypatch.setattr(reload.module.SecurityDrModule, "report", lambda _module, *new: remarks.extend(new))
+    monkeypatch.setattr(SecurityDrModule, "report", lambda _module, *new: remarks.extend(new))
     (rules.parents[1] / "inside/a.yml").touch()
     reload.options["url"] = start("inside/*.yml", mount=("rules/a.yml", "inside/a.yml")).url
     rules.unlink()
