@@ -61,6 +61,7 @@ removed:
   vault_recovery_key_shares: vault_key_shares
   vault_recovery_objective: vault_recovery_rto
   vault_recovery_redundant_timeout: vault_recovery_redundancy_timeout
+  vault_secrets_store: vault_store
   watchdog_patience: watchdog_grace_period
 
 playbooks:
@@ -150,7 +151,7 @@ playbooks:
       vault_snapshot_kubernetes_manifest: Output path on the controller for the CronJob manifest, if Vault runs on Kubernetes.
   diff_vault_snapshots:
     only_reads: true
-    also: [vault_store, vault_secrets_node, vault_secrets_paths, vault_secrets_store, vault_recovery_store, vault_key_shares, vault_binary]
+    also: [vault_store, vault_secrets_node, vault_secrets_paths, vault_recovery_store, vault_key_shares, vault_binary]
     variables:
       vault_diff_old: "A name, a URL, a path, or a time that selects the newest snapshot before it. Default: previous."
       vault_diff_new: "The later snapshot, in the same forms. Default: latest."
@@ -285,7 +286,7 @@ playbooks:
       vault_secrets_vault: Connection and login options for the live cluster, as in the Vault modules. By default, VAULT_ADDR and your token.
       vault_kubernetes: NAMESPACE/STATEFULSET, if Vault runs in Kubernetes. The address, the program and the seal then come from a pod.
       vault_ask_token: Set to true to prompt for the token, as a recovery kit does.
-      vault_store: Snapshot store, such as s3://BUCKET/prod. vault_secrets_store and vault_recovery_store override it.
+      vault_store: Snapshot store, such as s3://BUCKET/prod. In a recovery kit, it replaces the kit's stores. Elsewhere, vault_recovery_store overrides it.
       vault_secrets_node: >-
         Options of the restored node, such as seal_options and restored_role_id: see docs/reference/backup-rules.md. Without a login, the playbook asks for
         key shares.
@@ -299,7 +300,6 @@ playbooks:
       vault_secrets_confirm: The number of objects and the name of the cluster, for a run without a terminal.
       vault_secrets_confirm_grants: Objects that may grant access and are to be restored, for a run without a terminal.
       vault_secrets_copy_password: Password for the copies of replaced content, for a run without a terminal.
-      vault_secrets_store: Snapshot store for this playbook alone.
   replace_vault_node:
     roles: [vault_recovery]
     also: [vault_store, vault_store_credentials, vault_escrow_stores, vault_rpo, vault_key_shares, vault_api_addr, vault_product, vault_binary]

@@ -25,7 +25,6 @@
       vars:
         __kit_store_old_kit: note
         __kit_store_snapshot: "{{ vault_diff_new | default('latest') }}"
-      when: vault_secrets_store is undefined
 
     - name: Choose the place of the sandbox
       ansible.builtin.import_tasks: tasks/choose_sandbox.yml
@@ -39,8 +38,7 @@
   vars:
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
     __vault_diff_stores: >-
-      {{ vault_secrets_store | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_secrets_store', controller=true)
-      or vault_recovery_store | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_recovery_store', controller=true)
+      {{ vault_recovery_store | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_recovery_store', controller=true)
       or vault_store | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_store', controller=true) }}
     __vault_diff_node: >-
       {{ ({'key_shares': vault_key_shares | custodes.security_dr._call('inputs.logins.key_shares', 'vault_key_shares')} if vault_key_shares | default(none) else {})

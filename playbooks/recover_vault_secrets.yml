@@ -26,7 +26,6 @@
       ansible.builtin.import_tasks: tasks/kit_store.yml
       vars:
         __kit_store_snapshot: "{{ vault_secrets_snapshot | default('latest') }}"
-      when: vault_secrets_store is undefined
 
     - name: Find the active site, for the address in a recovery kit
       ansible.builtin.import_tasks: tasks/active_site.yml
@@ -47,8 +46,7 @@
     __custodes_keeps_code: true
     __vault_secrets_is_local: "{{ lookup('custodes.security_dr._call', 'hosts.play.is_controller') }}"
     __vault_secrets_configured: >-
-      {{ vault_secrets_store | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_secrets_store', controller=__vault_secrets_is_local)
-      or vault_recovery_store | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_recovery_store', controller=__vault_secrets_is_local)
+      {{ vault_recovery_store | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_recovery_store', controller=__vault_secrets_is_local)
       or vault_store | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_store', controller=__vault_secrets_is_local) }}
     __vault_secrets_source: >-
       {{ vault_secrets_snapshot | default(vault_secrets_since) | default('latest')

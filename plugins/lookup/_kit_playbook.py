@@ -51,7 +51,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.loc
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import evaluate
 
-_STORES = ("vault_store", "vault_recovery_store", "vault_secrets_store")
+_STORES = ("vault_store", "vault_recovery_store")
 
 
 class LookupModule(LookupBase):  # type: ignore[misc]

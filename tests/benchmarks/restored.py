@@ -94,8 +94,9 @@ def measure_secrets(lab: Lab, count: int) -> Iterator[Row]:
     live = {"url": cluster.addresses[0], "ca_cert": str(cluster.ca_file), "token": cluster.root_token}
     store = {"type": "filesystem", "path": str(take_snapshot(cluster, directory / "store").parent)}
     cluster.client().delete("secret/metadata/app/api")
-    variables = {"vault": live, "store": store, "node": node, "paths": "secret/app/api", "confirm": "1 many"}
+    variables = {"vault": live, "node": node, "paths": "secret/app/api", "confirm": "1 many"}
     variables = {f"vault_secrets_{name}": value for name, value in variables.items()}
+    variables["vault_store"] = store
     started = time.monotonic()
     if (result := Playbook(variables, directory / "run", None, "playbooks/recover_vault_secrets.yml").run()).rc:
         raise BenchmarkError(result.output)
@@ -158,9 +159,10 @@ def measure_restore(lab: Lab, mib: int) -> Iterator[Row]:
     environment |= {**lab.moto.environment, "VAULT_CLIENT_TIMEOUT": "600"}
     pairs = [(run(agent), run(["bash", "-ec", f"cd {directory}{SCRIPT}"], environment)) for _number in range(RUNS)]
     yield ratio(f"restore test of {mib} MiB vs a shell script", pairs, 1.3)
-    own = {"store": stores, "paths": origin.seed.canary, "to": "rescued.json", "directory": "records"}
+    own = {"paths": origin.seed.canary, "to": "rescued.json", "directory": "records"}
     own["node"] = {**node_options(lab, cluster, directory / "work"), "key_shares": origin.keys}
     variables = {f"vault_secrets_{name}": value for name, value in own.items()}
+    variables["vault_store"] = stores
     for way, escrows, limit in (("the KMS", [], 1.2), ("the escrow", [locate_escrow(elsewhere)], 0.5)):
         pairs = [(rescue(directory, {**variables, "vault_escrow_stores": escrows}), run(agent)) for _ in range(RUNS)]
         yield ratio(f"one secret into a file with {way} vs that restore test", pairs, limit)

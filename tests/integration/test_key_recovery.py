@@ -246,10 +246,11 @@ def test_the_playbook_brings_back_destroyed_mounts_under_a_writer(world, tmp_pat
         others = text.replace('"pki/', '"pki_int/').replace('"secret/', '"team/')
         cluster.client().sys.create_or_update_policy(f"own-{name}", text + others)
     token = cluster.client().auth.token.create(policies=[f"own-{name}" for name in policies])["auth"]["client_token"]
-    own = {"store": world.store, "node": world.node, "paths": PATHS, "directory": str(tmp_path / "out")}
+    own = {"node": world.node, "paths": PATHS, "directory": str(tmp_path / "out")}
     own |= {"vault": {"url": cluster.addresses[0], "ca_cert": str(cluster.ca_file), "token": token}}
     own |= {"confirm": plan["confirmation"], "confirm_grants": plan["grants"]}
     variables = {f"vault_secrets_{name}": value for name, value in own.items()}
+    variables["vault_store"] = world.store
     with writing(world.live):
         run = Playbook(variables, tmp_path / "run", None, "playbooks/recover_vault_secrets.yml").run("-vvv")
     assert run.rc == 0, run.output[-5000:]
@@ -362,9 +363,11 @@ def test_unreadable_keys_are_an_error_if_their_mount_was_named(world, tmp_path):
 def test_the_operator_answers_for_each_key_on_a_terminal(world, tmp_path):
     destroy(world)
     cluster, paths = world.origin.cluster, ["transit/keys/orders", "transit/keys/mac"]
-    own = {"store": world.store, "node": world.node, "paths": paths, "directory": str(tmp_path / "out")}
+    own = {"node": world.node, "paths": paths, "directory": str(tmp_path / "out")}
     own |= {"vault": {"url": cluster.addresses[0], "ca_cert": str(cluster.ca_file), "token": cluster.root_token}}
-    (tmp_path / "own.json").write_text(json.dumps({f"vault_secrets_{name}": value for name, value in own.items()}))
+    variables = {f"vault_secrets_{name}": value for name, value in own.items()}
+    variables["vault_store"] = world.store
+    (tmp_path / "own.json").write_text(json.dumps(variables))
     answers = {"Objects to write": "yes", r"orders \(transit key": "yes", r"mac \(transit key": "no"}
     command = "ansible-playbook custodes.security_dr.recover_vault_secrets -e @own.json"
     run = type_command(command, tmp_path, create_home(tmp_path, has_collection=True), answers)

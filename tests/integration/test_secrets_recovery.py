@@ -162,7 +162,7 @@ def incident(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Inc
     count = len([path for path in states[0] if states[0][path] != states[1].get(path)]) - len(["role_id", "app/api"])
     variables = {
         "vault_secrets_vault": {"url": cluster.addresses[0], "ca_cert": str(cluster.ca_file), "token": token},
-        "vault_secrets_store": {"type": "filesystem", "path": str(directory / "store")},
+        "vault_store": {"type": "filesystem", "path": str(directory / "store")},
         "vault_recovery_snapshot": "previous",
         "custodes_accept_risks": ["ignored:vault_recovery_snapshot"],
         # As without a cluster, this variable replaces the program of the node.

@@ -66,8 +66,9 @@ def test_an_escrow_snapshot_tests_the_recovery_shares_for_a_restore_of_secrets(w
     first, second = world.shares
     answers = {"key share 1 of 2": spoil(first), "key share 2 of 2": second, "corrected key share": first}
     live = {"url": world.connection.url, "ca_cert": str(world.cluster.ca_file), "token": world.origin.root_token}
-    own = {"store": world.store, "node": node, "paths": "secret/dr/canary", "vault": live}
+    own = {"node": node, "paths": "secret/dr/canary", "vault": live}
     variables = {f"vault_secrets_{name}": value for name, value in own.items()}
+    variables["vault_store"] = world.store
     type_shares(world, "recover_vault_secrets", {**answers, "Type yes": "yes"}, **variables)
     assert world.is_readable()
 
@@ -75,8 +76,10 @@ def test_an_escrow_snapshot_tests_the_recovery_shares_for_a_restore_of_secrets(w
 @pytest.mark.extra
 def test_the_rescue_asks(worlds, tmp_path):
     world, node = protect(worlds, "shamir", tmp_path)
-    own = {"store": world.store, "node": node, "paths": "secret/dr/canary", "to": "rescued.json"}
-    type_shares(world, "recover_vault_secrets", **{f"vault_secrets_{name}": value for name, value in own.items()})
+    own = {"node": node, "paths": "secret/dr/canary", "to": "rescued.json"}
+    variables = {f"vault_secrets_{name}": value for name, value in own.items()}
+    variables["vault_store"] = world.store
+    type_shares(world, "recover_vault_secrets", **variables)
     assert list(json.loads((tmp_path / "rescued.json").read_text())) == ["secret/dr/canary"]
 
 
@@ -98,8 +101,9 @@ def test_the_snapshot_of_another_cluster_is_a_risk(worlds, tmp_path):
     other, node = protect(worlds, "shamir", tmp_path)
     world = worlds("one").reset(tmp_path / "live")
     live = {"url": world.connection.url, "ca_cert": str(world.cluster.ca_file), "token": world.origin.root_token}
-    own = {"store": other.store, "node": node, "paths": "secret/dr/canary", "vault": live}
+    own = {"node": node, "paths": "secret/dr/canary", "vault": live}
     variables = {"vault_key_shares": other.shares, **{f"vault_secrets_{name}": value for name, value in own.items()}}
+    variables["vault_store"] = other.store
     playbook = Playbook(variables, tmp_path / "run", None, "playbooks/recover_vault_secrets.yml")
     refused = playbook.run()
     assert (refused.rc, "-e vault_secrets_allow_other_cluster=true" in refused.flat_output) == (2, True), refused.output
@@ -114,8 +118,9 @@ def test_without_an_escrow_the_restore_of_secrets_asks_again(worlds, tmp_path):
     first, second = world.shares
     answers = {"key share 1 of 2": spoil(first), "key share 2 of 2": second, "corrected key share": first}
     live = {"url": world.connection.url, "ca_cert": str(world.cluster.ca_file), "token": world.origin.root_token}
-    own = {"store": world.store, "node": node, "paths": "secret/dr/canary", "vault": live}
+    own = {"node": node, "paths": "secret/dr/canary", "vault": live}
     variables = {f"vault_secrets_{name}": value for name, value in own.items()}
+    variables["vault_store"] = world.store
     type_shares(world, "recover_vault_secrets", {**answers, "Type yes": "yes"}, **variables)
     assert world.is_readable()
 
@@ -123,8 +128,10 @@ def test_without_an_escrow_the_restore_of_secrets_asks_again(worlds, tmp_path):
 @pytest.mark.extra
 def test_without_an_escrow_the_rescue_asks_again(worlds, tmp_path):
     world, node = protect(worlds, "one", tmp_path)
-    own = {"store": world.store, "node": node, "paths": "secret/dr/canary", "to": "rescued.json"}
-    type_shares(world, "recover_vault_secrets", **{f"vault_secrets_{name}": value for name, value in own.items()})
+    own = {"node": node, "paths": "secret/dr/canary", "to": "rescued.json"}
+    variables = {f"vault_secrets_{name}": value for name, value in own.items()}
+    variables["vault_store"] = world.store
+    type_shares(world, "recover_vault_secrets", **variables)
     assert list(json.loads((tmp_path / "rescued.json").read_text())) == ["secret/dr/canary"]
 
 
@@ -142,7 +149,8 @@ def test_without_an_escrow_the_proof_asks_again(worlds, tmp_path):
 def test_the_failure_of_a_comparison_without_key_shares_is_not_hidden(worlds, tmp_path):
     world, node = protect(worlds, "shamir", tmp_path)
     live = {"url": world.connection.url, "ca_cert": str(world.cluster.ca_file), "token": world.origin.root_token}
-    own = {"store": world.store, "node": node, "paths": "secret/dr/canary", "vault": live}
+    own = {"node": node, "paths": "secret/dr/canary", "vault": live}
     variables = {f"vault_secrets_{name}": value for name, value in own.items()}
+    variables["vault_store"] = world.store
     run = Playbook(variables, tmp_path / "run", None, "playbooks/recover_vault_secrets.yml").run()
     assert (run.rc, "neither restored_role_id nor key_shares is set" in run.flat_output) == (2, True), run.output

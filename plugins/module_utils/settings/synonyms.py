@@ -11,6 +11,7 @@ from typing import NamedTuple
 STORE, OBJECTIVE, KEY_SHARES, PRODUCT = "store", "objective", "key shares", "product"
 USER, PASSWORD = "user", "password"
 _RECOVERIES = ("recover_vault", "fail_over_vault", "fail_back_vault", "rebuild_vault", "replace_vault_node")
+_READERS = ("prove_vault", "list_vault_snapshots", "dr_drill", "recover_vault_secrets", "diff_vault_snapshots")
 _MONITORING = ("assess_monitoring", "deploy_monitoring")
 
 
@@ -23,17 +24,8 @@ class Order(NamedTuple):
 
 
 ORDERS = (
-    Order(
-        STORE,
-        (*_RECOVERIES, "prove_vault", "list_vault_snapshots", "dr_drill"),
-        ("vault_recovery_store", "vault_store"),
-    ),
+    Order(STORE, (*_RECOVERIES, *_READERS), ("vault_recovery_store", "vault_store")),
     Order(STORE, ("assess_vault",), ("vault_store", "vault_recovery_store")),
-    Order(
-        STORE,
-        ("recover_vault_secrets", "diff_vault_snapshots"),
-        ("vault_secrets_store", "vault_recovery_store", "vault_store"),
-    ),
     Order(STORE, ("deploy_vault_snapshots",), ("vault_snapshot_destinations", "vault_store")),
     Order(STORE, ("deploy_vault_restore_test",), ("vault_restore_test_stores", "vault_store")),
     Order(OBJECTIVE, (*_RECOVERIES, "recover_vault_quorum"), ("vault_recovery_rpo", "vault_rpo")),

@@ -55,7 +55,7 @@ from . import restore_input
 Options = dict[str, Any]
 _VARIABLES = (
     *restore_input.VARIABLES,
-    *(f"vault_secrets_{name}" for name in ("to", "paths", "store", "snapshot", "since", "vault", "directory")),
+    *(f"vault_secrets_{name}" for name in ("to", "paths", "snapshot", "since", "vault", "directory")),
     *("vault_recovery_snapshot", "vault_recovery_seal_lost", "vault_recovery_accept_unauthenticated_log"),
 )
 
@@ -141,8 +141,7 @@ def _require_sandbox() -> None:
 
 
 def _read_settings(variables: Options) -> Settings:
-    store = variables.get("vault_secrets_store") or variables.get("vault_recovery_store")
-    settings = restore_input.read_recovery({**variables, "vault_recovery_store": store})
+    settings = restore_input.read_recovery(variables)
     requests = map(variables.get, ("vault_secrets_snapshot", "vault_secrets_since", "vault_recovery_snapshot"))
     known = settings.stores if settings.store else []
     # A file becomes a store, and is therefore copied. The node deletes the file that it has restored.

@@ -56,7 +56,6 @@ def test_another_spelling_or_an_unused_variable_is_no_conflict(variables):
         ({"vault_store": OURS}, ["cluster_lost", "secret_deleted", "no_login", "credentials_stolen"]),
         (STORES, []),
         ({**STORES, "vault_recovery_store": f"{OURS}?endpoint_url=https://minio.example.com"}, []),
-        ({"vault_store": OURS, "vault_secrets_store": OTHER}, ["cluster_lost", "no_login", "credentials_stolen"]),
         ({**STORES, "vault_recovery_other_stores": OURS}, ["cluster_lost", "no_login", "credentials_stolen"]),
     ],
 )
