@@ -28,7 +28,6 @@ from ..net import http_api, transport
 from ..net.addresses import format_host_port
 
 JOURNAL = "/run/systemd/journal/socket"
-FORMATS = ("plain", "cri")
 PREFIX = "custodes-marker-"
 """Start of each ID from new_marker(). Such an ID counts only as part of the complete message."""
 FILE_NAME = "custodes-marker"

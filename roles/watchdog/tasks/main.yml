@@ -24,7 +24,6 @@
     verify: "{{ watchdog_verify }}"
     state: "{{ watchdog_state }}"
     purge: "{{ watchdog_purge }}"
-  register: __watchdog_result
 
 - name: Fail if a point is open
   custodes.security_dr._call:

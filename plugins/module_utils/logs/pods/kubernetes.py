@@ -44,9 +44,7 @@ def _build_labels(output: Mapping[str, Any]) -> dict[str, str]:
     return {"host": "${NODE_NAME}", **(output.get("labels") or {})}
 
 
-def render_config_map(
-    options: Mapping[str, Any], config_format: str, name: str = NAME, namespace: str = NAMESPACE
-) -> str:
+def render_config_map(options: Mapping[str, Any], config_format: str, namespace: str = NAMESPACE) -> str:
     """Return the manifest in YAML.
 
     Args:
@@ -63,7 +61,7 @@ def render_config_map(
     if namespace != NAMESPACE:
         # Without quotes, a name such as 2024 is a number.
         namespace = f'"{namespace}"'
-    lines = ["apiVersion: v1", "kind: ConfigMap", "metadata:", f"  name: {name}", f"  namespace: {namespace}", "data:"]
+    lines = ["apiVersion: v1", "kind: ConfigMap", "metadata:", f"  name: {NAME}", f"  namespace: {namespace}", "data:"]
     for key, text in data.items():
         # The first line of a YAML block sets the indentation of all its lines.
         lines += [f"  {key}: |", *(f"    {line}".rstrip() for line in text.splitlines())]

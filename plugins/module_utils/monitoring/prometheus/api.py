@@ -40,7 +40,6 @@ _RULE = {
     "lastError": str,
     "alerts": [{"labels": {str: str}, "state": str, "activeAt": str}],
 }
-_MAX_NAMED_TARGETS = 10
 _DATA = {
     "groups": [{"name": str, "file": str, "interval": float, "limit": int, "rules": [_RULE]}],
     "activeTargets": [

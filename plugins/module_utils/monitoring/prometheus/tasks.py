@@ -91,8 +91,7 @@ def reload(
     for job, interval in slow.items():
         effect = "their alerts may take more than 2 minutes to fire"
         task.report(Note(f"Targets of the job {job} are scraped every {interval:g} s: {effect}."))
-    alerts = {path: [rule.name for rule in found if rule.is_alert] for path, found in expected.items()}
-    return {"changed": needed, "alerts": alerts, "slow_scrapes": slow}
+    return {"changed": needed}
 
 
 def _reload_service(task: HostTask, service: str) -> None:

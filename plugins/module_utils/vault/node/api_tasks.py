@@ -28,11 +28,10 @@ def step_down(task: LoginTask, wait_timeout: Seconds = 30.0) -> Result:
     The token needs ``update`` and ``sudo`` on sys/step-down.
     """
     was_leader = operator.is_leader(VaultClient(task.connection()))
-    address = None
     if was_leader and not task.check_mode:
         with task.session() as client:
-            address = operator.step_down(client, wait_timeout)
-    return {"changed": was_leader, "leader_address": address}
+            operator.step_down(client, wait_timeout)
+    return {"changed": was_leader}
 
 
 @on_host
@@ -62,18 +61,18 @@ def check_mounts(
     product: Literal["Vault", "OpenBao"],
     version: str | None = None,
     earlier_versions: Sequence[str] = (),
-) -> Result:
+) -> None:
     """Find the dead mounts of the root namespace. Before a change they are risks, and afterward open points.
 
     Args:
-        nodes: API addresses. If no node serves requests, nothing is ``checked``.
+        nodes: API addresses. If no node serves requests, nothing is checked.
         version: a text with the next version of `product`. Without it, the running version is tested.
         earlier_versions: the versions that the nodes ran before their restart.
     """
     cluster = read_cluster([VaultClient(task.connection(url)) for url in nodes])
     serving = [node for node in cluster.nodes if node.serving]
     if not serving or (version and not guard.removes_plugins(serving, product, version)):
-        return {"checked": False}
+        return
     try:
         with task.session(serving[0].url) as client:
             if version:
@@ -86,8 +85,6 @@ def check_mounts(
         else:
             is_upgrade = bool(set(earlier_versions) - {node.version for node in serving})
             task.report(guard.describe_unchecked(str(error), is_upgrade=is_upgrade))
-        return {"checked": False}
-    return {"checked": True}
 
 
 @on_host
@@ -103,4 +100,4 @@ def demote_voters(
     demotion = plan_demotion(cast(Sequence[StoredVotes], copies), standby)
     if demotion.demote and not task.check_mode:
         demote_standby(demotion, task.session, wait_timeout)
-    return {"changed": bool(demotion.demote), "demoted": demotion.demote}
+    return {"changed": bool(demotion.demote)}

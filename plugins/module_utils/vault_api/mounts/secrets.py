@@ -48,14 +48,13 @@ class SecretCheck:
     code: Optional[Code] = None
 
 
-def check_secret(client: VaultClient, path: str, values: bool = False, revoke_lease: bool = True) -> SecretCheck:
+def check_secret(client: VaultClient, path: str, values: bool = False) -> SecretCheck:
     """Read a path as an application does. If the read creates a lease, revoke the lease.
 
     Args:
         path: path as for ``vault kv get`` or ``vault read``: ``secret/app/db``, ``database/creds/readonly``.
             It may also be the path or the URL of the API.
         values: also return the values.
-        revoke_lease: False keeps a dynamic secret valid, for a caller that uses it.
 
     Returns:
         The result. If the secret is missing or permission is denied, `problem` contains the reason.
@@ -99,7 +98,7 @@ def check_secret(client: VaultClient, path: str, values: bool = False, revoke_le
         version = (data.get("metadata") or {}).get("version")
         data = data.get("data") or {}
     lease = response.get("lease_id") or None
-    revoked = _revoke(client, lease) if lease and revoke_lease else None
+    revoked = _revoke(client, lease) if lease else None
     return SecretCheck(
         path,
         readable=bool(data),

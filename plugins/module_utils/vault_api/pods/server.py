@@ -119,10 +119,10 @@ class PodServer:
             os.fchmod(copy.fileno(), 0o700)
 
 
-def read_pod_server(statefulset: StatefulSet, pod: str = "") -> PodServer:
-    """Return the server of a pod, or of the first pod that has one. Raises KubectlError and VaultConfigError."""
+def read_pod_server(statefulset: StatefulSet) -> PodServer:
+    """Return the server of the first pod that has one. Raises KubectlError and VaultConfigError."""
     errors = []
-    for name in [pod] if pod else statefulset.urls:
+    for name in statefulset.urls:
         try:
             return _read_server(statefulset, name)
         except KubectlError as error:

@@ -110,11 +110,6 @@ class TestDynamic:
         secret_check = check(vault, "database/creds/ro")
         assert (secret_check.readable, secret_check.lease_revoked) == (True, False)
 
-    def test_keeps_the_lease_on_request(self, vault: FakeVault) -> None:
-        self.issue(vault)
-        assert check(vault, "database/creds/ro", revoke_lease=False).lease_revoked is None
-        assert vault.sent("POST", "sys/leases/revoke") == []
-
 
 class TestNotReadable:
     @pytest.mark.parametrize(

@@ -19,8 +19,8 @@ ShareTest = Callable[[Context, Sequence[str]], Optional[bool]]
 """Returns whether the key shares are right, or None if that cannot be tested."""
 
 
-def _ask(name: str, text: str, *, is_secret: bool = True) -> Interview:
-    return Interview(lambda _context: [Question(name=name, text=text, is_secret=is_secret, choices=[])])
+def _ask(name: str, text: str) -> Interview:
+    return Interview(lambda _context: [Question(name=name, text=text, is_secret=True, choices=[])])
 
 
 def ask_for_shares(subject: str, test: ShareTest = lambda _context, _shares: None) -> Interview:
