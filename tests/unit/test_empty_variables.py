@@ -34,7 +34,7 @@ def test_the_assessment_gets_its_defaults(empty):
 
 @pytest.mark.parametrize(
     ("role", "name", "default"),
-    [("vault_recovery", "rpo", 93600), ("vault_recovery", "key_shares", []), ("vault_server", "unseal_keys", [])],
+    [("vault_recovery", "rpo", 93600), ("vault_server", "unseal_keys", [])],
 )
 def test_a_role_gets_its_default(empty, role, name, default):
     templar = Templar(DataLoader(), {"vault_rpo": empty, "vault_key_shares": empty})

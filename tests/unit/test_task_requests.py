@@ -17,7 +17,6 @@ NEEDS_LOGIN = {
     "roles/vault_server/tasks/upgrade_snapshot.yml": {"vault_raft_snapshot"},
     "playbooks/review_lost_window.yml": {"vault.lost_window.tasks.review", "vault.lost_window.tasks.repair"},
     "playbooks/snapshot_vault.yml": {"vault_raft_snapshot"},
-    "playbooks/review_lost_window.yml": {"vault.lost_window.tasks.review", "vault.lost_window.tasks.repair"},
     "playbooks/verify_drill_records.yml": {"drill_signature"},
     "roles/ca_rotation/tasks/probe.yml": {"ca_issue_probe"},
     "roles/dr_drill/tasks/finish.yml": {"drill_signature"},
