@@ -24,7 +24,9 @@
 
 - name: Assess the hosts
   # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
-  hosts: "{{ host_detection_hosts | default(hostvars['localhost'].host_detection_hosts) | default('all') | custodes.security_dr._call('inputs.hosts.patterns') }}"
+  hosts: >-
+    {{ host_detection_hosts | default(hostvars['localhost'].host_detection_hosts) | default('all')
+    | custodes.security_dr._call('inputs.hosts.patterns') }}
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:

@@ -29,7 +29,8 @@
       run_once: true # noqa: run-once[task]
       register: __monitoring_assessor
       vars:
-        __monitoring_patterns: "{{ monitoring_hosts | default(groups.prometheus) | default('!all', true) | custodes.security_dr._call('inputs.hosts.patterns') }}"
+        __monitoring_patterns: >-
+          {{ monitoring_hosts | default(groups.prometheus) | default('!all', true) | custodes.security_dr._call('inputs.hosts.patterns') }}
 
 - name: Assess the monitoring
   hosts: "{{ hostvars['localhost'].__monitoring_assessor.host | default('localhost') | custodes.security_dr._call('inputs.hosts.patterns') }}"

@@ -40,7 +40,9 @@
         __configuration_hosts: "{{ hostvars['localhost'].configuration_hosts | default(hostvars['localhost'].__vault_sites.group) | default('vault') }}"
 
 - name: Save the configuration of all hosts
-  hosts: "{{ hostvars['localhost'].configuration_hosts | default(hostvars['localhost'].__vault_sites.group) | default('vault') | custodes.security_dr._call('inputs.hosts.patterns') }}"
+  hosts: >-
+    {{ hostvars['localhost'].configuration_hosts | default(hostvars['localhost'].__vault_sites.group) | default('vault')
+    | custodes.security_dr._call('inputs.hosts.patterns') }}
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false

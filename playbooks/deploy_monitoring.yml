@@ -33,7 +33,8 @@
       vault_canary: >-
         {{ monitoring_canary_hosts | default(hostvars['localhost'].monitoring_canary_hosts)
         | default('vault_canary' if 'vault_canary' in __monitoring_names else '!all') }}
-    __monitoring_servers: "{{ query('ansible.builtin.inventory_hostnames', *__monitoring_patterns.prometheus | custodes.security_dr._call('inputs.hosts.patterns')) }}"
+    __monitoring_servers: >-
+      {{ query('ansible.builtin.inventory_hostnames', *__monitoring_patterns.prometheus | custodes.security_dr._call('inputs.hosts.patterns')) }}
     __monitoring_hosts: "{{ __monitoring_patterns.values() | reject('eq', '!all') | flatten | custodes.security_dr._call('inputs.hosts.patterns') }}"
     __monitoring_pods: >-
       {{ hostvars['localhost'].monitoring_kubernetes | default(hostvars['localhost'].monitoring_rules_kubernetes_manifest, true) | default('') }}
@@ -116,7 +117,8 @@
     <<: *shared
     # A later play installs the canary, so Prometheus may not have its metrics yet.
     __monitoring_rules_planned_components: >-
-      {{ ['vault_canary'] if query('ansible.builtin.inventory_hostnames', *__monitoring_patterns.vault_canary | custodes.security_dr._call('inputs.hosts.patterns')) else [] }}
+      {{ ['vault_canary'] if query('ansible.builtin.inventory_hostnames', *__monitoring_patterns.vault_canary
+      | custodes.security_dr._call('inputs.hosts.patterns')) else [] }}
     __custodes_keeps_code: true
   tasks:
     - name: Configure Prometheus, and leave no code on the host

@@ -26,7 +26,8 @@
 - name: Deploy the restore test
   # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
   hosts: >-
-    {{ vault_restore_test_hosts | default(hostvars['localhost'].vault_restore_test_hosts) | default('vault_restore_test') | custodes.security_dr._call('inputs.hosts.patterns') }}
+    {{ vault_restore_test_hosts | default(hostvars['localhost'].vault_restore_test_hosts) | default('vault_restore_test')
+    | custodes.security_dr._call('inputs.hosts.patterns') }}
   strategy: ansible.builtin.linear
   become: true
   roles:

@@ -28,7 +28,9 @@
 
 - name: Deploy Vault snapshots to hosts
   # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
-  hosts: "{{ vault_snapshot_hosts | default(hostvars['localhost'].vault_snapshot_hosts) | default(__vault_snapshot_groups) | custodes.security_dr._call('inputs.hosts.patterns') }}"
+  hosts: >-
+    {{ vault_snapshot_hosts | default(hostvars['localhost'].vault_snapshot_hosts) | default(__vault_snapshot_groups)
+    | custodes.security_dr._call('inputs.hosts.patterns') }}
   vars:
     __custodes_keeps_code: true
     __vault_snapshot_groups: "{{ 'vault:vault_site_b' if 'vault_site_b' in groups else 'vault' }}"

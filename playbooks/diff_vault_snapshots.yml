@@ -41,7 +41,8 @@
       {{ vault_recovery_store | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_recovery_store', controller=true)
       or vault_store | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_store', controller=true) }}
     __vault_diff_node: >-
-      {{ ({'key_shares': vault_key_shares | custodes.security_dr._call('inputs.logins.key_shares', 'vault_key_shares')} if vault_key_shares | default(none) else {})
+      {{ ({'key_shares': vault_key_shares
+      | custodes.security_dr._call('inputs.logins.key_shares', 'vault_key_shares')} if vault_key_shares | default(none) else {})
       | combine(vault_secrets_node | default({})) }}
   tasks:
     - name: Compare the snapshots

@@ -53,7 +53,9 @@
 
 - name: Create the escrow snapshot
   # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
-  hosts: "{{ vault_escrow_host | default(hostvars['localhost'].vault_escrow_host) | default('localhost') | custodes.security_dr._call('inputs.hosts.patterns') }}"
+  hosts: >-
+    {{ vault_escrow_host | default(hostvars['localhost'].vault_escrow_host) | default('localhost')
+    | custodes.security_dr._call('inputs.hosts.patterns') }}
   strategy: ansible.builtin.linear
   gather_facts: false
   vars:
@@ -64,7 +66,8 @@
       vault_binary: "{{ vault_escrow_binary | default('bao' if __vault_escrow_snapshot.manifest.product | default('') == 'OpenBao' else 'vault') }}"
       work_directory: "{{ vault_escrow_work_directory | default('') }}"
     __vault_escrow_node: >-
-      {{ __vault_escrow_paths if __vault_escrow_remote or __vault_sandbox.host is defined else __vault_escrow_paths | custodes.security_dr._call('inputs.paths.operator_path') }}
+      {{ __vault_escrow_paths if __vault_escrow_remote or __vault_sandbox.host is defined else __vault_escrow_paths
+      | custodes.security_dr._call('inputs.paths.operator_path') }}
     __vault_escrow_source: >-
       {{ [__vault_escrow_directory.path, __vault_escrow_snapshot.path | basename] | path_join if __vault_escrow_remote
       else __vault_escrow_snapshot.path }}
@@ -116,7 +119,9 @@
               seal_type: "{{ vault_escrow_seal_type | default('awskms') }}"
               seal_options: "{{ vault_escrow_seal | default({}) }}"
               seal_credentials: "{{ vault_escrow_seal_credentials | default({}) }}"
-              stores: "{{ vault_escrow_stores | custodes.security_dr._call('inputs.stores.stores', 'vault_escrow_stores', controller=not __vault_escrow_remote) }}"
+              stores: >-
+                {{ vault_escrow_stores
+                | custodes.security_dr._call('inputs.stores.stores', 'vault_escrow_stores', controller=not __vault_escrow_remote) }}
               canaries: "{{ vault_escrow_canaries | default([]) }}"
               must_not_reach: "{{ vault_escrow_must_not_reach | default([]) }}"
               vault_binary: "{{ __vault_escrow_node.vault_binary }}"

@@ -55,7 +55,9 @@
 
 # plugins/module_utils/vault/recovery/restore/decide.py decides what each step does. The steps run on the first host, localhost.
 - name: Recover Vault
-  hosts: "{{ (['localhost'] + [hostvars['localhost'].__vault_sites.group | default('vault')] | select('in', groups) | list) | custodes.security_dr._call('inputs.hosts.patterns') }}"
+  hosts: >-
+    {{ (['localhost'] + [hostvars['localhost'].__vault_sites.group | default('vault')] | select('in', groups) | list)
+    | custodes.security_dr._call('inputs.hosts.patterns') }}
   strategy: ansible.builtin.linear
   gather_facts: false
   vars:

@@ -31,7 +31,8 @@
   vars:
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
     ansible_pipelining: true
-    __vault_login_url: "{{ vault_login_url | default(__vault_pod_route.url) | default(lookup('custodes.security_dr._call', 'inputs.logins.vault_default', 'url')) }}"
+    __vault_login_url: >-
+      {{ vault_login_url | default(__vault_pod_route.url) | default(lookup('custodes.security_dr._call', 'inputs.logins.vault_default', 'url')) }}
   module_defaults:
     custodes.security_dr.vault_cluster_info: &connection
       url: "{{ __vault_login_url }}"
@@ -44,7 +45,8 @@
         {{ vault_recovery_auth.cert_auth_public_key | default(lookup('custodes.security_dr._call', 'inputs.logins.vault_default', 'cert_auth_public_key'), true)
         | custodes.security_dr.controller_path | default(omit, true) }}
       cert_auth_private_key: >-
-        {{ vault_recovery_auth.cert_auth_private_key | default(lookup('custodes.security_dr._call', 'inputs.logins.vault_default', 'cert_auth_private_key'), true)
+        {{ vault_recovery_auth.cert_auth_private_key
+        | default(lookup('custodes.security_dr._call', 'inputs.logins.vault_default', 'cert_auth_private_key'), true)
         | custodes.security_dr.controller_path | default(omit, true) }}
       kubernetes: "{{ __vault_pod_route.kubernetes | default(omit) }}"
       namespace: ""

@@ -39,7 +39,9 @@
 
 - name: Restore single objects from a snapshot
   # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
-  hosts: "{{ vault_secrets_host | default(hostvars['localhost'].vault_secrets_host) | default('localhost') | custodes.security_dr._call('inputs.hosts.patterns') }}"
+  hosts: >-
+    {{ vault_secrets_host | default(hostvars['localhost'].vault_secrets_host) | default('localhost')
+    | custodes.security_dr._call('inputs.hosts.patterns') }}
   strategy: ansible.builtin.linear
   gather_facts: false
   vars:
@@ -50,7 +52,8 @@
       or vault_store | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_store', controller=__vault_secrets_is_local) }}
     __vault_secrets_source: >-
       {{ vault_secrets_snapshot | default(vault_secrets_since) | default('latest')
-      | custodes.security_dr._call('inputs.stores.snapshot_source', 'vault_secrets_snapshot', __vault_secrets_configured, controller=__vault_secrets_is_local) }}
+      | custodes.security_dr._call('inputs.stores.snapshot_source', 'vault_secrets_snapshot', __vault_secrets_configured,
+      controller=__vault_secrets_is_local) }}
     __vault_secrets_stores: "{{ __vault_secrets_source.stores }}"
     __vault_secrets_node: "{{ vault_secrets_node | default({}) }}"
     __vault_secrets_directory: >-

@@ -103,7 +103,8 @@
         on_host: vault.lost_window.tasks.review
         arguments: "{{ __vault_lost_window_login }}"
         sources: >-
-          {{ __vault_lost_window_sources | custodes.security_dr._call('inputs.paths.controller_connection', environment=false) | custodes.security_dr._call('inputs.paths.operator_path') }}
+          {{ __vault_lost_window_sources | custodes.security_dr._call('inputs.paths.controller_connection', environment=false)
+          | custodes.security_dr._call('inputs.paths.operator_path') }}
         recovery: "{{ omit if __vault_lost_window_has_times else __vault_lost_window_recovery }}"
         failover: "{{ omit if __vault_lost_window_has_times or vault_lost_window_recovery is defined else __vault_lost_window_failover }}"
         start: "{{ vault_lost_window_start | default(omit) }}"

@@ -24,7 +24,9 @@
 
 - name: Schedule the weekly rehearsal
   # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
-  hosts: "{{ dr_drill_schedule_hosts | default(hostvars['localhost'].dr_drill_schedule_hosts) | default('dr_drill_controller') | custodes.security_dr._call('inputs.hosts.patterns') }}"
+  hosts: >-
+    {{ dr_drill_schedule_hosts | default(hostvars['localhost'].dr_drill_schedule_hosts) | default('dr_drill_controller')
+    | custodes.security_dr._call('inputs.hosts.patterns') }}
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false

@@ -42,14 +42,19 @@
         {{ vault_snapshot_ca_cert | default(lookup('custodes.security_dr._call', 'inputs.logins.vault_default', 'ca_cert'), true)
         | custodes.security_dr.controller_path | default(omit, true) }}
       cert_auth_public_key: >-
-        {{ lookup('custodes.security_dr._call', 'inputs.logins.vault_default', 'cert_auth_public_key') | custodes.security_dr.controller_path | default(omit, true) }}
+        {{ lookup('custodes.security_dr._call', 'inputs.logins.vault_default', 'cert_auth_public_key')
+        | custodes.security_dr.controller_path | default(omit, true) }}
       cert_auth_private_key: >-
-        {{ lookup('custodes.security_dr._call', 'inputs.logins.vault_default', 'cert_auth_private_key') | custodes.security_dr.controller_path | default(omit, true) }}
+        {{ lookup('custodes.security_dr._call', 'inputs.logins.vault_default', 'cert_auth_private_key')
+        | custodes.security_dr.controller_path | default(omit, true) }}
       tls_server_name: "{{ vault_recovery_tls_server_name | default(omit, true) }}"
       resolve: "{{ vault_recovery_resolve | default(omit, true) }}"
-      kubernetes: "{{ vault_recovery_kubernetes | default({}) | custodes.security_dr._call('inputs.pods.pods', vault_kubernetes | default('')) | default(omit, true) }}"
+      kubernetes: >-
+        {{ vault_recovery_kubernetes | default({}) | custodes.security_dr._call('inputs.pods.pods', vault_kubernetes | default(''))
+        | default(omit, true) }}
     __vault_snapshot_options: >-
-      {{ __vault_snapshot_connection | combine(vault_snapshot_auth | default({}) | custodes.security_dr._call('inputs.paths.controller_connection', environment=false)) }}
+      {{ __vault_snapshot_connection | combine(vault_snapshot_auth | default({})
+      | custodes.security_dr._call('inputs.paths.controller_connection', environment=false)) }}
   module_defaults:
     group/custodes.security_dr.vault: "{{ __vault_snapshot_options }}"
   tasks:

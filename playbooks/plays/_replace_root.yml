@@ -10,7 +10,9 @@
   vars: &controller
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
   module_defaults: &connection
-    group/custodes.security_dr.vault: "{{ ca_rotation_vault | default({}) | custodes.security_dr._call('inputs.paths.operator_path') | custodes.security_dr._call('inputs.paths.controller_connection') }}"
+    group/custodes.security_dr.vault: >-
+      {{ ca_rotation_vault | default({}) | custodes.security_dr._call('inputs.paths.operator_path')
+      | custodes.security_dr._call('inputs.paths.controller_connection') }}
   tasks:
     - name: Ask for the token in a recovery kit
       ansible.builtin.import_tasks: ../tasks/ask_token.yml

@@ -3,5 +3,7 @@
 
 - name: Find a pod if Vault runs in Kubernetes
   ansible.builtin.set_fact:
-    __vault_pod_route: "{{ __find_pods_vault | custodes.security_dr._call('inputs.pods.pod_route', vault_recovery_kubernetes | default({}), vault_kubernetes | default('')) }}"
+    __vault_pod_route: >-
+      {{ __find_pods_vault | custodes.security_dr._call('inputs.pods.pod_route', vault_recovery_kubernetes
+      | default({}), vault_kubernetes | default('')) }}
   when: vault_kubernetes | default('') is truthy or vault_recovery_kubernetes | default({}) is truthy

@@ -13,5 +13,6 @@
   ignore_unreachable: true
   vars:
     __assess_backup_hosts: >-
-      {{ q('ansible.builtin.inventory_hostnames', vault_snapshot_hosts | default([]) | custodes.security_dr._call('inputs.hosts.patterns') | join(',') or '!all') }}
+      {{ q('ansible.builtin.inventory_hostnames', vault_snapshot_hosts | default([])
+      | custodes.security_dr._call('inputs.hosts.patterns') | join(',') or '!all') }}
   when: group_names | intersect(['vault', 'vault_site_b']) | length > 0 or inventory_hostname in __assess_backup_hosts

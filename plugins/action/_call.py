@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
@@ -67,11 +68,10 @@ class ActionModule(Task, normal.ActionModule):  # type: ignore[misc]
 
     def _execute_module(self, *, wrap_async: bool = False, **_keywords: Any) -> Result:
         """Run the module that a user's task names. Only Ansible's action for ordinary modules calls this."""
-
-        def execute(options: Mapping[str, Any]) -> Result:
-            return self.execute_plainly(None, self._choose_options(options), wrap_async=wrap_async)
-
-        return self.run_with_consent(execute, self._task.args)
+        execute = partial(self.execute_plainly, None, wrap_async=wrap_async)
+        return self.run_with_consent(
+            lambda given: self.run_piped(execute, self._choose_options(given)), self._task.args
+        )
 
     def _choose_options(self, given: Mapping[str, Any]) -> Mapping[str, Any]:
         """A user's task can accept any connection. Our own tasks run on the controller, which never falls back."""

@@ -198,6 +198,8 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
     ) -> None:
         self.no_log_values: set[str]
         shared_spec = {**(CONNECTION_SPEC if vault else {}), **(AUTH_SPEC if login and vault else {})}
+        # The module_defaults of the action group give the login to every module of that group.
+        self._ignored = AUTH_SPEC.keys() - argument_spec.keys() if vault and not login else set()
         self._is_inspected = False
         self._params: dict[str, Any] = {}
         self._normalizers: dict[str, Callable[[object, str], object]] = {
@@ -231,11 +233,11 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
 
     @params.setter
     def params(self, options: dict[str, Any]) -> None:
-        given = _unwrap(options)
+        given = {name: value for name, value in (_unwrap(options) or {}).items() if name not in self._ignored}
         self._params = options = escape_bytes(given)
         self._has_escaped_bytes = options != given
-        self._accepted_risks = (options or {}).pop(ACCEPTED_OPTION, self._accepted_risks)
-        for name in self._normalizers.keys() & (options or {}).keys():
+        self._accepted_risks = options.pop(ACCEPTED_OPTION, self._accepted_risks)
+        for name in self._normalizers.keys() & options.keys():
             try:
                 options[name] = self._normalizers[name](options[name], name)
             except CustodesError as error:

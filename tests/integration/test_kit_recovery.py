@@ -148,7 +148,7 @@ def test_one_command_gives_a_report_that_passes_the_audit_of_the_guide(lab, tmp_
     kit = write_kit(lab, cluster, origin.seed, tmp_path)
     own = {"vault_secrets_node": node_options(lab, cluster, tmp_path / "work")}
     (kit / "group_vars/all/local.yml").write_text(json.dumps(own))
-    shares = [(f"Key share {number}.", share) for number, share in enumerate([*cluster.keys, ""], 1)]
+    shares = [(f"key share {number}.", share) for number, share in enumerate([*cluster.keys, ""], 1)]
 
     drilled = run_in_kit(kit, "dr-drill.yml", *shares)
 

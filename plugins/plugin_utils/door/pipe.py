@@ -6,7 +6,7 @@
 The options go to the standard input of a command, which offers them in a named pipe. A pipe's content is only in
 memory. The module's file has only the path, and module_utils/base/playbooks/options_pipe.py reads the pipe.
 
-Key shares have only two other ways: an action uses them in its own process, as recovery/step.py does, or a command on
+Key shares have only two other ways: a function on the controller uses them itself, as recovery/step.py does, or a command on
 a host reads them from its standard input, as in sandbox/channel.py and protection/agent_steps.py.
 """
 
@@ -15,13 +15,14 @@ from __future__ import annotations
 import json
 import re
 import shlex
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from contextlib import suppress
 from typing import Any
 
-from ansible.errors import AnsibleActionFail
+from ansible.errors import AnsibleActionFail, AnsibleConnectionFailure, AnsibleError
 
 from ...module_utils.base.playbooks.options_pipe import OPTION
-from ..ansible_core import Action, to_plain, without_verbosity
+from ..ansible_core import Action, Result, to_plain, without_verbosity
 
 _WAIT_SECONDS = 300
 # The loop holds the pipe open until the module removes it, or until the time is up. Its end also ends a blocked writer.
@@ -91,3 +92,22 @@ class PipingAction(Action):
             last_line = result["stderr"].strip().rpartition("\n")[2] or "no message"
             raise NoPipeError(f"the command ended with status {result['rc']} ({last_line:.400})")
         return {OPTION: answer[1]}
+
+    def run_piped(self, execute: Callable[[Mapping[str, Any]], Result], piped: Mapping[str, Any]) -> Result:
+        """Run a module with the result of `pipe_options`. After a failure, no pipe offers the key shares any more."""
+        try:
+            result = execute(piped)
+        except AnsibleConnectionFailure:
+            raise
+        except AnsibleError:
+            self._remove_pipe(piped)
+            raise
+        if result.get("failed"):
+            self._remove_pipe(piped)
+        return result
+
+    def _remove_pipe(self, piped: Mapping[str, Any]) -> None:
+        if OPTION in piped:
+            with suppress(AnsibleError):
+                command = shlex.join(["rm", "-f", piped[OPTION]])
+                self._low_level_execute_command(command, sudoable=self.becomes_other_user())

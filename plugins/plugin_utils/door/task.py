@@ -73,12 +73,12 @@ class Task(PipingAction):
         """
         functions.locate(function, Place.HOST)
         with self._checking(check_mode):
-            return self.run_with_consent(partial(self._send, function), arguments)
+            return self.run_with_consent(partial(self._pipe_to, partial(self._send, function)), arguments)
 
     def run_module(self, name: str, options: Mapping[str, Any], *, check_mode: bool = False) -> Result:
         """Return the result of a module for users on `host`, by its full name. Raises AnsibleError."""
         with self._checking(check_mode):
-            return self.run_with_consent(lambda given: self.execute_plainly(name, self.pipe_options(given)), options)
+            return self.run_with_consent(partial(self._pipe_to, partial(self.execute_plainly, name)), options)
 
     def run_command(self, command: str, **options: Any) -> Result:
         """Return ``rc``, ``stdout`` and ``stderr`` of a shell command on `host`, which needs no Python for it."""
@@ -137,8 +137,11 @@ class Task(PipingAction):
             return code.Keeper(self.host, becomes)
         return None
 
+    def _pipe_to(self, execute: Callable[[Mapping[str, Any]], Result], options: Mapping[str, Any]) -> Result:
+        return self.run_piped(execute, self.pipe_options(options))
+
     def _send(self, function: str, arguments: Mapping[str, Any]) -> Result:
-        options = {Place.HOST.value: function, "arguments": self.pipe_options(arguments)}
+        options = {Place.HOST.value: function, "arguments": dict(arguments)}
         shipment = code.Shipment(function, self._find_keeper())
 
         def attempt() -> Result:

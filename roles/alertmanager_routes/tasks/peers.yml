@@ -71,7 +71,9 @@
       custodes.security_dr._call:
         on_host: services.requests.send
         # Remove any credentials from the URL, because -vvv shows the URL. This check works without them.
-        url: "{{ alertmanager_routes_url | regex_replace('://.*@', '://') | custodes.security_dr._call('inputs.texts.server_address', 'alertmanager') }}/-/ready"
+        url: >-
+          {{ alertmanager_routes_url | regex_replace('://.*@', '://')
+          | custodes.security_dr._call('inputs.texts.server_address', 'alertmanager') }}/-/ready
         ca_cert: "{{ alertmanager_routes_ca_cert | default(omit, true) }}"
         use_proxy: false
         # A 401 response also shows that Alertmanager is running.

@@ -6,7 +6,8 @@
     keep_unlisted: true
     wait_timeout: "{{ ca_rotation_wait }}"
     arguments: >-
-      {{ ca_rotation_kubernetes | combine(ca_rotation_configmaps[item], __ca_rotation_configmap_options) | custodes.security_dr._call('inputs.paths.operator_path') }}
+      {{ ca_rotation_kubernetes | combine(ca_rotation_configmaps[item], __ca_rotation_configmap_options)
+      | custodes.security_dr._call('inputs.paths.operator_path') }}
   # Loop over numbers, because Ansible would print an item with its api_key.
   loop: "{{ range(ca_rotation_configmaps | length) | list }}"
   loop_control:

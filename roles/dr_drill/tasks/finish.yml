@@ -16,7 +16,8 @@
   module_defaults:
     group/custodes.security_dr.vault: {namespace: "", ca_cert: "{{ __dr_drill_vault_ca_cert | default(omit, true) }}"}
     custodes.security_dr.drill_signature: >-
-      {{ __dr_drill_signature | custodes.security_dr._call('inputs.paths.operator_path') | custodes.security_dr._call('inputs.paths.controller_connection', environment=false) | combine(item) }}
+      {{ __dr_drill_signature | custodes.security_dr._call('inputs.paths.operator_path')
+      | custodes.security_dr._call('inputs.paths.controller_connection', environment=false) | combine(item) }}
   loop:
     - path: "{{ __dr_drill_record.record_file }}"
       sha256: "{{ __dr_drill_record.record.sha256 | default('') }}"

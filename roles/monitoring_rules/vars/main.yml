@@ -170,4 +170,5 @@ __monitoring_rules_manifest:
 __monitoring_rules_kubernetes_labels_default: {prometheus: k8s, role: alert-rules}
 __monitoring_rules_kubernetes_labels: >-
   {{ monitoring_rules_kubernetes_labels
-  | custodes.security_dr._call('inputs.texts.merged_default', __monitoring_rules_kubernetes_labels_default, lookup('ansible.builtin.config', 'DEFAULT_HASH_BEHAVIOUR')) }}
+  | custodes.security_dr._call('inputs.texts.merged_default', __monitoring_rules_kubernetes_labels_default,
+  lookup('ansible.builtin.config', 'DEFAULT_HASH_BEHAVIOUR')) }}

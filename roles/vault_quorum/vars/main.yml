@@ -30,7 +30,8 @@ __vault_quorum_host:
     {{ hostvars[item.host].vault_quorum_data_path | default(vault_quorum_data_path)
     or hostvars[item.host].vault_recovery_data_path | default(vault_recovery_data_path) | default('/opt/' ~ __vault_quorum_product ~ '/data') }}
   stop_timeout: >-
-    {{ hostvars[item.host].vault_quorum_stop_timeout | default(vault_quorum_stop_timeout) | custodes.security_dr._call('inputs.texts.duration', 'vault_quorum_stop_timeout') }}
+    {{ hostvars[item.host].vault_quorum_stop_timeout | default(vault_quorum_stop_timeout)
+    | custodes.security_dr._call('inputs.texts.duration', 'vault_quorum_stop_timeout') }}
   log_command: "{{ hostvars[item.host].vault_recovery_log_command | default(vault_recovery_log_command) | default('') }}"
   service: "{{ hostvars[item.host].vault_recovery_service | default(vault_recovery_service) | default(__vault_quorum_product) }}"
   lock_path: "{{ hostvars[item.host].vault_recovery_lock_path | default(__vault_quorum_lock_path) }}"

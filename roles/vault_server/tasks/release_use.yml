@@ -9,7 +9,8 @@
 - name: Fail if the program is another product
   ansible.builtin.fail:
     msg: >-
-      Cannot install {{ __vault_server_traits.title }}: the program is {{ __vault_server_version.stdout | custodes.security_dr._call('inputs.secrets.hide_secrets') }}.
+      Cannot install {{ __vault_server_traits.title }}: the program is {{ __vault_server_version.stdout
+      | custodes.security_dr._call('inputs.secrets.hide_secrets') }}.
       It was not activated. Set vault_product to vault or openbao to match the program.
   when: not ansible_check_mode and __vault_server_traits.title not in __vault_server_version.stdout
 

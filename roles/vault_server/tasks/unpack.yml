@@ -2,7 +2,8 @@
 - name: Unpack the archive and copy the program
   vars:
     __vault_server_has_credentials: "{{ {'url': __vault_server_archive} | custodes.security_dr._call('inputs.secrets.inline_secrets') | length > 0 }}"
-    __vault_server_shown_archive: "{{ __vault_server_archive | custodes.security_dr._call('inputs.secrets.hide_secrets', options={'url': __vault_server_archive}) }}"
+    __vault_server_shown_archive: >-
+      {{ __vault_server_archive | custodes.security_dr._call('inputs.secrets.hide_secrets', options={'url': __vault_server_archive}) }}
   block:
     - name: Create a temporary directory for the archive
       ansible.builtin.tempfile:

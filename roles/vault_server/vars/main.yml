@@ -70,14 +70,16 @@ __vault_server_live_hosts: "{{ __vault_server_hosts | reject('in', __vault_serve
 # With `serial`, each batch restarts only its own hosts. A `when` may have skipped some of them.
 __vault_server_batch: >-
   {{ ansible_play_batch | map('extract', hostvars) | selectattr('__vault_server_outdated', 'defined') | map(attribute='inventory_hostname') }}
-__vault_server_batch_urls: "{{ __vault_server_batch | map('extract', hostvars, 'vault_api_addr') | map('custodes.security_dr._call', 'inputs.texts.server_address') }}"
+__vault_server_batch_urls: >-
+  {{ __vault_server_batch | map('extract', hostvars, 'vault_api_addr') | map('custodes.security_dr._call', 'inputs.texts.server_address') }}
 __vault_server_outdated_hosts: >-
   {{ __vault_server_batch | map('extract', hostvars) | selectattr('__vault_server_outdated') | map(attribute='inventory_hostname') }}
 __vault_server_unconfigured_hosts: >-
   {{ __vault_server_hosts | map('extract', hostvars) | rejectattr('__vault_server_outdated', 'defined') | map(attribute='inventory_hostname') }}
 __vault_server_peers: "{{ __vault_server_hosts | reject('==', inventory_hostname) | list }}"
 __vault_server_nodes: >-
-  {{ __vault_server_live_hosts | map('extract', hostvars) | map(attribute='vault_api_addr') | map('custodes.security_dr._call', 'inputs.texts.server_address') | list }}
+  {{ __vault_server_live_hosts | map('extract', hostvars) | map(attribute='vault_api_addr')
+  | map('custodes.security_dr._call', 'inputs.texts.server_address') | list }}
 # Host part of the address, with brackets for IPv6.
 __vault_server_api_addr: "{{ vault_api_addr | custodes.security_dr._call('inputs.texts.server_address') }}"
 __vault_server_host: "{{ __vault_server_api_addr | regex_replace('^https://|:[0-9]+$', '') }}"
@@ -91,10 +93,13 @@ __vault_server_exposed_options: >-
 # Modules that connect to Vault run on the controller, as in every playbook of the collection.
 __vault_server_trust: "{{ {'ca_cert': vault_server_ca_cert} if vault_server_ca_cert else {} }}"
 __vault_server_connection: >-
-  {{ __vault_server_trust | combine({'namespace': ''}) | custodes.security_dr._call('inputs.paths.operator_path', 'files') | custodes.security_dr._call('inputs.paths.controller_connection') }}
+  {{ __vault_server_trust | combine({'namespace': ''}) | custodes.security_dr._call('inputs.paths.operator_path', 'files')
+  | custodes.security_dr._call('inputs.paths.controller_connection') }}
 __vault_server_login: >-
-  {{ __vault_server_connection | combine(vault_server_auth) | custodes.security_dr._call('inputs.paths.operator_path') | custodes.security_dr._call('inputs.paths.controller_connection') }}
-__vault_server_binary: "{{ vault_server_binary if vault_server_binary_on_host | bool else vault_server_binary | custodes.security_dr._call('inputs.paths.operator_path') }}"
+  {{ __vault_server_connection | combine(vault_server_auth) | custodes.security_dr._call('inputs.paths.operator_path')
+  | custodes.security_dr._call('inputs.paths.controller_connection') }}
+__vault_server_binary: >-
+  {{ vault_server_binary if vault_server_binary_on_host | bool else vault_server_binary | custodes.security_dr._call('inputs.paths.operator_path') }}
 
 # Existing configuration. It may have been written by another tool.
 __vault_server_old_settings: >-

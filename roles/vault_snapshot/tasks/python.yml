@@ -104,7 +104,9 @@
 
 - name: Fail if pip failed
   ansible.builtin.fail:
-    msg: "Cannot install the Python packages: {{ __vault_snapshot_packages_installed.msg | default('no message') | custodes.security_dr._call('inputs.secrets.hide_secrets') }}"
+    msg: >-
+      Cannot install the Python packages: {{ __vault_snapshot_packages_installed.msg | default('no message')
+      | custodes.security_dr._call('inputs.secrets.hide_secrets') }}
   # The pip module returns its requirements option only if it succeeds.
   when:
     - not ansible_check_mode

@@ -100,6 +100,13 @@ class TestUnseal:
         assert len(vault.sent("PUT", "sys/unseal")) == 2
         assert not any(share in run.output for share in SHARES)
 
+    def test_ignores_the_login_of_the_action_group(self, vault: FakeVault, capsys: Capture) -> None:
+        sealed(vault)
+        vault.on("GET", "sys/init", {"initialized": True})
+        run = for_vault(capsys, "vault_unseal", key_shares=SHARES, auth_method="userpass", password="open-sesame")
+        assert run().get("sealed") is False
+        assert "open-sesame" not in run.output
+
     def test_reports_progress_as_a_change(self, vault: FakeVault, capsys: Capture) -> None:
         sealed(vault, 5)
         vault.on("GET", "sys/init", {"initialized": True})

@@ -7,13 +7,16 @@ import json
 import os
 import subprocess
 import time
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
 import yaml
+from ansible.errors import AnsibleError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks.options_pipe import read_options
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.door import pipe as piped_options
+from unit.door.controller import build_task
 from unit.modules.test_empty_options import MODULES, ROOT, get_argument_spec
 
 
@@ -56,3 +59,17 @@ def test_the_pipe_ends_if_no_module_comes(tmp_path):
     while pipe.parent.exists() and time.monotonic() < deadline:
         time.sleep(0.05)
     assert not list(tmp_path.iterdir())
+
+
+@pytest.mark.parametrize("raises", [True, False])
+def test_a_task_that_fails_before_its_module_starts_removes_the_pipe(tmp_path, monkeypatch, raises):
+    def fail(_options):
+        if raises:
+            raise AnsibleError("Failed to set permissions on the temporary files.")
+        return {"failed": True}
+
+    pipe, task = offer(tmp_path, 60), build_task()
+    monkeypatch.setattr(task, "_low_level_execute_command", lambda command, **_: subprocess.call(["sh", "-c", command]))
+    with suppress(AnsibleError):
+        task.run_piped(fail, {piped_options.OPTION: str(pipe)})
+    assert not pipe.exists()
