@@ -357,7 +357,9 @@ playbooks:
       alert_delivery_confirm: "true skips the question. Default: false."
       alert_delivery_receivers: "Names of the receivers to test. Default: all."
       alert_delivery_skip: Names of the receivers not to test.
-      alert_delivery_verify: Receiver APIs to search for the alert. Each has `receiver`, `type` (webhook, pagerduty, opsgenie or jsm), `url`, `token` and `ca_cert`.
+      alert_delivery_verify: >-
+        Receiver APIs to search for the alert.
+        Each has `receiver`, `type` (webhook, pagerduty, opsgenie or jsm), `url`, `token` and `ca_cert`.
       alert_delivery_peer_timeout: "Alertmanager's --cluster.peer-timeout in seconds. Default: 15."
   verify_drill_records:
     only_reads: true

@@ -29,7 +29,9 @@
       when:
         - vault_escrow_host is undefined and hostvars['localhost'].vault_escrow_host is undefined
         # No host can write to a directory of the controller.
-        - "'filesystem' not in __vault_escrow_stores | custodes.security_dr._call('inputs.stores.stores', 'vault_escrow_stores', controller=true) | map(attribute='type')"
+        - >-
+          'filesystem' not in __vault_escrow_stores
+          | custodes.security_dr._call('inputs.stores.stores', 'vault_escrow_stores', controller=true) | map(attribute='type')
 
 - name: Choose the snapshot
   hosts: localhost

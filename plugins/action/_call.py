@@ -69,9 +69,11 @@ class ActionModule(Task, normal.ActionModule):  # type: ignore[misc]
     def _execute_module(self, *, wrap_async: bool = False, **_keywords: Any) -> Result:
         """Run the module that a user's task names. Only Ansible's action for ordinary modules calls this."""
         execute = partial(self.execute_plainly, None, wrap_async=wrap_async)
-        return self.run_with_consent(
-            lambda given: self.run_piped(execute, self._choose_options(given)), self._task.args
-        )
+
+        def attempt(given: Mapping[str, Any]) -> Result:
+            return self.run_piped(execute, self._choose_options(given))
+
+        return self.run_with_consent(attempt, self._task.args)
 
     def _choose_options(self, given: Mapping[str, Any]) -> Mapping[str, Any]:
         """A user's task can accept any connection. Our own tasks run on the controller, which never falls back."""

@@ -33,7 +33,7 @@ class HostSnapshot(Snapshot):
         from ..vault.backup import job  # noqa: PLC0415 - detection must run without hvac
         from ..vault.backup.sites.own_site import OwnSite  # noqa: PLC0415
 
-        for _ in attempts(_ARCHIVE_START_SECONDS if config.get("raft_log") else 0, 2):
+        for _attempt in attempts(_ARCHIVE_START_SECONDS if config.get("raft_log") else 0, 2):
             report = job.run_job(config, environ, site=OwnSite(config))
             if report.error_type != BusyError.__name__:
                 break

@@ -38,7 +38,7 @@ def poll(
     until: Callable[[_Value], object] = bool,
 ) -> _Value:
     """Return the first value that `until` accepts, or else the last one. See `attempts`."""
-    for _ in attempts(seconds, pause, sleep, clock):
+    for _attempt in attempts(seconds, pause, sleep, clock):
         value = read()
         if until(value):
             break

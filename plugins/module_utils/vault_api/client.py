@@ -399,7 +399,7 @@ class VaultClient:
 
     def for_listed_leader(self, urls: Sequence[str], timeout: float) -> VaultClient:
         """Return a client for the active one of these nodes. Raises VaultUnreachableError after `timeout` seconds."""
-        for _ in attempts(timeout, 0.5):
+        for _attempt in attempts(timeout, 0.5):
             for node in map(self.for_node, urls):
                 with suppress(VaultUnreachableError):
                     if node.status("sys/health")[0] == 200:

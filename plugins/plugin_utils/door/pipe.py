@@ -6,8 +6,8 @@
 The options go to the standard input of a command, which offers them in a named pipe. A pipe's content is only in
 memory. The module's file has only the path, and module_utils/base/playbooks/options_pipe.py reads the pipe.
 
-Key shares have only two other ways: a function on the controller uses them itself, as recovery/step.py does, or a command on
-a host reads them from its standard input, as in sandbox/channel.py and protection/agent_steps.py.
+Key shares have only two other ways: a function on the controller uses them itself, as recovery/step.py does, or a
+command on a host reads them from its standard input, as in sandbox/channel.py and protection/agent_steps.py.
 """
 
 from __future__ import annotations

@@ -67,7 +67,7 @@ class HostSteps:
             run_state.report(note, host=self._name)
         found = Found()
         if hosts.list_pending_ports(rotation, host, found.listeners):
-            for _ in attempts(rotation.settings.wait, POLL_SECONDS):
+            for _attempt in attempts(rotation.settings.wait, POLL_SECONDS):
                 found = Found.from_dict(self.search(host.settings, [])["found"])
                 if not hosts.list_pending_ports(rotation, host, found.listeners):
                     break

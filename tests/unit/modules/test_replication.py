@@ -31,4 +31,4 @@ def test_secondary_is_refused_and_the_error_names_its_type(
     with pytest.raises(CustodesError, match=reason):
         check_quorum([vault.client()], [], [], None, False, False, False)
     backup = Runner(capsys, "vault_snapshot_backup", url=URL, token="secret-token", state_directory=str(tmp_path))
-    assert reason in backup.fails(destinations=[store])["msg"]
+    assert reason in backup.fails(stores=[store])["msg"]

@@ -94,7 +94,7 @@ def _select_item(finding: Finding, old: Baseline, items: Mapping[str, Item]) -> 
 
 def _lock_between_scans(directory: str) -> ExitStack:
     stack = ExitStack()
-    for _ in attempts(_MAX_LOCK_SECONDS, 0.2):
+    for _attempt in attempts(_MAX_LOCK_SECONDS, 0.2):
         try:
             stack.enter_context(locked(directory, "scan"))
             return stack

@@ -275,7 +275,7 @@ class FaultInjector:
 
     def _wait(self, find_problem: Callable[[Run], str], seconds: float, pause: float = _POLL_SECONDS) -> str:
         """Return an empty string as soon as there is no problem, or the last problem after `seconds`."""
-        for _ in attempts(seconds, pause, self._sleep, lambda: self._now().timestamp()):
+        for _attempt in attempts(seconds, pause, self._sleep, lambda: self._now().timestamp()):
             try:
                 problem = find_problem(self._run)
             except DrillError as error:

@@ -41,7 +41,7 @@ def _find_log_store(scanner: Scanner) -> str:
 
 def await_scan(run: Run, marker: str, since: float, wait: float) -> Json:
     """Wait for a scan that has started after the Unix time `since`, and describe it. {} means that none has come."""
-    for _ in attempts(since + wait - time.time(), _POLL_SECONDS):
+    for _attempt in attempts(since + wait - time.time(), _POLL_SECONDS):
         scanner = Scanner(run, time.time())
         # The record has whole seconds.
         is_later = parse_time(scanner.state.last_run.get("started")) > since

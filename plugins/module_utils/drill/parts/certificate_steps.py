@@ -170,7 +170,7 @@ def _await_certificate(part: RunningPart, step: Step, _outcome: Json) -> None:
     # A certificate that was issued before the drill, and only installed now, proves nothing about the CA.
     issued_after = datetime.fromtimestamp(returned_at - settings.certificates_backdate, timezone.utc)
     earliest = f"{issued_after:%Y-%m-%dT%H:%M:%S}"
-    for _ in attempts(settings.certificates_objective, _POLL_SECONDS, part.sleep, part.clock):
+    for _attempt in attempts(settings.certificates_objective, _POLL_SECONDS, part.sleep, part.clock):
         served = _read_endpoints(part)
         new = [name for name in _list_changed(part, step, served) if served[name]["not_before"] >= earliest]
         problems = _find_problems(part, step, served, new)

@@ -270,7 +270,7 @@ class Installation:
         self._reload(changes)
         self._systemctl("enable", self._service)
         self._systemctl("restart", self._service)
-        for _ in attempts(STARTUP_TIMEOUT, POLL_SECONDS, self._sleep, self._monotonic):
+        for _attempt in attempts(STARTUP_TIMEOUT, POLL_SECONDS, self._sleep, self._monotonic):
             if self._ready() and self._systemctl("show", "--property=ActiveState", self._service).endswith("=active"):
                 return
         raise LogsError(

@@ -138,7 +138,7 @@ def _run_pods(kubectl: Kubectl, pods: Sequence[Object], run: str) -> Iterator[No
 
 
 def _wait_for_start(kubectl: Kubectl, nodes: Sequence[str], run: str) -> Problems:
-    for _ in attempts(daemon_set.PATIENCE, 1):
+    for _attempt in attempts(daemon_set.PATIENCE, 1):
         pods = list_objects(kubectl, "pods", f"--selector={_LABEL}={run}")
         if not any(map(_is_starting, pods)):
             break

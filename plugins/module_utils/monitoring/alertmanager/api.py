@@ -204,7 +204,7 @@ def wait_for(
         The last result, the elapsed seconds, and the error from the last call or "".
     """
     start_time = clock()
-    for _ in attempts(seconds, POLL_SECONDS, sleep, clock):
+    for _attempt in attempts(seconds, POLL_SECONDS, sleep, clock):
         problem, result = "", None
         try:
             result = poll()

@@ -269,7 +269,7 @@ class DeliveryTest:
                 f"{self._url} may hold the alert for {delay:g} s, but the limit is {wait:g} s. Check the group_by and "
                 "the group_interval of its route."
             )
-        for _ in attempts(start_time + wait - self._clock(), 0.5, self._sleep, self._clock):
+        for _attempt in attempts(start_time + wait - self._clock(), 0.5, self._sleep, self._clock):
             after = self._read_counts(names, expected)
             waiting = [kind for kind in expected if not _has_accepted(expected[kind], before[kind], after[kind])]
             if not waiting:

@@ -212,7 +212,7 @@ class Deployment:
         """Return the replicas that have not met the condition in time."""
         urls = self._request.access.list_prometheus()
         waiting = self._stack.monitors[: len(urls)]
-        for _ in attempts(seconds, 3):
+        for _attempt in attempts(seconds, 3):
             waiting = [one for one in waiting if not condition(one)]
             if not waiting:
                 break

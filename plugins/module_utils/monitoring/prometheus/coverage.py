@@ -109,7 +109,7 @@ def wait_for_scrapes(
     """Return all targets, and those that still have no result. Raises AlertingError."""
     loaded_at = server.get_config_status().loaded_at or 0
     pools = {name.strip("'\"") for name in re.findall(r"(?m)^- job_name: (.*)$", config)}
-    for _ in attempts(wait, 1, sleep, clock):
+    for _attempt in attempts(wait, 1, sleep, clock):
         # Prometheus stores `up` together with the other series of a scrape.
         scraped = server.find_instances("up")
         targets = server.list_targets()

@@ -84,7 +84,7 @@ class Reload:
         start_time = clock()
         before = self._server.get_config_status()
         trigger()
-        for _ in attempts(start_time + wait - clock(), _POLL_SECONDS, sleep, clock):
+        for _attempt in attempts(start_time + wait - clock(), _POLL_SECONDS, sleep, clock):
             loaded = self._server.get_config_status()
             has_failed = before.reload_succeeded and not loaded.reload_succeeded
             if has_failed or not self._is_outdated(loaded, math.floor(start_time)):

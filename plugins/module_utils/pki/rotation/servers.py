@@ -64,7 +64,7 @@ def require_listed(rotation: Rotation) -> Scan:
     if not rotation.endpoints:
         return []
     with activity.waiting("for the listed endpoints to serve their new certificates"):
-        for _ in attempts(rotation.settings.wait, POLL_SECONDS):
+        for _attempt in attempts(rotation.settings.wait, POLL_SECONDS):
             scan = scan_listed(rotation, bundle_new(rotation))
             if not _list_problems(scan):
                 break

@@ -103,7 +103,7 @@ class Proof:
         findings: dict[str, Finding] = {}
         pending = list(servers)
         with ThreadPoolExecutor(_PARALLEL) as pool, activity.waiting("for the servers that verify clients"):
-            for _ in attempts(wait, _POLL_SECONDS, self.sleep, self.clock):
+            for _attempt in attempts(wait, _POLL_SECONDS, self.sleep, self.clock):
                 namings = list(pool.map(self._read_names, pending))
                 is_outdated = issued_at is None or self.clock() - issued_at > _CERTIFICATE_SECONDS
                 if is_outdated and any(isinstance(naming, Naming) for naming in namings):

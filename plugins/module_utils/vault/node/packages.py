@@ -39,7 +39,7 @@ def install_package(
 
     def run_when_unlocked(command: Sequence[str]) -> tuple[int, str, str]:
         # DPkg::Lock::Timeout would not cover the locks of apt's lists and downloads.
-        for _ in attempts(deadline - clock(), 2, sleep, clock):
+        for _attempt in attempts(deadline - clock(), 2, sleep, clock):
             status, out, error = run(command, _ENVIRONMENT)
             is_locked = status != 0 and "Could not get lock" in error
             if not is_locked:

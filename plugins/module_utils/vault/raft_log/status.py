@@ -57,7 +57,7 @@ class Mailbox:
             raise FileError(silence)
         request = self.get_open_request() or os.urandom(8).hex()
         self.write("request", id=request)
-        for _ in attempts(_PROOF_SECONDS, 0.2):
+        for _attempt in attempts(_PROOF_SECONDS, 0.2):
             answer = self.read("answer")
             if answer.pop("id", None) == request:
                 return answer

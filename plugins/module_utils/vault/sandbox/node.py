@@ -146,7 +146,7 @@ class EphemeralNode:
             self._process.wait()
         # The kernel ends the processes in a sandbox a moment after bwrap. They must not write to removed files.
         with suppress(OSError):
-            for _ in attempts(10, 0.02):
+            for _attempt in attempts(10, 0.02):
                 self._open_socket(1).close()
 
     def _open_socket(self, timeout: float) -> socket.socket:
@@ -196,7 +196,7 @@ class EphemeralNode:
             )
 
     def _wait(self, action: str, condition: Callable[[], bool]) -> None:
-        for _ in attempts(self.timeout, 0.1):
+        for _attempt in attempts(self.timeout, 0.1):
             if self._process is None or self._process.poll() is not None:
                 raise self._error("exited")
             with suppress(self._transient):

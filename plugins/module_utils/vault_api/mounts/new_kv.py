@@ -17,7 +17,7 @@ _UPGRADE_SECONDS = 30
 
 def write_when_ready(client: VaultClient, path: str, body: Mapping[str, Any]) -> None:
     """Send a POST request. A new KV mount refuses requests until it has prepared its storage. Raises VaultError."""
-    for _ in attempts(_UPGRADE_SECONDS, 0.1):
+    for _attempt in attempts(_UPGRADE_SECONDS, 0.1):
         try:
             client.request("POST", path, json=dict(body))
             return

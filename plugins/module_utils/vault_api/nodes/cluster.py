@@ -328,7 +328,7 @@ def wait_for_peers(
     """
     if count <= 0:
         return
-    for _ in attempts(timeout, interval, sleep, monotonic):
+    for _attempt in attempts(timeout, interval, sleep, monotonic):
         try:
             peers = read_peers(client)
             problem = f"it has {len(peers)}: {', '.join(str(peer['address']) for peer in peers)}"

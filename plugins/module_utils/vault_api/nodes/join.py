@@ -61,7 +61,7 @@ def join_empty_nodes(
     Raises:
         HalfJoinedError: a node cannot join until it is emptied.
     """
-    for _ in attempts(min(RETRY_JOIN_SECONDS, timeout / 2), 0.1, sleep, monotonic):
+    for _attempt in attempts(min(RETRY_JOIN_SECONDS, timeout / 2), 0.1, sleep, monotonic):
         nodes = [node for node in nodes if _is_empty(node)]
         if not nodes:
             break

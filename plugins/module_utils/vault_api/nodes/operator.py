@@ -164,7 +164,7 @@ def unseal(
 
 def _wait_for_migration(client: VaultClient) -> dict[str, Any]:
     """Wait for the seal status. OpenBao cannot report it between the unseal and the migration (tested with 2.6.2)."""
-    for _ in attempts(client.connection.timeout, 0.1):
+    for _attempt in attempts(client.connection.timeout, 0.1):
         try:
             return seal_status(client)
         except VaultApiError as error:
@@ -237,7 +237,7 @@ def step_down(
     # If api_addr is a load balancer, only the cluster address differs between the nodes.
     old_cluster_address = client.request("GET", "sys/leader").get("leader_cluster_address") or None
     client.request("PUT", "sys/step-down")
-    for _ in attempts(timeout, 0.1, sleep, monotonic):
+    for _attempt in attempts(timeout, 0.1, sleep, monotonic):
         response = client.request("GET", "sys/leader")
         is_old = old_cluster_address and response.get("leader_cluster_address") == old_cluster_address
         if not (response.get("is_self") or is_old):
@@ -270,7 +270,7 @@ def promote(
         VaultError: a request failed, or autopilot did not report the change within `timeout` seconds.
     """
     promoted: dict[str, float] = {}
-    for _ in attempts(timeout, 0.2, sleep, monotonic):
+    for _attempt in attempts(timeout, 0.2, sleep, monotonic):
         autopilot = read_autopilot(client)
         types = {server["id"]: server["node_type"] for server in autopilot["servers"]} if autopilot else {}
         listed = [name for name in node_ids if autopilot is None or types.get(name) in PERMANENT_NON_VOTERS]

@@ -210,7 +210,7 @@ class StatefulSet:
 @activity.waiting("for the pods")
 def _wait(find_problem: Callable[[], str], timeout: float) -> str:
     """Return "" as soon as there is no problem, or the problem that remains after `timeout` seconds."""
-    for _ in attempts(timeout, 1):
+    for _attempt in attempts(timeout, 1):
         try:
             problem = find_problem()
         except KubectlError as error:

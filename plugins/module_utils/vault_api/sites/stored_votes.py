@@ -57,7 +57,7 @@ def wait_for_votes(
     monotonic: Callable[[], float] = time.monotonic,
 ) -> StoredVotes:
     """Return the votes as soon as the node has applied `index`. Raises FileError or VaultUnreachableError."""
-    for _ in attempts(timeout, 0.2, sleep, monotonic):
+    for _attempt in attempts(timeout, 0.2, sleep, monotonic):
         votes = read_votes(data_path)
         if votes["index"] >= index:
             return votes

@@ -49,7 +49,7 @@ def move_votes(find_leader: Callable[[], VaultClient], wanted: Collection[str], 
     """Change the cluster until exactly the wanted nodes vote, and return its state. Raises VaultError."""
     sent: dict[tuple[str, str], float] = {}
     problem = "the autopilot state cannot be read"
-    for _ in attempts(timeout, 0.2):
+    for _attempt in attempts(timeout, 0.2):
         try:
             leader = find_leader()
             if state := read_autopilot(leader):

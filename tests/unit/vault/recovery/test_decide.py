@@ -85,7 +85,7 @@ def walk(changes, cluster, faults=()):
             [DOWN, JOINED, JOINED],
             f"choose inspect lock start_down inspect_again plan check_risks {VERIFY}",
         ),
-        ({"action": "nothing", "key_threshold": 1}, [JOINED] * 3, "choose inspect lock plan discard"),
+        ({"action": "nothing", "key_threshold": 1}, [JOINED] * 3, "choose inspect lock plan recheck discard"),
         ({"check_mode": True, "set_aside": ["a"], "restore": "begun"}, [DOWN, EMPTY, EMPTY], f"{PREFLIGHT} discard"),
         ({**NO_HOSTS, "set_aside": ["a"]}, [], f"{PREFLIGHT} set_aside initialize restore {VERIFY}"),
         (

@@ -166,7 +166,7 @@ def start(run: Run, service: str, port: int, sleep: Callable[[float], None] = ti
     require(run, "systemctl", "enable", "--", unit)
     run(["systemctl", "reset-failed", "--", unit])
     output = run(["systemctl", "restart", "--", unit])[1]
-    for _ in attempts(START_SECONDS, 0.1, sleep):
+    for _attempt in attempts(START_SECONDS, 0.1, sleep):
         if not _is_active(run, unit):
             break
         if port in list_listeners().values():

@@ -120,7 +120,7 @@ def _wait_until_served(live: Cluster, target: Collection) -> None:
     """A new mount of KV version 2 refuses requests for a moment."""
     if target.kind != KV2:
         return
-    for _ in attempts(_READY_SECONDS, 0.1):
+    for _attempt in attempts(_READY_SECONDS, 0.1):
         try:
             live.read(f"{target.path}config")
             return

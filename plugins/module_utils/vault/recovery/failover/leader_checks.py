@@ -69,7 +69,7 @@ def list_followers(context: Context) -> list[str]:
 def check_health(context: Context, client: VaultClient, followers: list[str]) -> None:
     """Fail unless autopilot would give these hosts a vote."""
     node_ids = get_node_ids(context)
-    for _ in attempts(min(_HEALTH_SECONDS, context.settings.wait_timeout), 0.25):
+    for _attempt in attempts(min(_HEALTH_SECONDS, context.settings.wait_timeout), 0.25):
         autopilot = read_autopilot(client) or Autopilot()
         healthy = [server["id"] for server in autopilot.get("servers", ()) if server["healthy"]]
         behind = [host for host in followers if node_ids[host] not in healthy]
@@ -86,7 +86,7 @@ def check_replication(context: Context, followers: list[str]) -> None:
     """Fail unless the followers reach the leader's index. Autopilot is content with their heartbeats."""
     leader, *pollers = context.pollers([get_leader_url(context), *get_urls(context, followers)])
     wanted = read_health(leader).raft_applied_index or 0
-    for _ in attempts(min(_REPLICATION_SECONDS, context.settings.wait_timeout), 0.25):
+    for _attempt in attempts(min(_REPLICATION_SECONDS, context.settings.wait_timeout), 0.25):
         nodes = read_cluster(pollers).nodes if pollers else []
         behind = [host for host, node in zip(followers, nodes) if (node.raft_committed_index or 0) < wanted]
         if not behind:

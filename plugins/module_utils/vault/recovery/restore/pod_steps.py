@@ -152,7 +152,7 @@ def _join_with_seal(context: Context, url: str, leader: str) -> None:
 def _wait_for_cluster_id(context: Context, url: str) -> str:
     (node,) = context.pollers([url])
     timeout = context.settings.wait_timeout + context.load_seconds
-    for _ in attempts(timeout, 0.5):
+    for _attempt in attempts(timeout, 0.5):
         health = read_health(node)
         if health.cluster_id:
             return health.cluster_id
