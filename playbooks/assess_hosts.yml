@@ -16,6 +16,7 @@
       custodes.security_dr._call:
         on_controller: inputs.selection.check
         playbook: assess_hosts
+        preload: [detection.hosts.describe]
         any_host_in: ["{{ host_detection_hosts | default('all') }}"]
       delegate_to: localhost
       run_once: true # noqa: run-once[task]

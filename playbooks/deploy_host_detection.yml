@@ -23,6 +23,7 @@
       custodes.security_dr._call:
         on_controller: inputs.selection.check
         playbook: deploy_host_detection
+        preload: [inputs.derivation.derive_checks, detection.hosts.check, inputs.texts.duration]
         allow_tags: true
         any_host_in: ["{{ host_detection_hosts | default('all') }}"]
       delegate_to: localhost

@@ -38,6 +38,7 @@
       custodes.security_dr._call:
         on_controller: inputs.selection.check
         playbook: protect_vault
+        preload: [protection.inspection.inspect_host]
         needs_nodes: true
         any_host_in: [localhost]
         all_hosts_in: "{{ ['vault', 'vault_site_b', 'vault_restore_test'] | select('in', groups) | list }}"

@@ -43,11 +43,16 @@ def locate(name: str, place: Place) -> str:
 
 def load(name: str, place: Place) -> Callable[..., Any]:
     """Return a function by its dotted name. Raises ConfigError."""
+    return get_marked(importlib.import_module(announce(name, place)), name, place)
+
+
+def announce(name: str, place: Place) -> str:
+    """Let ansible-playbook import the file of a function for later workers. Return its module. Raises ConfigError."""
     module = f"{PACKAGE}.{locate(name, place)}"
     if module not in sys.modules and _requests:
         with suppress(OSError):
             os.write(_requests[0], f"{module}\n".encode())
-    return get_marked(importlib.import_module(module), name, place)
+    return module
 
 
 def serve_imports() -> None:

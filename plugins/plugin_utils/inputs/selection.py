@@ -14,7 +14,7 @@ from typing import Any
 from ...module_utils.base.errors import ConfigError
 from ...module_utils.base.playbooks.inventory_files import find_problems
 from ...module_utils.base.playbooks.selection import Needs, Selection, find_refusal
-from ...module_utils.door.marks import on_controller
+from ...module_utils.door.marks import Place, on_controller
 from ...module_utils.report.model import Note
 from ...module_utils.report.risks import Risk
 from ...module_utils.settings.cut_values import check_cut_values
@@ -24,6 +24,7 @@ from ...module_utils.vault.kit.masking import describe_masking
 from ...module_utils.vault_api.pods.selection import LONG, SHORT, parse_pods
 from .. import run_state
 from ..ansible_core import Result, masks_secrets, match_hosts
+from ..door import functions
 from ..door.task import Task
 from .conflicts import iter_conflicts, iter_unused
 from .variables import load_registry
@@ -37,6 +38,7 @@ def check(
     all_hosts_in: Sequence[str] = (),
     needs_nodes: bool = False,
     allow_tags: bool = False,
+    preload: Sequence[str] = (),
 ) -> Result:
     """Begin a job. An inventory file that Ansible misreads and a misspelled variable are risks.
 
@@ -49,7 +51,10 @@ def check(
         all_hosts_in: host patterns, of each of which every host must be selected.
         needs_nodes: fail if a misread inventory has no hosts, unless a variable names the Vault nodes.
         allow_tags: accept --tags.
+        preload: functions that a later task calls for many hosts. Its first workers would each compile them.
     """
+    for function in preload:
+        functions.announce(function, Place.CONTROLLER)
     needs = Needs(any_host_in=any_host_in, all_hosts_in=all_hosts_in, needs_nodes=needs_nodes, allow_tags=allow_tags)
     variables = task.variables
     registry = load_registry()
