@@ -3,23 +3,31 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Import the marked functions on the controller, once in a run.
 
-Ansible starts a worker for each task and host, and keeps no byte code of a collection. A worker therefore tells
-ansible-playbook which file it needs. That process imports the file meanwhile, and each later worker inherits it.
+Ansible starts a worker for each task and host, and keeps no byte code of a collection. The processes of a run
+therefore share their byte code, and a worker tells ansible-playbook which file it has needed. That process imports the
+file meanwhile, and each later worker inherits it.
 """
 
 from __future__ import annotations
 
 import importlib
+import marshal
 import os
 import sys
 import threading
 from collections.abc import Callable
 from contextlib import suppress
+from functools import cache
+from importlib.machinery import ModuleSpec, SourceFileLoader
+from importlib.util import spec_from_file_location
 from multiprocessing import parent_process
 from pathlib import Path
+from types import CodeType
 from typing import Any
 
-from ...module_utils.base.code_bundle import PACKAGE
+from ansible import constants
+
+from ...module_utils.base.code_bundle import PACKAGE, Cache
 from ...module_utils.base.errors import ConfigError
 from ...module_utils.door.marks import Place, get_marked
 
@@ -43,22 +51,57 @@ def locate(name: str, place: Place) -> str:
 
 def load(name: str, place: Place) -> Callable[..., Any]:
     """Return a function by its dotted name. Raises ConfigError."""
-    return get_marked(importlib.import_module(announce(name, place)), name, place)
+    path = f"{PACKAGE}.{locate(name, place)}"
+    is_inherited = path in sys.modules
+    module = importlib.import_module(path)
+    if not is_inherited:
+        announce(name, place)
+    return get_marked(module, name, place)
 
 
-def announce(name: str, place: Place) -> str:
-    """Let ansible-playbook import the file of a function for later workers. Return its module. Raises ConfigError."""
-    module = f"{PACKAGE}.{locate(name, place)}"
-    if module not in sys.modules and _requests:
+def announce(name: str, place: Place) -> None:
+    """Let ansible-playbook import the file of a function for later workers. Raises ConfigError."""
+    line = f"{PACKAGE}.{locate(name, place)}\n"
+    for descriptor in _requests:
         with suppress(OSError):
-            os.write(_requests[0], f"{module}\n".encode())
-    return module
+            os.write(descriptor, line.encode())
+
+
+class _SharingLoader(SourceFileLoader):
+    """Keep the byte code in the directory of the run. The collection may be read-only, or part of a kit."""
+
+    def get_code(self, fullname: str) -> CodeType:
+        if cached := _get_cache().read(fullname):
+            code: CodeType = marshal.loads(cached)  # noqa: S302 - only this user can have written it
+        else:
+            code = compile(self.get_data(self.path), self.path, "exec", dont_inherit=True)
+            _get_cache().write(fullname, marshal.dumps(code))
+        return code
+
+
+class _SharingFinder:
+    """Find the files of the collection. Ansible's finder stays responsible for the packages."""
+
+    def find_spec(self, name: str, *_search: object) -> ModuleSpec | None:
+        """Return how to load a module, or None if it is none of our files."""
+        if not name.startswith((f"{PACKAGE}.module_utils.", f"{PACKAGE}.plugin_utils.")):
+            return None
+        file = PLUGINS.joinpath(*name.removeprefix(f"{PACKAGE}.").split(".")).with_suffix(".py")
+        return spec_from_file_location(name, file, loader=_SharingLoader(name, str(file))) if file.is_file() else None
+
+
+@cache
+def _get_cache() -> Cache:
+    return Cache(f"{constants.DEFAULT_LOCAL_TMP}/custodes-compiled")
 
 
 def serve_imports() -> None:
     """Let this process import what its workers need, unless it is a worker itself."""
     if parent_process() is not None:
         return
+    # Outside of Ansible, Python's own loader keeps the byte code.
+    if not isinstance(__spec__.loader, SourceFileLoader):
+        sys.meta_path.insert(0, _SharingFinder())
     reader, writer = os.pipe()
     os.set_blocking(writer, False)
     _requests.append(writer)
