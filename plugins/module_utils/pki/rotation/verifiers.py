@@ -99,7 +99,8 @@ class Proof:
 
     def run(self, servers: Sequence[Server], wait: float) -> list[Finding]:
         """Return a finding for each server. One that rejects gets `wait` seconds, because a reload takes a moment."""
-        issued_at, pairs = None, Pairs([])
+        issued_at: float | None = None
+        pairs = Pairs([])
         findings: dict[str, Finding] = {}
         pending = list(servers)
         with ThreadPoolExecutor(_PARALLEL) as pool, activity.waiting("for the servers that verify clients"):
