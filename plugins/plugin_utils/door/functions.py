@@ -22,7 +22,7 @@ from importlib.machinery import ModuleSpec, SourceFileLoader
 from importlib.util import spec_from_file_location
 from multiprocessing import parent_process
 from pathlib import Path
-from types import CodeType
+from types import CodeType, ModuleType
 from typing import Any
 
 from ansible import constants
@@ -53,7 +53,7 @@ def load(name: str, place: Place) -> Callable[..., Any]:
     """Return a function by its dotted name. Raises ConfigError."""
     path = f"{PACKAGE}.{locate(name, place)}"
     is_inherited = path in sys.modules
-    module = importlib.import_module(path)
+    module = _import(path)
     if not is_inherited:
         announce(name, place)
     return get_marked(module, name, place)
@@ -65,6 +65,15 @@ def announce(name: str, place: Place) -> None:
     for descriptor in _requests:
         with suppress(OSError):
             os.write(descriptor, line.encode())
+
+
+def _import(name: str) -> ModuleType:
+    """The first call installs the finder, because the import of a plugin may not change ``sys.meta_path``."""
+    # Outside of Ansible, Python's own loader keeps the byte code.
+    has_own_cache = isinstance(__spec__.loader, SourceFileLoader)
+    if _requests and not has_own_cache and not any(isinstance(finder, _SharingFinder) for finder in sys.meta_path):
+        sys.meta_path.insert(0, _SharingFinder())
+    return importlib.import_module(name)
 
 
 class _SharingLoader(SourceFileLoader):
@@ -99,9 +108,6 @@ def serve_imports() -> None:
     """Let this process import what its workers need, unless it is a worker itself."""
     if parent_process() is not None:
         return
-    # Outside of Ansible, Python's own loader keeps the byte code.
-    if not isinstance(__spec__.loader, SourceFileLoader):
-        sys.meta_path.insert(0, _SharingFinder())
     reader, writer = os.pipe()
     os.set_blocking(writer, False)
     _requests.append(writer)
@@ -115,6 +121,6 @@ def serve_imports() -> None:
         for line in os.fdopen(reader, "rb", buffering=0):
             # The worker reports the error of an import.
             with lock, suppress(Exception):
-                importlib.import_module(line.decode().strip())
+                _import(line.decode().strip())
 
     threading.Thread(target=serve, name="custodes-imports", daemon=True).start()
