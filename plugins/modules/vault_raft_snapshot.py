@@ -18,6 +18,7 @@ description:
   - If O(max_age) is set and a verified snapshot is recent enough, the module reuses it and reports no change.
   - If more than half of the lasting keys are lost since the cluster's last valid snapshot in the same directory, the
     module stores and flags the snapshot, and fails. A recovery does not use a flagged snapshot as the latest one.
+    If the directory cannot be listed for that comparison, the module stores the snapshot, and fails.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.connection
@@ -207,7 +208,8 @@ def main() -> None:
                 client.for_leader()
                 return {"changed": True, "path": str(dest)}
             take = partial(take_snapshot, client, dest, module.params["first_byte_timeout"])
-            snapshot = take() if module.params["accept_flagged"] else take(flag=describe_loss)
+            flag = partial(describe_loss, report=module.report)
+            snapshot = take() if module.params["accept_flagged"] else take(flag=flag)
         if reason := snapshot.manifest.get("flagged"):
             text = (
                 f"{snapshot.path} was stored, but flagged: {reason}. A recovery does not use it as the latest "

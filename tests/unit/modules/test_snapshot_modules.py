@@ -11,6 +11,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import directory_loss
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.passport import PassportCollector
 from lab import archives
 from unit.modules.runner import Runner, for_vault
@@ -72,6 +74,19 @@ class TestTake:
         for result in (first, second):
             assert Path(result["path"]).read_bytes() == one_key
             assert ("was stored, but flagged" in result.get("msg", "")) != is_accepted
+
+    def test_a_directory_without_a_listing_is_an_open_point(
+        self, run: Runner, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        def refuse(_store: object) -> None:
+            raise FileError("Permission denied.")
+
+        monkeypatch.setattr(directory_loss, "list_store", refuse)
+        result = run.fails(dest=str(tmp_path / "a.snap"))
+        assert [remark["kind"] for remark in result["remarks"]] == ["open_point"]
+        assert "was not checked for a mass deletion" in result["msg"]
+        assert Path(result["path"]).read_bytes() == VALID_ARCHIVE
+        assert not run(dest=str(tmp_path / "b.snap"), accept_flagged=True).get("failed")
 
     def test_another_cluster_in_the_directory_flags_nothing(self, run: Runner, tmp_path: Path) -> None:
         manifest = Path(f"{run(dest=str(tmp_path / 'other.snap'))['path']}.json")

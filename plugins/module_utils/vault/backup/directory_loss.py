@@ -5,10 +5,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from datetime import datetime, timezone
 from pathlib import Path
 
 from ...base.errors import FileError
+from ...report.model import Fix, OpenPoint, Remark
 from ..catalog.copies import iter_valid_copies, list_store
 from ..snapshot.archive import SnapshotInfo
 from ..snapshot.manifest import Origin
@@ -18,16 +20,22 @@ from .defaults import MAX_KEY_LOSS_PERCENT
 from .key_loss import KeyComparison
 
 
-def describe_loss(path: Path, info: SnapshotInfo, origin: Origin) -> str | None:
-    """Compare a new snapshot with its cluster's last valid one in the directory. Return the reason to flag it."""
+def describe_loss(path: Path, info: SnapshotInfo, origin: Origin, report: Callable[[Remark], None]) -> str | None:
+    """Compare a new snapshot with its cluster's last valid one in the directory. Return the reason to flag it.
+
+    Args:
+        report: receives the open point if the comparison is not possible.
+    """
     if not is_snapshot_name(path.name):
         return None
     try:
         copies = list_store(open_store(str(path.parent.absolute())))
         manifests = (manifest for _copy, manifest in iter_valid_copies(copies, datetime.now(timezone.utc)))
         earlier = next((one for one in manifests if one.get("cluster_id") == origin.cluster_id), None)
-    except FileError:
+    except FileError as error:
         # A directory may accept files, and still refuse a listing. The download must not be lost for that.
+        text = f"{path} was not checked for a mass deletion, because its directory cannot be listed. {error}"
+        report(OpenPoint(text, Fix("Allow this user to list the directory, and take another snapshot.")))
         return None
     if earlier is None:
         return None
