@@ -94,6 +94,13 @@ class Configuration:
         return str(next(filter(None, addresses), ""))
 
     @property
+    def cluster_addr(self) -> str:
+        """The address for the other nodes, which an old configuration has in its storage, or ""."""
+        addresses = [self.get_text("cluster_addr")]
+        addresses += [stanza.options.get("cluster_addr", "") for stanza in self._list_storages()]
+        return str(next(filter(None, addresses), ""))
+
+    @property
     def kms_plugins(self) -> list[Stanza]:
         """The plugins that provide a seal."""
         return [stanza for stanza in self.list_stanzas("plugin") if stanza.type == "kms"]
