@@ -19,8 +19,8 @@ breaking_changes:
   - "Host detection: ``deploy_host_detection`` fails at its end if it cannot save its summary. Set ``host_detection_rollout_directory`` to a writable directory."
   - >-
     Drill: a drill or a rehearsal fails at its end, and reports that to its heartbeat, if a part passes with a finding. Examples are an unusable snapshot or
-    archived log, a wrong key share, a missed ``vault_rpo``, a defect on a host that the part has not covered, and a failed cleanup. Repair the cause that
-    the run names. The verdict in the record is unchanged.
+    archived log, a wrong key share, a missed ``vault_rpo``, a defect on a host that the part has not covered, and a failed cleanup. It also fails if the
+    loss of data is not known. Repair the cause that the run names. The verdict in the record is unchanged.
 security_fixes:
   - >-
     Host detection: the return of a removed group member, account, SSH key, sudo rule, job or other file is a finding, and so is a new password of a member of

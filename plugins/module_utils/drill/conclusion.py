@@ -16,7 +16,7 @@ from .history.coverage import format_title
 from .history.fields import Part
 from .history.record import FAILED, PASSED, describe_missed_rpo
 from .part import NOT_ROLLED_BACK, list_obstacles
-from .parts.data_loss import judge_loss
+from .parts.data_loss import UNKNOWN, judge_loss
 from .settings import Json, Settings
 
 MAX_FAILED_LINES = 10
@@ -57,6 +57,9 @@ def conclude(settings: Settings, results: Json, remarks: Sequence[Remark], check
     open_points = [point for part in record["parts"] for point in list_obstacles(part)]
     if missed := describe_missed_rpo(record):
         open_points.append(OpenPoint(missed, Fix("Find out why the backups lag, with assess_vault.")))
+    if loss and loss.verdict == UNKNOWN and record["verdict"] == PASSED:
+        advice = "Repeat the drill in the recovery kit, on a controller that reaches the API of the group vault."
+        open_points.append(OpenPoint(f"The loss of data is not known (vault_rpo). {loss.basis}", Fix(advice)))
     failure = "" if record["verdict"] == PASSED else _explain(record, results["summaries"], file)
     outcome = Outcome([*open_points, *remarks, *_list_missing_outputs(results)], failure)
     # A run that --tags limits to some parts must not hide that the other parts are overdue.

@@ -103,3 +103,17 @@ def test_loss_of_data_above_the_objective(age, is_success):
     record["backups"] = {"rpo_objective_seconds": 60, "log_seconds_at_risk": None}
     results = {"record": {"record": record, "record_file": "r"}, "signatures": {}, "report": {}}
     assert conclude(settings(), results, [], check_mode=False).outcome.is_success is is_success
+
+
+@pytest.mark.parametrize(
+    ("age", "doubt", "is_success"),
+    [(250, "", True), (60, "No index.", True), (250, "No index.", False), (None, "", False)],
+)
+def test_loss_of_data_that_is_not_known(age, doubt, is_success):
+    part = {"name": "vault", "title": "Vault", "verdict": "passed", "measurements": {"rpo_seconds": age}}
+    record = {"mode": "drill", "verdict": "passed", "sha256": "", "parts": [part]}
+    record["backups"] = {"rpo_objective_seconds": 60, "log_seconds_at_risk": 0, "log_doubt": doubt}
+    results = {"record": {"record": record, "record_file": "r"}, "signatures": {}, "report": {}}
+    outcome = conclude(settings(), results, [], check_mode=False).outcome
+    assert outcome.is_success is is_success
+    assert ("The loss of data is not known" in outcome.explain()) is not is_success
