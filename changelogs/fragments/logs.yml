@@ -23,7 +23,8 @@ breaking_changes:
     fluent_bit - a pipeline that was installed with ``/var/log/fluent-bit-buffer`` and queues of 5 GB gets the defaults of a new one, which are
     ``/var/lib/fluent-bit/local`` and 3 GB. To keep the old values, set ``fluent_bit_local_directory`` and ``fluent_bit_queue_max_bytes``.
     The files in the old directory stay, but ``prove_log_pipeline`` no longer reads them. A host that stores more than a new limit allows stops with the
-    risk ``stored_lines_deleted``. Pods are not checked, so upgrade them while both backends have caught up.
+    risk ``stored_lines_deleted``. The run cannot see the backlog of pods, so it stops with that risk whenever one of their limits falls.
+    When both backends have caught up, add that name to ``custodes_accept_risks``.
   - >-
     fluent_bit - without ``fluent_bit_inputs``, a pipeline that reads only the journal now also reads the alerts of host detection, and on a Vault node
     the audit log. To ship only the journal, set ``fluent_bit_inputs`` to ``[{type: journal}]``.

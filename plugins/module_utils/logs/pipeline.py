@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple, Optional
 
@@ -187,6 +188,9 @@ def _prepare_options(params: Mapping[str, Any], secrets: Mapping[str, str], root
         *origin.list_risks(own),
         *preflight.list_proxy_risks(secrets),
     ]
+    if not is_on_host:
+        earlier = kubernetes.read_manifest_config(root.rstrip("/") + os.path.abspath(params["manifest"]))
+        risks += stored_lines.list_pod_risks(sections["outputs"], earlier)
     notes = [
         *disk_notes,
         *rotation_notes,

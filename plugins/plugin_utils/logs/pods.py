@@ -20,12 +20,14 @@ from ...module_utils.base.untrusted import load_json
 from ...module_utils.door.marks import Seconds, on_controller
 from ...module_utils.logs.backends.options import BACKEND_SPEC
 from ...module_utils.logs.backends.search import Backend
+from ...module_utils.logs.config.formats import parse_sections
+from ...module_utils.logs.host.stored_lines import list_pod_risks
 from ...module_utils.logs.pipeline import validate_secrets
-from ...module_utils.logs.pods import chart, daemon_set, marker_pods
+from ...module_utils.logs.pods import chart, daemon_set, kubernetes, marker_pods
 from ...module_utils.net.kubectl import Kubectl
-from ...module_utils.net.kubectl_objects import apply_objects
+from ...module_utils.net.kubectl_objects import apply_objects, list_objects
 from ...module_utils.report.model import Fix, Note, OpenPoint
-from ...module_utils.report.risks import confirm
+from ...module_utils.report.risks import Risk, RiskError, confirm
 from ...module_utils.vault_api.pods.statefulset import pin_context
 from .. import run_state
 from ..ansible_core import evaluate
@@ -58,6 +60,8 @@ def ensure_objects(
         if state == "absent":
             return {"changed": _remove(task, kubectl, manifest, answer)}
         return _deploy(task, kubectl, manifest, answer, validate_secrets(secrets))
+    except RiskError:
+        raise
     except (CustodesError, OSError) as error:
         reason = hide(str(error), {}, [secrets])
         progress = "Nothing was changed." if task.check_mode else "The files are ahead of the cluster."
@@ -103,6 +107,7 @@ def _deploy(task: Task, kubectl: Kubectl, manifest: str, apply: bool | None, sec
         run_state.report(Note(_UNVERIFIED, _advise_helm(kubectl, manifest, None)))
         return {"changed": has_changed}
     objects = _read_config_map(task, manifest)
+    task.consent.require(*_list_risks(kubectl, objects))
     if secret:
         objects.append(secret)
     has_changed = apply_objects(kubectl, objects, check_mode=task.check_mode)
@@ -116,6 +121,13 @@ def _read_config_map(task: Task, manifest: str) -> list[dict[str, Any]]:
     rendered = evaluate(task.templar, "__fluent_bit_rendered")
     is_outdated = task.check_mode and rendered["changed"]
     return parse_manifest(rendered["config_map"] if is_outdated else Path(manifest).read_text(encoding="utf-8"))
+
+
+def _list_risks(kubectl: Kubectl, config_maps: Sequence[Mapping[str, Any]]) -> list[Risk]:
+    """The earlier manifest can be missing, or ahead of the cluster, so the installed ConfigMap counts too."""
+    outputs = [output for one in config_maps for output in parse_sections(kubernetes.get_config(one), "outputs")]
+    installed = list_objects(kubectl, "configmap", kubernetes.NAME)
+    return [risk for one in installed for risk in list_pod_risks(outputs, kubernetes.get_config(one))]
 
 
 def _restart(task: Task, kubectl: Kubectl, manifest: str, has_changed: bool) -> Result:

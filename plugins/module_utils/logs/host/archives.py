@@ -53,15 +53,20 @@ def prune(output: Section) -> None:
 def is_full(output: Section, root: str) -> bool:
     """Return whether the archives are so close to a limit that earlier ones may have been deleted."""
     try:
-        with open_path(f"{root}{output['path']}") as directory:
-            archives = list_archives(directory, str(output["file"]))
+        # The timer stops as soon as the archives fit, which leaves less room than one archive takes.
+        return exceeds_limits(output, root, further_archives=1)
     except OSError:
         return True
-    if len(archives) >= int(output["rotate_max_files"]):
+
+
+def exceeds_limits(output: Section, root: str, further_archives: int = 0) -> bool:
+    """Return whether the archives, with some more of the largest size, are too many or too large. Raises OSError."""
+    with open_path(f"{root}{output['path']}") as directory:
+        archives = list_archives(directory, str(output["file"]))
+    if len(archives) + further_archives > int(output["rotate_max_files"]):
         return True
-    # The timer stops as soon as the archives fit, which leaves less room than one archive takes.
-    room = local_file.get_archive_limit(output) - sum(archive.size for archive in archives)
-    return local_file.is_limited_by_timer(output) and room < int(output["rotate_max_size"])
+    size = sum(archive.size for archive in archives) + further_archives * int(output["rotate_max_size"])
+    return local_file.is_limited_by_timer(output) and size > local_file.get_archive_limit(output)
 
 
 def list_archives(directory: Directory, file: str) -> list[Archive]:

@@ -6,10 +6,14 @@
 from __future__ import annotations
 
 import os
+import re
+import textwrap
 from collections.abc import Mapping
 from typing import Any
 
+from ...base.disk.files import read_regular
 from ...base.errors import LogsError
+from ...base.untrusted import MAX_BYTES
 from ..config import fluent_bit, listeners
 from ..config.formats import PARSERS_FILE
 
@@ -66,3 +70,20 @@ def render_config_map(options: Mapping[str, Any], config_format: str, namespace:
         # The first line of a YAML block sets the indentation of all its lines.
         lines += [f"  {key}: |", *(f"    {line}".rstrip() for line in text.splitlines())]
     return "\n".join(lines) + "\n"
+
+
+def read_manifest_config(path: str) -> str:
+    """Return Fluent Bit's configuration in a file of `render_config_map`, or "" if there is none."""
+    try:
+        manifest = read_regular(path, MAX_BYTES).decode(errors="replace")
+    except OSError:
+        return ""
+    names = "|".join(map(re.escape, CONFIG_FILES.values()))
+    block = re.search(rf"(?m)^  (?:{names}): \|\n((?:    .*\n|\n)*)", manifest.replace("\r\n", "\n"))
+    return textwrap.dedent(block[1]) if block else ""
+
+
+def get_config(config_map: Mapping[str, Any]) -> str:
+    """Return Fluent Bit's configuration in a ConfigMap, or "" if there is none."""
+    data = config_map.get("data") or {}
+    return next((str(data[name]) for name in CONFIG_FILES.values() if name in data), "")

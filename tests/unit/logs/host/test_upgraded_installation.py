@@ -15,6 +15,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import pipeline_tasks
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host import disk
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host.installed import read_installed
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import ACCEPTED_OPTION
 from unit.modules.runner import Runner
 
 RELEASED = Path(__file__).parents[3] / "released"
@@ -67,7 +68,9 @@ def settings(file):
 def test_an_upgrade_ends_like_a_new_host_and_keeps_the_positions(run, directory, name, commit):
     file = install(directory, commit, name)
     positions = re.findall(r"/\S+\.db", file.read_text())
-    assert "failed" not in run(**FORMATS[name])
+    shrinks_queues_of_pods = name == "manifest" and settings(file) == EARLIER
+    accepted = {ACCEPTED_OPTION: ["stored_lines_deleted"]} if shrinks_queues_of_pods else {}
+    assert "failed" not in run(**FORMATS[name], **accepted)
     assert settings(file) == CURRENT
     assert re.findall(r"/\S+\.db", file.read_text()) == positions
     assert run(**FORMATS[name])["changed"] is False
@@ -135,3 +138,20 @@ def test_the_local_copy_does_not_shrink_below_its_content(run, tmp_path, archive
         store(tmp_path / f"var/lib/fluent-bit/local/all.log.20270104_{number:06}.gz", size)
     assert run(**large)["changed"] is False
     assert ("stored_lines_deleted" in run(dead_letter_max_bytes=10**9).get("msg", "")) is is_risk
+
+
+@pytest.mark.parametrize("config_format", ["yaml", "classic"])
+@pytest.mark.parametrize(("limit", "is_risk"), [(3_000_000_000, True), (5_000_000_000, False), (6_000_000_000, False)])
+def test_the_queues_of_pods_do_not_shrink_unasked(run, directory, config_format, limit, is_risk):
+    options = {**FORMATS["manifest"], "format": config_format}
+    assert run(**options, queue_max_bytes=5_000_000_000)["changed"]
+    result = run(**options, queue_max_bytes=limit)
+    assert ("stored_lines_deleted" in result.get("msg", "")) is is_risk
+    assert (str(limit) in (directory / "manifest").read_text()) is not is_risk
+
+
+def test_pods_do_not_keep_fewer_archives_unasked(run, directory):
+    run(**FORMATS["manifest"])
+    file = directory / "manifest"
+    file.write_text(re.sub(r"(rotate_max_files:? +'?)10", r"\g<1>30", file.read_text()))
+    assert "keeps 10 archives" in run(**FORMATS["manifest"])["msg"]
