@@ -46,7 +46,6 @@
   strategy: ansible.builtin.linear
   become: "{{ not fluent_bit_manifest | default('') and not fluent_bit_kubernetes | default('') }}"
   vars:
-    __custodes_keeps_code: true
     __log_pipeline_query_host: "{{ log_pipeline_query_host | default('localhost') }}"
     __log_pipeline_searches: "{{ lookup('custodes.security_dr._call', 'logs.backends.list_searches', query_host=__log_pipeline_query_host) }}"
     __log_pipeline_verifies_hosts: "{{ fluent_bit_state != 'absent' and not fluent_bit_manifest and not fluent_bit_kubernetes }}"
@@ -56,21 +55,16 @@
         msg: "Cannot verify log delivery. {{ __log_pipeline_searches.problem }} Nothing was changed."
       when: __log_pipeline_verifies_hosts and __log_pipeline_searches.problem | length > 0
 
-    - name: Check the inputs, and deploy the pipeline
-      block:
-        - name: Check that an input can take the marker line
-          custodes.security_dr._call:
-            on_host: logs.tasks.plan_marker
-            inputs: "{{ fluent_bit_inputs }}"
-            file: "{{ log_pipeline_marker_file | default(omit, true) }}"
-          when: __log_pipeline_verifies_hosts
+    - name: Check that an input can take the marker line
+      custodes.security_dr._call:
+        on_host: logs.tasks.plan_marker
+        inputs: "{{ fluent_bit_inputs }}"
+        file: "{{ log_pipeline_marker_file | default(omit, true) }}"
+      when: __log_pipeline_verifies_hosts
 
-        - name: Configure Fluent Bit
-          ansible.builtin.import_role:
-            name: custodes.security_dr.fluent_bit
-      always:
-        - name: Clean up the hosts
-          ansible.builtin.import_tasks: tasks/remove_code.yml
+    - name: Configure Fluent Bit
+      ansible.builtin.import_role:
+        name: custodes.security_dr.fluent_bit
 
 - name: Verify log delivery
   ansible.builtin.import_playbook: prove_log_pipeline.yml

@@ -93,18 +93,11 @@
   # Update one server at a time, so that the other server keeps sending alerts.
   serial: 1
   gather_facts: false
-  vars:
-    <<: *shared
-    __custodes_keeps_code: true
+  vars: *shared
   tasks:
-    - name: Configure Alertmanager, and leave no code on the host
-      block:
-        - name: Configure Alertmanager
-          ansible.builtin.import_role:
-            name: custodes.security_dr.alertmanager_routes
-      always:
-        - name: Remove the collection's code
-          ansible.builtin.import_tasks: tasks/remove_code.yml
+    - name: Configure Alertmanager
+      ansible.builtin.import_role:
+        name: custodes.security_dr.alertmanager_routes
 
 - name: Install the alerts on each Prometheus
   hosts: "{{ __monitoring_patterns.prometheus | custodes.security_dr._call('inputs.hosts.patterns') }}"
@@ -119,16 +112,10 @@
     __monitoring_rules_planned_components: >-
       {{ ['vault_canary'] if query('ansible.builtin.inventory_hostnames', *__monitoring_patterns.vault_canary
       | custodes.security_dr._call('inputs.hosts.patterns')) else [] }}
-    __custodes_keeps_code: true
   tasks:
-    - name: Configure Prometheus, and leave no code on the host
-      block:
-        - name: Configure Prometheus
-          ansible.builtin.import_role:
-            name: custodes.security_dr.monitoring_rules
-      always:
-        - name: Remove the collection's code
-          ansible.builtin.import_tasks: tasks/remove_code.yml
+    - name: Configure Prometheus
+      ansible.builtin.import_role:
+        name: custodes.security_dr.monitoring_rules
 
     - name: Keep the path of promtool for the assessment
       ansible.builtin.set_fact:
@@ -172,18 +159,11 @@
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false
-  vars:
-    <<: *shared
-    __custodes_keeps_code: true
+  vars: *shared
   tasks:
-    - name: Install the canary, and leave no code on the host
-      block:
-        - name: Install the canary
-          ansible.builtin.import_role:
-            name: custodes.security_dr.vault_canary
-      always:
-        - name: Remove the collection's code
-          ansible.builtin.import_tasks: tasks/remove_code.yml
+    - name: Install the canary
+      ansible.builtin.import_role:
+        name: custodes.security_dr.vault_canary
 
 - name: Assess the monitoring in the cluster
   hosts: "{{ ('localhost' if __monitoring_pods or monitoring_kubernetes | default('') else '!all') | custodes.security_dr._call('inputs.hosts.patterns') }}"

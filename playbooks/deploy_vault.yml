@@ -67,19 +67,10 @@
   become: true
   gather_facts: false
   any_errors_fatal: true
-  vars:
-    __custodes_keeps_code: true
   tasks:
-    - name: Install and configure Vault on the standby site
-      block:
-        - name: Run the role vault_server
-          ansible.builtin.import_role:
-            name: custodes.security_dr.vault_server
-
-      always:
-        - name: Clean up the hosts
-          ansible.builtin.import_tasks: tasks/remove_code.yml
-          tags: always
+    - name: Run the role vault_server
+      ansible.builtin.import_role:
+        name: custodes.security_dr.vault_server
 
 - name: Deploy Vault
   hosts: >-
@@ -90,19 +81,10 @@
   gather_facts: false
   # If a node is unreachable, the play upgrades no node, so that the nodes do not end up with different versions.
   any_errors_fatal: true
-  vars:
-    __custodes_keeps_code: true
   tasks:
-    - name: Install and configure Vault, and restart it node by node
-      block:
-        - name: Run the role vault_server
-          ansible.builtin.import_role:
-            name: custodes.security_dr.vault_server
-
-      always:
-        - name: Clean up the hosts
-          ansible.builtin.import_tasks: tasks/remove_code.yml
-          tags: always
+    - name: Run the role vault_server
+      ansible.builtin.import_role:
+        name: custodes.security_dr.vault_server
 
 - name: Report the open points and the notes
   ansible.builtin.import_playbook: plays/_end_job.yml

@@ -32,19 +32,13 @@
     {{ vault_snapshot_hosts | default(hostvars['localhost'].vault_snapshot_hosts) | default(__vault_snapshot_groups)
     | custodes.security_dr._call('inputs.hosts.patterns') }}
   vars:
-    __custodes_keeps_code: true
     __vault_snapshot_groups: "{{ 'vault:vault_site_b' if 'vault_site_b' in groups else 'vault' }}"
   strategy: ansible.builtin.linear
   become: true
   tasks:
-    - name: Deploy the agent, and leave no other code on the hosts
-      block:
-        - name: Deploy the agent
-          ansible.builtin.import_role:
-            name: custodes.security_dr.vault_snapshot
-      always:
-        - name: Clean up the hosts
-          ansible.builtin.import_tasks: tasks/remove_code.yml
+    - name: Deploy the agent
+      ansible.builtin.import_role:
+        name: custodes.security_dr.vault_snapshot
 
 - name: Write the CronJob for Vault on Kubernetes
   hosts: localhost

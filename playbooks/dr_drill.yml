@@ -82,52 +82,44 @@
   tags: always
   # If a host is unreachable, only the current drill part fails. The playbook must still roll back the fault and write the record.
   ignore_unreachable: true
-  vars:
-    __custodes_keeps_code: true
   tasks:
-    - name: Run the parts of the drill
-      block:
-        - name: Part 1 - Vault - restore the newest snapshot on one isolated node, or into the DR cluster
-          ansible.builtin.include_role: &part
-            name: custodes.security_dr.dr_drill
-            tasks_from: part
-          vars: {dr_drill_part: vault}
-          when: dr_drill_part in __dr_drill_checked.scope and not __dr_drill_part_finish.abort_reason | default('')
-          tags: vault
+    - name: Part 1 - Vault - restore the newest snapshot on one isolated node, or into the DR cluster
+      ansible.builtin.include_role: &part
+        name: custodes.security_dr.dr_drill
+        tasks_from: part
+      vars: {dr_drill_part: vault}
+      when: dr_drill_part in __dr_drill_checked.scope and not __dr_drill_part_finish.abort_reason | default('')
+      tags: vault
 
-        - name: Part 2 - Logs - take the primary backend away, and find a line from every host in the secondary backend
-          ansible.builtin.include_role: *part
-          vars: {dr_drill_part: logs}
-          when: dr_drill_part in __dr_drill_checked.scope and not __dr_drill_part_finish.abort_reason | default('')
-          tags: logs
+    - name: Part 2 - Logs - take the primary backend away, and find a line from every host in the secondary backend
+      ansible.builtin.include_role: *part
+      vars: {dr_drill_part: logs}
+      when: dr_drill_part in __dr_drill_checked.scope and not __dr_drill_part_finish.abort_reason | default('')
+      tags: logs
 
-        - name: Part 3 - Certificates - take the CA away, bring it back, and renew the certificates
-          ansible.builtin.include_role: *part
-          vars: {dr_drill_part: certificates}
-          when: dr_drill_part in __dr_drill_checked.scope and not __dr_drill_part_finish.abort_reason | default('')
-          tags: certificates
+    - name: Part 3 - Certificates - take the CA away, bring it back, and renew the certificates
+      ansible.builtin.include_role: *part
+      vars: {dr_drill_part: certificates}
+      when: dr_drill_part in __dr_drill_checked.scope and not __dr_drill_part_finish.abort_reason | default('')
+      tags: certificates
 
-        - name: Part 4 - Alerting - send DR_DRILL_TEST, and wait until it reaches the receiver
-          ansible.builtin.include_role: *part
-          vars: {dr_drill_part: alerting}
-          when: dr_drill_part in __dr_drill_checked.scope and not __dr_drill_part_finish.abort_reason | default('')
-          tags: alerting
+    - name: Part 4 - Alerting - send DR_DRILL_TEST, and wait until it reaches the receiver
+      ansible.builtin.include_role: *part
+      vars: {dr_drill_part: alerting}
+      when: dr_drill_part in __dr_drill_checked.scope and not __dr_drill_part_finish.abort_reason | default('')
+      tags: alerting
 
-        - name: Part 5 - Host detection - disconnect the hosts from their log store, and simulate an intruder
-          ansible.builtin.include_role: *part
-          vars: {dr_drill_part: host_detection}
-          when: dr_drill_part in __dr_drill_checked.scope and not __dr_drill_part_finish.abort_reason | default('')
-          tags: host_detection
+    - name: Part 5 - Host detection - disconnect the hosts from their log store, and simulate an intruder
+      ansible.builtin.include_role: *part
+      vars: {dr_drill_part: host_detection}
+      when: dr_drill_part in __dr_drill_checked.scope and not __dr_drill_part_finish.abort_reason | default('')
+      tags: host_detection
 
-        - name: Part 6 - Monitoring - take the primary Prometheus server away, and wait for the alert from the secondary server
-          ansible.builtin.include_role: *part
-          vars: {dr_drill_part: monitoring}
-          when: dr_drill_part in __dr_drill_checked.scope and not __dr_drill_part_finish.abort_reason | default('')
-          tags: monitoring
-
-      always:
-        - name: Remove the collection's code from the hosts
-          ansible.builtin.import_tasks: tasks/remove_code.yml
+    - name: Part 6 - Monitoring - take the primary Prometheus server away, and wait for the alert from the secondary server
+      ansible.builtin.include_role: *part
+      vars: {dr_drill_part: monitoring}
+      when: dr_drill_part in __dr_drill_checked.scope and not __dr_drill_part_finish.abort_reason | default('')
+      tags: monitoring
 
 # The failover works on the hosts of both sites simultaneously. Without that part, this play has no hosts.
 - name: Drill the failover
@@ -136,20 +128,12 @@
   gather_facts: false
   tags: always
   ignore_unreachable: true
-  vars:
-    __custodes_keeps_code: true
   tasks:
-    - name: Run the failover part
-      block:
-        - name: Part 7 - Failover - move Vault to the second site and back
-          ansible.builtin.include_role: *part
-          vars: {dr_drill_part: failover}
-          when: not hostvars.localhost.__dr_drill_part_finish.abort_reason | default('')
-          tags: failover
-
-      always:
-        - name: Remove the collection's code from the hosts
-          ansible.builtin.import_tasks: tasks/remove_code.yml
+    - name: Part 7 - Failover - move Vault to the second site and back
+      ansible.builtin.include_role: *part
+      vars: {dr_drill_part: failover}
+      when: not hostvars.localhost.__dr_drill_part_finish.abort_reason | default('')
+      tags: failover
 
 - name: Finish the disaster recovery drill
   hosts: localhost

@@ -61,7 +61,6 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   vars:
-    __custodes_keeps_code: true
     __vault_escrow_snapshot: "{{ hostvars['localhost'].__vault_escrow_snapshot }}"
     __vault_escrow_remote: "{{ not lookup('custodes.security_dr._call', 'hosts.play.is_controller') }}"
     __vault_escrow_paths:
@@ -159,9 +158,6 @@
             path: "{{ __vault_escrow_directory.path }}"
             state: absent
           when: __vault_escrow_directory.path is defined
-
-        - name: Remove the collection's code
-          ansible.builtin.import_tasks: tasks/remove_code.yml
 
 - name: Report the open points and the notes
   ansible.builtin.import_playbook: plays/_end_job.yml

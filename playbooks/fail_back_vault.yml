@@ -32,8 +32,6 @@
   hosts: localhost:vault:vault_site_b
   strategy: ansible.builtin.linear
   gather_facts: false
-  vars:
-    __custodes_keeps_code: true
   tasks:
     - name: Make site A the active site
       ansible.builtin.import_role:

@@ -31,8 +31,6 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   any_errors_fatal: true
-  vars:
-    __custodes_keeps_code: true
   tasks:
     - name: Prompt for a token that may sign
       custodes.security_dr.secret_prompt:
@@ -44,35 +42,29 @@
         - vault_server_tls_cert | default('') is falsy
         - vault_recovery_pki_token | default('') is falsy
 
-    - name: Replace the certificates
-      block:
-        - name: Get and check the new certificate
-          custodes.security_dr._call:
-            on_controller: server.certificates.check
-          become: true
-          register: __vault_certificates_checked
-          when: inventory_hostname in groups['vault']
+    - name: Get and check the new certificate
+      custodes.security_dr._call:
+        on_controller: server.certificates.check
+      become: true
+      register: __vault_certificates_checked
+      when: inventory_hostname in groups['vault']
 
-        - name: Replace the certificate, and reload the server
-          custodes.security_dr._call:
-            on_controller: server.certificates.install
-          become: true
-          when: inventory_hostname in groups['vault']
+    - name: Replace the certificate, and reload the server
+      custodes.security_dr._call:
+        on_controller: server.certificates.install
+      become: true
+      when: inventory_hostname in groups['vault']
 
-        - name: Collect the CAs for the agents and the kit
-          custodes.security_dr._call:
-            on_controller: server.certificates.describe_change
-          run_once: true # noqa: run-once[task]
-          register: __vault_certificates_change
+    - name: Collect the CAs for the agents and the kit
+      custodes.security_dr._call:
+        on_controller: server.certificates.describe_change
+      run_once: true # noqa: run-once[task]
+      register: __vault_certificates_change
 
-        - name: Update the agents and the kit, unless the hosts are those of a rehearsal
-          ansible.builtin.import_tasks: tasks/take_over.yml
-          vars:
-            __vault_takeover: "{{ __vault_certificates_change.takeover }}"
-
-      always:
-        - name: Clean up the hosts
-          ansible.builtin.import_tasks: tasks/remove_code.yml
+    - name: Update the agents and the kit, unless the hosts are those of a rehearsal
+      ansible.builtin.import_tasks: tasks/take_over.yml
+      vars:
+        __vault_takeover: "{{ __vault_certificates_change.takeover }}"
 
     - name: Report the notes about the agents and the kit
       custodes.security_dr._call:

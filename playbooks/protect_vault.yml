@@ -17,7 +17,6 @@
   gather_facts: false
   any_errors_fatal: true
   vars:
-    __custodes_keeps_code: true
     # localhost inherits the variables of the group `all`.
     __vault_protect_sites: "{{ hostvars['localhost'].__vault_sites | default({}) }}"
     __vault_protect_groups: >-
@@ -100,7 +99,6 @@
   any_errors_fatal: true
   become: true
   vars:
-    __custodes_keeps_code: true
     __vault_protect_plan: "{{ hostvars['localhost'].__vault_protect_prepared | default({}) }}"
     __vault_protect_host_plan: "{{ __vault_protect_plan.hosts[inventory_hostname] }}"
   tasks:
@@ -134,15 +132,9 @@
             on_controller: protection.agent_steps.verify
           register: __vault_snapshot_verify
       rescue:
-        # This comes first, because a failed rollback ends the run.
-        - name: Clean up the hosts
-          ansible.builtin.import_tasks: tasks/remove_code.yml
-
         - name: Restore the previous configuration of the agent
           custodes.security_dr._call:
             on_controller: protection.agent_steps.roll_back
-          vars:
-            __custodes_keeps_code: false
 
         # ansible-core 2.16 runs a rescue only on the hosts that have failed.
         - name: Fail after the rollback
@@ -159,7 +151,6 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   vars:
-    __custodes_keeps_code: true
     __vault_protect_plan: "{{ hostvars['localhost'].__vault_protect_prepared | default({}) }}"
     __vault_protect_saved: "{{ __vault_protect_plan.controller.nodes + __vault_protect_plan.controller.agents }}"
   tasks:
@@ -174,12 +165,7 @@
   hosts: localhost
   strategy: ansible.builtin.linear
   gather_facts: false
-  vars:
-    __custodes_keeps_code: true
   tasks:
-    - name: Clean up the hosts
-      ansible.builtin.import_tasks: tasks/remove_code.yml
-
     - name: Prove a snapshot, unless the run has ended with a plan or a removal
       when: __vault_protect_prepared.continues | default(false)
       block:
@@ -195,8 +181,6 @@
           custodes.security_dr._call:
             on_controller: protection.proof.prove
             request: "{{ __vault_protect_prepared.proof }}"
-          vars:
-            __custodes_keeps_code: false
           delegate_to: "{{ __vault_protect_prepared.proof.host | default('localhost') }}"
           become: "{{ __vault_protect_prepared.proof.host | default('localhost') != 'localhost' }}"
           register: __vault_protect_proof

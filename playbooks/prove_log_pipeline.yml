@@ -34,25 +34,19 @@
   become: true
   gather_facts: false
   vars:
-    __custodes_keeps_code: true
     __log_pipeline_query_host: "{{ log_pipeline_query_host | default('localhost') }}"
     __log_pipeline_tasks: "{{ lookup('custodes.security_dr._call', 'logs.backends.choose_proof_tasks', __log_pipeline_query_host) }}"
   tasks:
-    - name: Run the proof
-      block:
-        - name: Choose the way of the proof
-          ansible.builtin.include_tasks: "tasks/{{ __log_pipeline_tasks }}.yml"
+    - name: Choose the way of the proof
+      ansible.builtin.include_tasks: "tasks/{{ __log_pipeline_tasks }}.yml"
 
-        - name: Show the result, and offer to send the missing lines
-          custodes.security_dr._call:
-            on_controller: logs.proof.show_result
-          run_once: true # noqa: run-once[task]
-          register: __log_proof_decision
-          when: __log_pipeline_tasks in ['prove_logs_directly', 'prove_logs_through_host']
+    - name: Show the result, and offer to send the missing lines
+      custodes.security_dr._call:
+        on_controller: logs.proof.show_result
+      run_once: true # noqa: run-once[task]
+      register: __log_proof_decision
+      when: __log_pipeline_tasks in ['prove_logs_directly', 'prove_logs_through_host']
 
-        - name: Refill the backends that lack lines
-          ansible.builtin.include_tasks: tasks/refill_logs.yml
-          when: __log_proof_decision.ends is defined
-      always:
-        - name: Clean up the hosts
-          ansible.builtin.import_tasks: tasks/remove_code.yml
+    - name: Refill the backends that lack lines
+      ansible.builtin.include_tasks: tasks/refill_logs.yml
+      when: __log_proof_decision.ends is defined

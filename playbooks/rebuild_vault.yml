@@ -179,7 +179,6 @@
   gather_facts: false
   any_errors_fatal: true
   vars:
-    __custodes_keeps_code: true
     __rebuild_plugins: "{{ hostvars['localhost'].__rebuild_saved.hosts[inventory_hostname].plugins }}"
   tasks:
     - name: Install the plugins and Vault
@@ -196,11 +195,6 @@
           ansible.builtin.include_role:
             name: custodes.security_dr.vault_server
           when: __rebuild_is_bare
-
-      always:
-        - name: Clean up the hosts
-          ansible.builtin.import_tasks: tasks/remove_code.yml
-          tags: always
 
 - name: Note the remaining work
   hosts: localhost

@@ -60,8 +60,6 @@
     | custodes.security_dr._call('inputs.hosts.patterns') }}
   strategy: ansible.builtin.linear
   gather_facts: false
-  vars:
-    __custodes_keeps_code: true
   tasks:
     - name: Run the recovery
       block:

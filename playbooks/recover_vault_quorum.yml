@@ -55,8 +55,6 @@
   hosts: localhost
   strategy: ansible.builtin.linear
   gather_facts: false
-  vars:
-    __custodes_keeps_code: true
   tasks:
     - name: Run the recovery
       block:

@@ -45,7 +45,6 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   vars:
-    __custodes_keeps_code: true
     __vault_secrets_is_local: "{{ lookup('custodes.security_dr._call', 'hosts.play.is_controller') }}"
     __vault_secrets_configured: >-
       {{ vault_recovery_store | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_recovery_store', controller=__vault_secrets_is_local)
@@ -111,110 +110,104 @@
         msg: >-
           The next step restores the snapshot on an isolated node. To follow it on {{ __vault_secrets_place }}: tail -F {{ __vault_secrets_files }}/progress.txt
 
-    - name: Compare and restore the objects
+    - name: Ask for the key shares, until the isolated node accepts them
+      custodes.security_dr._call:
+        on_controller: sandbox.operations.ask_and_compare
+        defaults: "{{ __vault_secrets_defaults }}"
+        options: &comparison_options
+          stores: "{{ __vault_secrets_stores }}"
+          snapshot: "{{ __vault_secrets_source.snapshot }}"
+          paths: "{{ [vault_secrets_paths] | flatten }}"
+          since: "{{ vault_secrets_since | default(omit) }}"
+          only_missing: "{{ vault_secrets_only_missing | default(false) }}"
+          allow_other_cluster: "{{ vault_secrets_allow_other_cluster | default(false) }}"
+          max_requests_per_second: "{{ vault_secrets_max_requests_per_second | default(omit) }}"
+          directory: "{{ __vault_secrets_directory }}"
+      delegate_to: "{{ __vault_sandbox.host | default(inventory_hostname) }}"
+      become: "{{ true if __vault_sandbox.host is defined else omit }}"
+      no_log: true
+      register: __vault_secrets_shares
+      when:
+        - __vault_secrets_node.key_shares is not defined and vault_key_shares | default([], true) | length == 0
+        - __vault_secrets_node.restored_role_id is not defined or (__vault_secrets_node.seal_options is not defined and
+          __vault_secrets_node.seal_credentials is not defined)
+
+    - name: Compare the snapshot with the live cluster
+      custodes.security_dr._call:
+        on_controller: sandbox.operations.compare_with_cluster
+        defaults: "{{ __vault_secrets_defaults }}"
+        options: *comparison_options
+        compared: "{{ __vault_secrets_shares.comparison | default(omit) }}"
+      delegate_to: "{{ __vault_sandbox.host | default(inventory_hostname) }}"
+      become: "{{ true if __vault_sandbox.host is defined else omit }}"
+      register: __vault_secrets_comparison
+
+    - name: Write the comparison as a page
+      custodes.security_dr._call:
+        on_host: services.safe_files.ensure_file
+        path: "{{ __vault_secrets_directory }}/comparison.html"
+        content: "{{ __vault_secrets_comparison | custodes.security_dr._call('sandbox.reports.render_comparison') | b64encode }}"
+        mode: "0600"
+      check_mode: false
+      changed_when: false
+      no_log: true
+
+    - name: Show the differences, and ask before a restore
+      custodes.security_dr._call:
+        on_controller: sandbox.reports.show_comparison
+        result: "{{ __vault_secrets_comparison }}"
+        footer: >-
+          All differences are in {{ __vault_secrets_directory }}/comparison.html, and on {{ __vault_secrets_place }} in
+          {{ __vault_secrets_files }}/comparison.json.
+        is_plan: "{{ __vault_secrets_restores }}"
+      register: __vault_secrets_answers
+
+    - name: Restore the objects
+      when: __vault_secrets_restores | bool
       block:
-        - name: Ask for the key shares, until the isolated node accepts them
+        - name: Ask for a password for the copies of replaced content
+          custodes.security_dr.secret_prompt:
+            prompt: Choose a password for the encrypted copies of the content that will be replaced
+          no_log: true
+          register: __vault_secrets_password
+          when: vault_secrets_copy_password is not defined and __vault_secrets_comparison.replaces | length > 0
+
+        - name: Write the objects to the live cluster, and read them back
           custodes.security_dr._call:
-            on_controller: sandbox.operations.ask_and_compare
+            on_controller: sandbox.operations.restore_to_cluster
             defaults: "{{ __vault_secrets_defaults }}"
-            options: &comparison_options
+            options:
               stores: "{{ __vault_secrets_stores }}"
-              snapshot: "{{ __vault_secrets_source.snapshot }}"
-              paths: "{{ [vault_secrets_paths] | flatten }}"
-              since: "{{ vault_secrets_since | default(omit) }}"
-              only_missing: "{{ vault_secrets_only_missing | default(false) }}"
-              allow_other_cluster: "{{ vault_secrets_allow_other_cluster | default(false) }}"
+              comparison_id: "{{ __vault_secrets_comparison.comparison_id }}"
+              confirm: "{{ __vault_secrets_answers.confirm }}"
+              confirm_grants: "{{ __vault_secrets_answers.confirm_grants }}"
+              copy_password: >-
+                {{ vault_secrets_copy_password | default(__vault_secrets_password.user_input) | default('', true) | string | default(omit, true) }}
               max_requests_per_second: "{{ vault_secrets_max_requests_per_second | default(omit) }}"
               directory: "{{ __vault_secrets_directory }}"
           delegate_to: "{{ __vault_sandbox.host | default(inventory_hostname) }}"
           become: "{{ true if __vault_sandbox.host is defined else omit }}"
-          no_log: true
-          register: __vault_secrets_shares
-          when:
-            - __vault_secrets_node.key_shares is not defined and vault_key_shares | default([], true) | length == 0
-            - __vault_secrets_node.restored_role_id is not defined or (__vault_secrets_node.seal_options is not defined and
-              __vault_secrets_node.seal_credentials is not defined)
+          register: __vault_secrets_result
 
-        - name: Compare the snapshot with the live cluster
-          custodes.security_dr._call:
-            on_controller: sandbox.operations.compare_with_cluster
-            defaults: "{{ __vault_secrets_defaults }}"
-            options: *comparison_options
-            compared: "{{ __vault_secrets_shares.comparison | default(omit) }}"
-          delegate_to: "{{ __vault_sandbox.host | default(inventory_hostname) }}"
-          become: "{{ true if __vault_sandbox.host is defined else omit }}"
-          register: __vault_secrets_comparison
-
-        - name: Write the comparison as a page
+      always:
+        - name: Add the result to the page
           custodes.security_dr._call:
             on_host: services.safe_files.ensure_file
             path: "{{ __vault_secrets_directory }}/comparison.html"
-            content: "{{ __vault_secrets_comparison | custodes.security_dr._call('sandbox.reports.render_comparison') | b64encode }}"
+            content: >-
+              {{ __vault_secrets_comparison | combine({'restore': __vault_secrets_result})
+              | custodes.security_dr._call('sandbox.reports.render_comparison') | b64encode }}
             mode: "0600"
-          check_mode: false
           changed_when: false
           no_log: true
+          when: __vault_secrets_result.record_file is defined
 
-        - name: Show the differences, and ask before a restore
+        - name: Show the result and the remaining work
           custodes.security_dr._call:
-            on_controller: sandbox.reports.show_comparison
-            result: "{{ __vault_secrets_comparison }}"
-            footer: >-
-              All differences are in {{ __vault_secrets_directory }}/comparison.html, and on {{ __vault_secrets_place }} in
-              {{ __vault_secrets_files }}/comparison.json.
-            is_plan: "{{ __vault_secrets_restores }}"
-          register: __vault_secrets_answers
-
-        - name: Restore the objects
-          when: __vault_secrets_restores | bool
-          block:
-            - name: Ask for a password for the copies of replaced content
-              custodes.security_dr.secret_prompt:
-                prompt: Choose a password for the encrypted copies of the content that will be replaced
-              no_log: true
-              register: __vault_secrets_password
-              when: vault_secrets_copy_password is not defined and __vault_secrets_comparison.replaces | length > 0
-
-            - name: Write the objects to the live cluster, and read them back
-              custodes.security_dr._call:
-                on_controller: sandbox.operations.restore_to_cluster
-                defaults: "{{ __vault_secrets_defaults }}"
-                options:
-                  stores: "{{ __vault_secrets_stores }}"
-                  comparison_id: "{{ __vault_secrets_comparison.comparison_id }}"
-                  confirm: "{{ __vault_secrets_answers.confirm }}"
-                  confirm_grants: "{{ __vault_secrets_answers.confirm_grants }}"
-                  copy_password: >-
-                    {{ vault_secrets_copy_password | default(__vault_secrets_password.user_input) | default('', true) | string | default(omit, true) }}
-                  max_requests_per_second: "{{ vault_secrets_max_requests_per_second | default(omit) }}"
-                  directory: "{{ __vault_secrets_directory }}"
-              delegate_to: "{{ __vault_sandbox.host | default(inventory_hostname) }}"
-              become: "{{ true if __vault_sandbox.host is defined else omit }}"
-              register: __vault_secrets_result
-
-          always:
-            - name: Add the result to the page
-              custodes.security_dr._call:
-                on_host: services.safe_files.ensure_file
-                path: "{{ __vault_secrets_directory }}/comparison.html"
-                content: >-
-                  {{ __vault_secrets_comparison | combine({'restore': __vault_secrets_result})
-                  | custodes.security_dr._call('sandbox.reports.render_comparison') | b64encode }}
-                mode: "0600"
-              changed_when: false
-              no_log: true
-              when: __vault_secrets_result.record_file is defined
-
-            - name: Show the result and the remaining work
-              custodes.security_dr._call:
-                on_controller: sandbox.reports.show_restore
-                result: "{{ __vault_secrets_result }}"
-                footer: "Page: {{ __vault_secrets_directory }}/comparison.html"
-              when: __vault_secrets_result.record_file is defined
-
-      always:
-        - name: Remove the collection's code
-          ansible.builtin.import_tasks: tasks/remove_code.yml
+            on_controller: sandbox.reports.show_restore
+            result: "{{ __vault_secrets_result }}"
+            footer: "Page: {{ __vault_secrets_directory }}/comparison.html"
+          when: __vault_secrets_result.record_file is defined
 
 - name: Report the open points and the notes
   ansible.builtin.import_playbook: plays/_end_job.yml

@@ -36,8 +36,6 @@
   hosts: localhost:vault
   strategy: ansible.builtin.linear
   gather_facts: false
-  vars:
-    __custodes_keeps_code: true
   tasks:
     - name: Build and join the new node, and remove the lost one
       ansible.builtin.import_role:

@@ -42,7 +42,6 @@
   gather_facts: false
   vars:
     <<: *places
-    __custodes_keeps_code: true
     __alert_delivery_listed: "{{ __alert_delivery_pods.urls | default(__alert_delivery_found.urls) | default([]) }}"
     __alert_delivery_urls: "{{ __alert_delivery_listed or [alertmanager_routes_url | default('http://127.0.0.1:9093')] }}"
     __alert_delivery_pods_ca: "{{ monitoring_ca_cert | default('', true) | custodes.security_dr.controller_path if __alert_delivery_in_pods | bool else '' }}"
@@ -56,23 +55,48 @@
       verify: "{{ alert_delivery_verify | default([]) }}"
       peer_timeout: "{{ alert_delivery_peer_timeout | default(15) }}"
   tasks:
-    - name: Test the delivery, and leave no code on the host
+    - name: List the pods of Alertmanager
+      custodes.security_dr._call:
+        on_controller: monitoring.pods.list_alertmanagers
+        kubernetes: "{{ monitoring_kubernetes }}"
+      when: monitoring_kubernetes | default('') is truthy
+      register: __alert_delivery_pods
+
+    - name: Find the Alertmanagers
+      custodes.security_dr._call:
+        on_controller: monitoring.assessment.list_alertmanagers
+      when: not __alert_delivery_in_pods | bool and not __alert_delivery_group
+      register: __alert_delivery_found
+
+    # The loops count, because an item would show a password in the address.
+    - name: List the receivers
+      custodes.security_dr._call:
+        on_host: monitoring.alertmanager.tasks.verify_delivery
+        arguments: "{{ __alert_delivery_arguments }}"
+        url: "{{ __alert_delivery_urls[item] }}"
+      loop: "{{ range(__alert_delivery_urls | length) | list }}"
+      loop_control:
+        label: "{{ __alert_delivery_listed[item] | default(inventory_hostname) }}"
+      check_mode: true
+      changed_when: false
+      register: __alert_delivery_plan
+
+    - name: Show the receivers
+      ansible.builtin.debug:
+        msg: "{{ __alert_delivery_plan.results | map(attribute='summary') | flatten | unique }}"
+
+    - name: Send the test alerts after confirmation
+      when: not ansible_check_mode
       block:
-        - name: List the pods of Alertmanager
+        - name: Ask for confirmation
           custodes.security_dr._call:
-            on_controller: monitoring.pods.list_alertmanagers
-            kubernetes: "{{ monitoring_kubernetes }}"
-          when: monitoring_kubernetes | default('') is truthy
-          register: __alert_delivery_pods
+            on_controller: terminal.remarks.confirm
+            name: test_page
+            text: Each instance sends one test alert for each planned receiver. This pages people.
+            variable: alert_delivery_confirm
+          when: not alert_delivery_confirm | default(false) | bool
 
-        - name: Find the Alertmanagers
-          custodes.security_dr._call:
-            on_controller: monitoring.assessment.list_alertmanagers
-          when: not __alert_delivery_in_pods | bool and not __alert_delivery_group
-          register: __alert_delivery_found
-
-        # The loops count, because an item would show a password in the address.
-        - name: List the receivers
+        - name: Send a test alert to each receiver
           custodes.security_dr._call:
             on_host: monitoring.alertmanager.tasks.verify_delivery
             arguments: "{{ __alert_delivery_arguments }}"
@@ -80,44 +104,14 @@
           loop: "{{ range(__alert_delivery_urls | length) | list }}"
           loop_control:
             label: "{{ __alert_delivery_listed[item] | default(inventory_hostname) }}"
-          check_mode: true
-          changed_when: false
-          register: __alert_delivery_plan
-
-        - name: Show the receivers
-          ansible.builtin.debug:
-            msg: "{{ __alert_delivery_plan.results | map(attribute='summary') | flatten | unique }}"
-
-        - name: Send the test alerts after confirmation
-          when: not ansible_check_mode
-          block:
-            - name: Ask for confirmation
-              custodes.security_dr._call:
-                on_controller: terminal.remarks.confirm
-                name: test_page
-                text: Each instance sends one test alert for each planned receiver. This pages people.
-                variable: alert_delivery_confirm
-              when: not alert_delivery_confirm | default(false) | bool
-
-            - name: Send a test alert to each receiver
-              custodes.security_dr._call:
-                on_host: monitoring.alertmanager.tasks.verify_delivery
-                arguments: "{{ __alert_delivery_arguments }}"
-                url: "{{ __alert_delivery_urls[item] }}"
-              loop: "{{ range(__alert_delivery_urls | length) | list }}"
-              loop_control:
-                label: "{{ __alert_delivery_listed[item] | default(inventory_hostname) }}"
-              register: __alert_delivery_result
-          always:
-            - name: Show the result for each receiver
-              ansible.builtin.debug:
-                msg: "{{ __alert_delivery_result.results[item].summary | default([]) }}"
-              loop: "{{ range(__alert_delivery_result.results | default([]) | length) | list }}"
-              loop_control:
-                label: "{{ __alert_delivery_listed[item] | default(inventory_hostname) }}"
+          register: __alert_delivery_result
       always:
-        - name: Remove the collection's code
-          ansible.builtin.import_tasks: tasks/remove_code.yml
+        - name: Show the result for each receiver
+          ansible.builtin.debug:
+            msg: "{{ __alert_delivery_result.results[item].summary | default([]) }}"
+          loop: "{{ range(__alert_delivery_result.results | default([]) | length) | list }}"
+          loop_control:
+            label: "{{ __alert_delivery_listed[item] | default(inventory_hostname) }}"
 
 - name: Report the open points and the notes
   ansible.builtin.import_playbook: plays/_end_job.yml

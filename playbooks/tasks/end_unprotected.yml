@@ -1,8 +1,5 @@
 ---
 # The part of protect_vault for a run that installs nothing. A failure here skips the later plays.
-- name: Clean up the hosts
-  ansible.builtin.import_tasks: remove_code.yml
-
 # The task that has found the problem uses no_log, which would also hide its error message.
 - name: Fail if the cluster cannot be protected
   ansible.builtin.fail:

@@ -12,15 +12,8 @@
 - name: Find the active site
   ansible.builtin.import_tasks: active_site.yml
 
-- name: Inspect the nodes
-  vars:
-    __custodes_keeps_code: true
-  block:
-    - name: Inspect a stopped standby site
-      ansible.builtin.import_tasks: inspect_standby.yml
+- name: Inspect a stopped standby site
+  ansible.builtin.import_tasks: inspect_standby.yml
 
-    - name: Inspect the agents
-      ansible.builtin.import_tasks: inspect_agents.yml
-  always:
-    - name: Remove the collection's code
-      ansible.builtin.import_tasks: remove_code.yml
+- name: Inspect the agents
+  ansible.builtin.import_tasks: inspect_agents.yml

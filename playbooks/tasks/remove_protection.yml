@@ -19,8 +19,6 @@
     job:
       name: "{{ __vault_protect_removal.plan.hosts[inventory_hostname] }}"
   become: true
-  vars:
-    __custodes_keeps_code: false
   when: inventory_hostname in __vault_protect_removal.plan.hosts
 
 - name: Delete the logins, the policies and the canary

@@ -24,12 +24,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.door.marks im
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Risk
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Result, check_version, to_plain
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.door import functions
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.door import functions, removal
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.door.pipe import NoPipeError
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.door.task import Task
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide
 
 functions.serve_imports()
+removal.serve_removals()
 
 
 class ActionModule(Task, normal.ActionModule):  # type: ignore[misc]

@@ -7,23 +7,35 @@ import json
 import os
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 import yaml
 from lab.playbook import ROOT, ansible_playbook
 
 SECRET = "only-for-the-host"
+PASSWORD = "only-for-sudo"
 DOOR = "custodes.security_dr._call"
 # It runs the command here, and records how many bytes each command has received.
 SSH = """#!/bin/sh
 case "$*" in *" lost "*) exit 255;; esac
 for command; do :; done
-case $command in *python*) ;; *) exec sh -c "$command";; esac
+case $command in *sudo*) exec sh -c "$command";; *python*) ;; *) exec sh -c "$command";; esac
 cat > "$0.$$"
 wc -c < "$0.$$" >> "$0.sizes"
 exec sh -c "$command" < "$0.$$"
 """
-LIST = 'ls -d /tmp/custodes-code-$(printf %s "$(echo $ANSIBLE_LOCAL_TEMP/*) False" | sha256sum | cut -c -24) || true'
+SUDO = f"""#!/bin/sh
+while [ "$1" != -u ]; do
+    if [ "$1" = -p ]; then printf %s "$2" >&2; read -r password; fi
+    shift
+done
+[ "$password" = {PASSWORD} ] || exit 1
+shift 2
+echo "$*" >> "$0.commands"
+exec "$@"
+"""
+LIST = 'ls -d /tmp/custodes-code-$(printf %s "$(echo $ANSIBLE_LOCAL_TEMP/*) " | sha256sum | cut -c -24) || true'
 
 
 @pytest.fixture(scope="module")
@@ -38,13 +50,10 @@ def run(tmp_path_factory):
         ]
 
     here = {"delegate_to": "localhost", "check_mode": False}
-    hosts = f"{{{{ lookup('{DOOR}', 'door.removal.list_keepers') | map(attribute='host') | list }}}}"
-    names = ("alone", "first", "second", "again")
-    names += (*(f"{name}_size" for name in names), "before", "wrong", "unmarked", "kept", "left", "hosts")
+    names = ("first", "second", "again")
+    names += (*(f"{name}_size" for name in names), "wrong", "unmarked", "kept")
     results = {name: f"{{{{ {name} }}}}" for name in names}
     tasks = [
-        {"block": call("alone"), "vars": {"__custodes_keeps_code": False}},
-        {"set_fact": {"before": hosts}},
         *call("first"),
         *call("second"),
         # This simulates a reboot.
@@ -54,13 +63,16 @@ def run(tmp_path_factory):
         {"block": call("unmarked", on_host="base.disk.owned_files.put"), "ignore_errors": True},
         {**call("lost")[0], "delegate_to": "lost", "ignore_unreachable": True},
         {"raw": LIST, "register": "kept", **here},
-        {"set_fact": {"hosts": hosts}},
-        {"import_tasks": str(ROOT / "playbooks/tasks/remove_code.yml")},
-        {"raw": LIST, "register": "left", **here},
         {"copy": {"content": results, "dest": str(directory / "results")}, **here},
+        {"fail": {"msg": "No task runs after this one"}},
     ]
-    play = {"hosts": "one", "gather_facts": False, "vars": {"__custodes_keeps_code": True}, "tasks": tasks}
+    # The second account is only simulated, but its login needs the password.
+    become = {"ansible_become_exe": f"{directory}/sudo", "ansible_become_password": PASSWORD}
+    tasks.insert(0, {**call("other")[0], "become": True, "vars": become})
+    play = {"hosts": "one", "gather_facts": False, "tasks": tasks}
     (directory / "play.yml").write_text(yaml.safe_dump([play]))
+    (directory / "sudo").write_text(SUDO)
+    (directory / "sudo").chmod(0o700)
     (directory / "ssh").write_text(SSH)
     (directory / "ssh").chmod(0o700)
     login = f"ansible_ssh_executable={directory}/ssh ansible_python_interpreter={sys.executable}"
@@ -75,13 +87,13 @@ def run(tmp_path_factory):
     done = subprocess.run(
         command, cwd=directory, env=environment, input="", capture_output=True, text=True, check=False, timeout=300
     )
-    assert done.returncode == 0, done.stdout[-3000:] + done.stderr
+    assert "No task runs after this one" in done.stdout, done.stdout[-3000:] + done.stderr
     return {**json.loads((directory / "results").read_text()), "output": done.stdout, "directory": directory}
 
 
 def test_the_result_is_the_same_even_after_the_code_has_vanished(run):
-    assert run["alone"]["changed"]
-    assert run["first"] == run["second"] == run["again"] == run["alone"]
+    assert run["first"]["changed"]
+    assert run["first"] == run["second"] == run["again"]
 
 
 def test_a_host_gets_the_code_once(run):
@@ -100,11 +112,17 @@ def test_check_mode_and_masking_apply(run):
     assert SECRET not in run["output"]
 
 
-def test_only_a_play_that_asks_for_it_leaves_code_on_a_host(run):
-    assert run["before"] == []
+def test_the_code_is_removed_after_a_failure(run):
+    kept = run["kept"]["stdout"].strip()
+    assert kept
+    assert not Path(kept).exists()
 
 
-def test_the_code_is_removed_from_the_reachable_hosts(run):
-    assert run["hosts"] == ["one"]
-    assert run["kept"]["stdout"].strip()
-    assert not run["left"]["stdout"].strip()
+def test_the_removal_becomes_the_user_that_keeps_the_code(run):
+    assert "rm -rf" in (run["directory"] / "sudo.commands").read_text().splitlines()[-1]
+    assert PASSWORD not in run["output"]
+
+
+def test_the_removal_leaves_out_an_unreachable_host(run):
+    assert "<lost>" not in run["output"].partition("PLAY RECAP")[2]
+    assert "Cannot remove" not in run["output"]

@@ -3,8 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Send each file of the collection to a host once in a run. Ansible would pack, send and compile it for each task.
 
-A host keeps the code only in a play that sets ``__custodes_keeps_code``. That play must run
-playbooks/tasks/remove_code.yml, even after a failure. The controller keeps its copy in the directory of the run.
+removal.py cleans the hosts at the end of the run. The controller keeps its copy in the directory of the run.
 Each task has its own process, so the tasks share their knowledge in that directory too.
 """
 
@@ -19,7 +18,7 @@ import re
 import zipfile
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
@@ -30,7 +29,6 @@ from ...module_utils.base.code_bundle import PREFIX, Cache
 from ...module_utils.base.untrusted import load_json
 from .functions import PLUGINS
 
-KEEPS_CODE = "__custodes_keeps_code"
 _RUN = Path(constants.DEFAULT_LOCAL_TMP)
 _CONNECTS = re.compile(rb"NodeTask|LoginTask|CONNECTION_SPEC")
 _LAZY_IMPORT = re.compile(rb"(?m)^ +from \.+vault_api\b.*")
@@ -41,18 +39,18 @@ Parts = dict[str, list[str]]
 
 @dataclass(frozen=True)
 class Keeper:
-    """An account that keeps the code: root or the connection's user on a host, or the controller's user."""
+    """An account that keeps the code, on a host or on the controller."""
 
     host: str
-    become: bool
+    user: str
 
     @property
     def directory(self) -> str:
         """The place of the code. Other users cannot guess its name, and so cannot take it beforehand."""
-        return PREFIX + _digest(f"{_RUN} {self.become}".encode())[:24] if self.host else str(_RUN / "custodes-kept")
+        return PREFIX + _digest(f"{_RUN} {self.user}".encode())[:24] if self.host else str(_RUN / "custodes-kept")
 
 
-CONTROLLER = Keeper("", become=False)
+CONTROLLER = Keeper("", user="")
 
 
 class Shipment:
@@ -82,23 +80,15 @@ class Shipment:
         """Record that the host has got the code."""
         if self._keeper and self._sent:
             with _locked():
-                record = {"keeper": asdict(self._keeper), "parts": {**_read_parts(self._keeper), **self._sent}}
-                _open_records().write(_name_record(self._keeper), json.dumps(record).encode())
+                parts = {**_read_parts(self._keeper), **self._sent}
+                _open_records().write(_name_record(self._keeper), json.dumps(parts).encode())
 
 
 def forget(keeper: Keeper | None) -> None:
-    """Send all code again with the next call, and leave the host out of the removal until then."""
+    """Send all code again with the next call."""
     if keeper:
         # Not through base/: the directory is private to this run.
         Path(_RUN, "custodes-keepers", _name_record(keeper)).unlink(missing_ok=True)
-
-
-def list_keepers() -> list[Keeper]:
-    """Return the accounts on hosts that have got code in this run."""
-    records = _open_records()
-    contents = [records.read(path.name) for path in _RUN.glob("custodes-keepers/*.json")]
-    keepers = [Keeper(**load_json(content, surrogates=True)["keeper"]) for content in contents if content]
-    return sorted((keeper for keeper in keepers if keeper != CONTROLLER), key=lambda keeper: keeper.host)
 
 
 def _open_records() -> Cache:
@@ -111,7 +101,7 @@ def _name_record(keeper: Keeper) -> str:
 
 def _read_parts(keeper: Keeper) -> Parts:
     content = _open_records().read(_name_record(keeper))
-    return dict(load_json(content, surrogates=True)["parts"]) if content else {}
+    return dict(load_json(content, surrogates=True)) if content else {}
 
 
 def _list_files(module: str) -> list[str]:

@@ -22,7 +22,7 @@ from ...module_utils.report.outcome import OPEN_POINTS, REMARKS
 from ...module_utils.report.risks import ACCEPTED_OPTION, RISKS, Consent, load_risk
 from .. import run_state
 from ..ansible_core import Result, name_host, to_plain
-from . import code, functions
+from . import code, functions, removal
 from .pipe import PipingAction
 
 _FIELDS_OF_FAILURE = ("failed", "msg", "error_type", "exception")
@@ -86,7 +86,10 @@ class Task(PipingAction):
 
     def forget_code(self) -> None:
         """Leave `host` out of the removal of the code, which must not wait for an unreachable host."""
-        code.forget(self._find_keeper())
+        keeper = self._find_keeper()
+        code.forget(keeper)
+        if keeper and keeper.host:
+            removal.schedule(keeper, None)
 
     def name_host(self) -> str:
         """Return the host that a remark of this task is about, or "" for the controller."""
@@ -129,20 +132,21 @@ class Task(PipingAction):
             self._task.check_mode = of_task
 
     def _find_keeper(self) -> code.Keeper | None:
-        """The removal runs as root or as the connection's user, so no other user keeps code."""
-        becomes = bool(self._connection.become)
-        if self._connection.transport == "local" and not becomes:
+        if self._connection.transport == "local" and not self._connection.become:
             return code.CONTROLLER
-        if self.variables.get(code.KEEPS_CODE) and not self.becomes_other_user():
-            return code.Keeper(self.host, becomes)
-        return None
+        if not removal.is_served():
+            return None
+        return code.Keeper(to_plain(self.host), removal.Login.describe(self._connection).user)
 
     def _pipe_to(self, execute: Callable[[Mapping[str, Any]], Result], options: Mapping[str, Any]) -> Result:
         return self.run_piped(execute, self.pipe_options(options))
 
     def _send(self, function: str, arguments: Mapping[str, Any]) -> Result:
         options = {Place.HOST.value: function, "arguments": dict(arguments)}
-        shipment = code.Shipment(function, self._find_keeper())
+        keeper = self._find_keeper()
+        shipment = code.Shipment(function, keeper)
+        if keeper and keeper.host:
+            removal.schedule(keeper, removal.Login.describe(self._connection))
 
         def attempt() -> Result:
             return self.execute_plainly(f"{COLLECTION}._call", {**options, "code": shipment.pack()})
@@ -151,7 +155,7 @@ class Task(PipingAction):
             result = attempt()
             if result.get("needs_code"):
                 # The host has rebooted, or another run has removed the code.
-                self.forget_code()
+                code.forget(keeper)
                 result = attempt()
         except AnsibleConnectionFailure:
             self.forget_code()

@@ -13,7 +13,6 @@ from ansible import constants
 from ansible.errors import AnsibleError
 
 from ...module_utils.vault.node.agent.environment import Python
-from ..door.code import KEEPS_CODE
 from ..door.task import Task
 from ..hosts import background
 from ..hosts.uploads import uploaded
@@ -26,7 +25,7 @@ def send(task: Task, python: Python, *, needs_optional: bool) -> None:
     host, variables = task.host, task.variables
     has_own_choice = any(name in variables or name in variables["hostvars"][host] for name in _OWN_CHOICES)
     # Other connection plugins keep a session, which two processes cannot share.
-    if has_own_choice or task.connection.transport != "ssh" or not variables.get(KEEPS_CODE):
+    if has_own_choice or task.connection.transport != "ssh":
         return
 
     def download() -> str:

@@ -9,7 +9,3 @@
   connection: ssh
   become: true
   loop: "{{ vault_quorum_result.unlock | default([]) }}"
-
-- name: Clean up the hosts
-  ansible.builtin.import_tasks: ../../../playbooks/tasks/remove_code.yml
-  connection: ssh

@@ -9,7 +9,3 @@
   connection: ssh
   become: true
   loop: "{{ vault_recovery_result.unlock | default([]) | select('in', __vault_recovery_own_hosts) | list }}"
-
-- name: Clean up the hosts
-  ansible.builtin.import_tasks: ../../../playbooks/tasks/remove_code.yml
-  connection: ssh

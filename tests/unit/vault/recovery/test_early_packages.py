@@ -27,7 +27,7 @@ def test_only_a_takeover_requests_them(monkeypatch, takes_over):
 )
 def test_other_connections_and_own_packages_wait_for_the_takeover(monkeypatch, transport, of_host, is_sent):
     monkeypatch.setattr(early_packages.background, "start", start := Mock())
-    variables = {"__custodes_keeps_code": True, "hostvars": {"new-1": of_host}}
+    variables = {"hostvars": {"new-1": of_host}}
     task = Mock(host="new-1", connection=Mock(transport=transport), variables=variables)
     early_packages.send(task, {}, needs_optional=False)
     assert start.called == is_sent
