@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Read values from the database of a running server. Source of the format: bbolt, internal/common.
+"""Read values from the database of a running server. The format is in bolt_layout.py.
 
 A search through the file would also find the outdated values in free pages, so this follows the tree from its root.
 """
@@ -12,37 +12,29 @@ import os
 import struct
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
-from functools import lru_cache
 from typing import NamedTuple, TypeVar
 
 from ..base.untrusted import DataError
+from .bolt_layout import (
+    BRANCH,
+    BRANCH_ELEMENT,
+    BUCKET,
+    LEAF,
+    LEAF_ELEMENT,
+    MAGIC,
+    META,
+    PAGE,
+    VERSION,
+    Meta,
+    compute_checksum,
+)
 
 _Result = TypeVar("_Result")
 
-_MAGIC, _VERSION = 0xED0CDAED, 2
 _PAGE_SIZES = [1024 << shift for shift in range(15)]
-_BRANCH, _LEAF = 1, 2
 _MAX_DEPTH = 32
 _MAX_BYTES = 1 << 20
 _ATTEMPTS = 100
-_PAGE = struct.Struct("=8xHH4x")
-"""The type of a page, and the number of its elements."""
-_META = struct.Struct("=III4xQ24xQQ")
-_BRANCH_ELEMENT = struct.Struct("=IIQ")
-"""The offset and the size of the first key of a child, and the child's page."""
-_LEAF_ELEMENT = struct.Struct("=4xIII")
-"""The offset and the size of a key, and the size of the value that follows it."""
-_BUCKET = struct.Struct("=Q8x")
-"""The root page of a bucket. It is 0 if the bucket's only page follows directly."""
-
-
-class _Meta(NamedTuple):
-    magic: int
-    version: int
-    page_size: int
-    root: int
-    transaction: int
-    checksum: int
 
 
 class _Span(NamedTuple):
@@ -66,6 +58,11 @@ def read_leaf(descriptor: int, bucket: bytes, key: bytes) -> dict[bytes, bytes]:
     One page is little enough to be read between two transactions of a busy server.
     """
     return _read_consistently(descriptor, lambda tree: tree.read_leaf(bucket, key))
+
+
+def has_keys(descriptor: int, bucket: bytes) -> bool:
+    """Return whether a bucket exists and is not empty. Raises the errors of `read_values`."""
+    return _read_consistently(descriptor, lambda tree: tree.has_keys(bucket))
 
 
 def _read_consistently(descriptor: int, read: Callable[[_Tree], _Result]) -> _Result:
@@ -106,14 +103,21 @@ class _Tree:
                 break
         return values
 
+    def has_keys(self, bucket: bytes) -> bool:
+        page = self._find_bucket(bucket)
+        if page is None:
+            return False
+        _number, _kind, count, _overflow = self._unpack(PAGE, page)
+        return count > 0
+
     def _find_bucket(self, bucket: bytes) -> int | None:
         header = self._find(self._meta.root * self._meta.page_size, bucket)
         if header is None:
             return None
-        (root,) = self._unpack(_BUCKET, header.offset)
-        return root * self._meta.page_size if root else header.offset + _BUCKET.size
+        (root,) = self._unpack(BUCKET, header.offset)
+        return root * self._meta.page_size if root else header.offset + BUCKET.size
 
-    def _read_meta(self) -> _Meta:
+    def _read_meta(self) -> Meta:
         """Return the newer of the valid meta pages. A crash or a write in progress can leave one of them invalid."""
         first = self._read_valid_meta(0)
         offsets = [first.page_size] if first else _PAGE_SIZES
@@ -123,13 +127,13 @@ class _Tree:
             raise DataError("it has no valid meta page of a bbolt database")
         return max(valid, key=lambda meta: meta.transaction)
 
-    def _read_valid_meta(self, page: int) -> _Meta | None:
-        data = os.pread(self._descriptor, _META.size, page + _PAGE.size)
-        if len(data) < _META.size:
+    def _read_valid_meta(self, page: int) -> Meta | None:
+        data = os.pread(self._descriptor, META.size, page + PAGE.size)
+        if len(data) < META.size:
             return None
-        meta = _Meta(*_META.unpack(data))
-        is_known = (meta.magic, meta.version) == (_MAGIC, _VERSION)
-        return meta if is_known and meta.checksum == _hash(data[:-8]) else None
+        meta = Meta(*META.unpack(data))
+        is_known = (meta.magic, meta.version) == (MAGIC, VERSION)
+        return meta if is_known and meta.checksum == compute_checksum(data) else None
 
     def _find(self, page: int | None, key: bytes) -> _Span | None:
         return next((value for name, value in self._iter_leaf(page, key) if name == key), None)
@@ -139,11 +143,11 @@ class _Tree:
         for _level in range(_MAX_DEPTH):
             if page is None:
                 return iter(())
-            kind, count = self._unpack(_PAGE, page)
+            _number, kind, count, _overflow = self._unpack(PAGE, page)
             elements = _locate_elements(page, count)
-            if kind == _LEAF:
+            if kind == LEAF:
                 return map(self._read_leaf_element, elements)
-            if kind != _BRANCH:
+            if kind != BRANCH:
                 raise DataError("a page has an unknown type")
             page = self._search_branch(elements, key)
         raise DataError("its tree is too deep")
@@ -152,7 +156,7 @@ class _Tree:
         found = None
         while elements:
             middle = len(elements) // 2
-            distance, key_size, child = self._unpack(_BRANCH_ELEMENT, elements[middle])
+            distance, key_size, child = self._unpack(BRANCH_ELEMENT, elements[middle])
             if self._read(elements[middle] + distance, key_size) > key:
                 elements = elements[:middle]
             else:
@@ -161,7 +165,7 @@ class _Tree:
         return found
 
     def _read_leaf_element(self, element: int) -> tuple[bytes, _Span]:
-        distance, key_size, value_size = self._unpack(_LEAF_ELEMENT, element)
+        _flags, distance, key_size, value_size = self._unpack(LEAF_ELEMENT, element)
         return self._read(element + distance, key_size), _Span(element + distance + key_size, value_size)
 
     def _unpack(self, layout: struct.Struct, offset: int) -> tuple[int, ...]:
@@ -177,16 +181,7 @@ class _Tree:
         raise DataError("it is cut off")
 
 
-@lru_cache(maxsize=8)
-def _hash(data: bytes) -> int:
-    """Return the 64-bit FNV-1a hash."""
-    value = 0xCBF29CE484222325
-    for byte in data:
-        value = (value ^ byte) * 0x100000001B3 % 2**64
-    return value
-
-
 def _locate_elements(page: int, count: int) -> range:
     """Return the offset of each element of a page. Both types of element have the same size."""
-    first = page + _PAGE.size
-    return range(first, first + count * _LEAF_ELEMENT.size, _LEAF_ELEMENT.size)
+    first = page + PAGE.size
+    return range(first, first + count * LEAF_ELEMENT.size, LEAF_ELEMENT.size)

@@ -91,6 +91,11 @@ def encode_field(number: int, value: bytes) -> bytes:
     return encode_varint(number << 3 | _BYTES) + encode_varint(len(value)) + value
 
 
+def encode_number(number: int, value: int) -> bytes:
+    """Return a field with an unsigned number."""
+    return encode_varint(number << 3 | _VARINT) + encode_varint(value)
+
+
 def encode_varint(number: int) -> bytes:
     """Return an unsigned number as a varint."""
     if number < 128:
