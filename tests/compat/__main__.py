@@ -29,7 +29,7 @@ SERVERS = {
 }
 PATTERNS = (
     *("test_recover_*.py", "test_quorum.py", "test_vault_restore.py", "test_snapshot_backup.py", "test_escrow.py"),
-    *("test_snapshot_reader.py", "test_key_recovery.py"),
+    *("test_snapshot_reader.py", "test_key_recovery.py", "test_written_cluster.py"),
 )
 SUITES = ("restores", "proofs", "upgrades", "dependencies", "rollout", "kills", "repetitions")
 """Test files in this directory. They choose their own servers."""

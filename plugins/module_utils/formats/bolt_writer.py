@@ -87,7 +87,8 @@ class _Pages:
         self._write(bytes(_META_PAGES * PAGE_SIZE))
 
     def write_leaf(self, entries: Sequence[_Entry], flags: int = 0) -> int:
-        elements, content = [], []
+        elements: list[bytes] = []
+        content: list[bytes] = []
         pack, element_size = LEAF_ELEMENT.pack, LEAF_ELEMENT.size
         distance = len(entries) * element_size
         for key, value in entries:
