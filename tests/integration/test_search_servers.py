@@ -148,7 +148,7 @@ def test_retention_with_a_simulated_ism(server: SearchServer) -> None:
         return response
 
     def ensure(retention: str) -> list[str]:
-        return list(log_index.ensure(api, log_index.Wanted("ism", True, retention), False, time.sleep)["changes"])
+        return list(log_index.ensure(api, log_index.Wanted("ism", True, retention), False)["changes"])
 
     ensure("none")
     for retention in ("7d", "30d"):

@@ -33,7 +33,7 @@ def test_gcs_bucket_with_url_characters_is_refused(bucket):
 
 def test_backing_index_is_encoded():
     api = Mock(return_value={"indices": {"a%41": {"policy": "p"}}})
-    retention.verify(api, "elasticsearch", "a%41", "p", Mock())
+    retention.verify(api, "elasticsearch", "a%41", "p")
     api.assert_called_once_with("GET", "/a%2541/_ilm/explain")
 
 

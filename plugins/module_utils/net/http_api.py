@@ -1,7 +1,10 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Send the requests of API clients, whose responses can be large, through the transport."""
+"""Send the requests of API clients, whose responses can be large, through the transport.
+
+Its callers also run on hosts that have nothing but Python, so it cannot use `requests`.
+"""
 
 from __future__ import annotations
 

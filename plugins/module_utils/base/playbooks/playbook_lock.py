@@ -16,7 +16,6 @@ import os
 import platform
 import subprocess
 import sys
-import time
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import asdict, dataclass
@@ -29,6 +28,7 @@ from ..errors import FileError
 from ..host.user import user_name
 from ..times import format_now
 from ..untrusted import load_json
+from ..waiting import attempts
 
 _KEEPER_SCRIPT = """
 import os, select, sys, time
@@ -105,21 +105,22 @@ def acquire(directory: Path, holder: Holder, run_kind: str) -> None:
         LockHeldError: another run holds the lock.
         FileError: the lock cannot be acquired.
     """
-    path, deadline = lock_file(directory, run_kind), time.monotonic() + _SETTLE_SECONDS
+    path = lock_file(directory, run_kind)
     with _open(path, run_kind) as file:
-        while not _try_lock(file, path):
-            lock_data = _read(file)
-            other = {name: lock_data.get(name, "unknown") for name in ("pid", "process", "host", "user", "since")}
+        for _attempt in attempts(_SETTLE_SECONDS, 0.05):
+            is_locked = _try_lock(file, path)
+            if is_locked or (lock_data := _read(file)):
+                break
+        if not is_locked:
             if _is_held_by(lock_data, asdict(holder)):
                 return
-            if lock_data or time.monotonic() >= deadline:
-                raise LockHeldError(
-                    f"Another {run_kind} is running: ansible-playbook with process id {other['pid']} was started by "
-                    f"{other['user']} on {other['host']} at {other['since']} ({path}). Two simultaneous runs would "
-                    "interfere with each other. Nothing was changed. Wait until that process has ended, then run this "
-                    "again."
-                )
-            time.sleep(0.05)
+            other = {name: lock_data.get(name, "unknown") for name in ("pid", "process", "host", "user", "since")}
+            raise LockHeldError(
+                f"Another {run_kind} is running: ansible-playbook with process id {other['pid']} was started by "
+                f"{other['user']} on {other['host']} at {other['since']} ({path}). Two simultaneous runs would "
+                "interfere with each other. Nothing was changed. Wait until that process has ended, then run this "
+                "again."
+            )
         since = format_now()
         file.seek(0)
         file.truncate()

@@ -11,7 +11,7 @@ Sources: the API documentation of both products, and tests with OpenSearch 2.19 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from fnmatch import fnmatchcase
 from typing import Any, NamedTuple, Optional
 
@@ -76,7 +76,7 @@ def build_template(wanted: Wanted, product: str) -> dict[str, Any]:
     }  # fmt: skip
 
 
-def ensure(api: Api, wanted: Wanted, check_mode: bool, sleep: Callable[[float], None]) -> dict[str, Any]:
+def ensure(api: Api, wanted: Wanted, check_mode: bool) -> dict[str, Any]:
     """Make the server match the options, and return the module's result. Raises LogsError."""
     _validate(wanted)
     done: list[str] = []
@@ -89,7 +89,7 @@ def ensure(api: Api, wanted: Wanted, check_mode: bool, sleep: Callable[[float], 
                 api(method, path, body)
                 done.append(description)
         if not (check_mode and steps):
-            _verify(api, wanted, product, sleep)
+            _verify(api, wanted, product)
     except (LogsError, DataError, KeyError, TypeError, AttributeError, IndexError) as error:
         reason = error if isinstance(error, LogsError) else "The response is not from Elasticsearch or OpenSearch."
         outcome = f"Completed steps: {', '.join(done)}." if done else "Nothing was changed."
@@ -215,7 +215,7 @@ def _list_conflicts(actual: Mapping[str, Any], mapping: Mapping[str, Any]) -> li
     return conflicts
 
 
-def _verify(api: Api, wanted: Wanted, product: str, sleep: Callable[[float], None]) -> None:
+def _verify(api: Api, wanted: Wanted, product: str) -> None:
     """Check that no change is left, that the template wins, and that the policy applies."""
     if remaining := _plan(api, wanted, product, []):
         raise LogsError(f"The server does not show the result of this step: {remaining[0][0]}.")
@@ -226,4 +226,4 @@ def _verify(api: Api, wanted: Wanted, product: str, sleep: Callable[[float], Non
             raise LogsError(f"The server's simulation does not apply the mapping of {wanted.template_name}.")
     if wanted.retention != "none":
         (index,) = _read_index(api, wanted.name)[1]
-        retention.verify(api, product, index, wanted.template_name, sleep)
+        retention.verify(api, product, index, wanted.template_name)

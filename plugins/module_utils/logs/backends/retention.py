@@ -9,16 +9,16 @@ Sources: the API documentation of both products. The tests of this file use a si
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from typing import Any, Protocol
 from urllib.parse import quote
 
 from ...base.errors import HttpError, LogsError
+from ...base.waiting import attempts
 
 OWNER = "custodes.security_dr"
 PRESETS = ("7d", "30d")
 OLD_INDICES = "Those without a retention policy are never deleted, and OpenSearch does not update their policy."
-ATTEMPTS = 20
+WAIT_SECONDS = 20
 """Number of checks, one second apart, that the policy applies. ISM attaches a policy in the background."""
 
 _DESCRIPTION = f"Managed by {OWNER}"
@@ -87,10 +87,10 @@ def _includes(actual: Any, wanted: Any) -> bool:
     return bool(actual == wanted)
 
 
-def verify(api: Api, product: str, index: str, name: str, sleep: Callable[[float], None]) -> None:
+def verify(api: Api, product: str, index: str, name: str) -> None:
     """Raise LogsError unless the server reports that the policy `name` manages the backing index."""
     actual, segment = None, quote(index, safe="")
-    for _attempt in range(ATTEMPTS):
+    for _attempt in attempts(WAIT_SECONDS, 1):
         if product == "opensearch":
             status = api("GET", f"/_plugins/_ism/explain/{segment}").get(index) or {}
             actual = status.get("index.plugins.index_state_management.policy_id")
@@ -98,7 +98,6 @@ def verify(api: Api, product: str, index: str, name: str, sleep: Callable[[float
             actual = api("GET", f"/{segment}/_ilm/explain")["indices"][index].get("policy")
         if actual:
             break
-        sleep(1)
     if actual != name:
         found = f"the policy {actual}" if actual else "no policy"
         raise LogsError(f"The backing index {index} has {found} instead of {name}, so the retention does not apply.")

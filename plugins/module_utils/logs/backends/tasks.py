@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Sequence
 from functools import partial
 from typing import Annotated, Any
@@ -39,6 +38,6 @@ def ensure_index(
     )
     search.validate_backend(server)
     wanted = Wanted(index, data_stream, retention, fields, priority)
-    result = ensure(partial(search.call_api, server), wanted, task.check_mode, time.sleep)
+    result = ensure(partial(search.call_api, server), wanted, task.check_mode)
     task.report(*result.pop("remarks"))
     return result

@@ -30,6 +30,7 @@ from ...base.disk.service_paths import is_exposed
 from ...base.errors import AlertingError, FileError
 from ...base.hiding.redaction import hide_url
 from ...base.untrusted import load_json
+from ...base.waiting import attempts
 from ...report.model import Note
 from ..prometheus.api import Http
 
@@ -89,21 +90,21 @@ class AlertmanagerServer:
         self._request("/-/reload", "POST")
 
     def _request(self, path: str, method: str) -> str:
-        deadline = self._monotonic() + self._startup_timeout
-        while True:
+        for _attempt in attempts(self._startup_timeout, RETRY_SECONDS, self._sleep, self._monotonic):
             try:
                 status, body = self._http(method, path)
-                break
             except AlertingError as error:
-                reason = getattr(error.__cause__, "__cause__", None)
-                if not isinstance(reason, ConnectionRefusedError) or self._monotonic() >= deadline:
-                    raise AlertingError(
-                        f"{error} Set 'reload: false' to write the files without contacting Alertmanager."
-                    ) from error
-            self._sleep(RETRY_SECONDS)
-        if status != 200:
-            raise AlertingError(f"Alertmanager at {self.url} returned HTTP {status} for {path}: {body[:1000].strip()}.")
-        return body
+                failure = error
+                if not isinstance(getattr(error.__cause__, "__cause__", None), ConnectionRefusedError):
+                    break
+            else:
+                if status == 200:
+                    return body
+                raise AlertingError(
+                    f"Alertmanager at {self.url} returned HTTP {status} for {path}: {body[:1000].strip()}."
+                )
+        advice = "Set 'reload: false' to write the files without contacting Alertmanager."
+        raise AlertingError(f"{failure} {advice}") from failure
 
 
 def compute_config_hash(data: bytes) -> int:

@@ -17,6 +17,7 @@ from urllib.parse import urlsplit
 from ...base.errors import AlertingError
 from ...base.times import parse_exact_time
 from ...base.untrusted import DataError, load_json
+from ...base.waiting import attempts
 from ...net.http_api import Connect
 from ...net.kubernetes_objects import get_field
 from ..alertmanager.counters import Counters, read_counters
@@ -307,13 +308,12 @@ def _select_states(items: Sequence[Mapping[str, Any]], *states: str) -> list[Map
 
 def _read_when_settled(api: Prometheus, loaded_at: float) -> tuple[Rulebook, list[Target]]:
     """Return the rules and the targets. Right after a reload, wait for the first scrapes and evaluations."""
-    for _attempt in range(_SETTLE_SECONDS):
+    for _attempt in attempts(_SETTLE_SECONDS, 1):
         age = read_clock(api) - loaded_at
         rulebook, targets = Rulebook(api.list_groups()), api.list_targets()
         has_results = all(one.scraped_at for one in targets) and all(rule.is_evaluated for rule in rulebook.rules)
         if age >= (DISCOVERY_SECONDS if has_results else _SETTLE_SECONDS):
             break
-        time.sleep(1)
     return rulebook, targets
 
 

@@ -64,6 +64,7 @@ def ask(connect: Connect, endpoint: Endpoint, credential: Credential) -> str:
     for intermediate in credential.chain[1:]:
         context.add_extra_chain_cert(intermediate)
     host = endpoint.server_name or format_host(endpoint.host)
+    # http.client cannot use a connection of pyOpenSSL, which alone takes a key from memory instead of a file.
     request = f"HEAD / HTTP/1.1\r\nHost: {host}\r\nUser-Agent: {NAME}\r\nConnection: close\r\n\r\n".encode()
     with connect() as sock:
         connection = SSL.Connection(context, sock)

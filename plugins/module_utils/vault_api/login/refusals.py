@@ -13,11 +13,11 @@ Observed with Vault 1.21.4 and OpenBao 2.6.2, for a client outside the allowed n
 from __future__ import annotations
 
 import re
-import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 
 from ...base.errors import Code, VaultApiError, VaultAuthError, VaultError, VaultPermissionError
+from ...base.waiting import poll
 from ..client import VaultClient
 from ..failures import POLICY_ADVICE
 from ..nodes.operator import is_leader
@@ -27,7 +27,7 @@ _ADDRESS_REFUSAL = re.compile(
 )
 _ADDRESS_OPTIONS = {"role": "secret_id_bound_cidrs of the role", "secret ID": "cidr_list of the secret ID"}
 _NEEDS_NO_POLICY = "sys/internal/ui/mounts"
-_REPLICATION_POLLS, _POLL_SECONDS = 40, 0.25
+_REPLICATION_SECONDS, _POLL_SECONDS = 10.0, 0.25
 
 
 def explain_login(error: VaultApiError | VaultPermissionError, method: str, mount: str) -> VaultAuthError:
@@ -91,11 +91,7 @@ def _is_known_leader(node: VaultClient) -> bool:
 
 def _accept_token_later(standbys: Sequence[VaultClient]) -> bool:
     """A standby that serves reads, as OpenBao's does, refuses a new token until the leader has replicated it."""
-    for _poll in range(_REPLICATION_POLLS):
-        time.sleep(_POLL_SECONDS)
-        if not all(map(_refuses_token, standbys)):
-            return True
-    return False
+    return poll(lambda: not all(map(_refuses_token, standbys)), _REPLICATION_SECONDS, _POLL_SECONDS)
 
 
 @contextmanager

@@ -136,6 +136,7 @@ def read_settled_cluster(clients: Sequence[VaultClient], sleep: Callable[[float]
 
     During an election, the previous leader can still report that it is active.
     """
+    # This counts attempts, because one query of a lost node can outlast the election.
     for _attempt in range(ELECTION_SECONDS):
         state = read_cluster(clients)
         active = {node.url: node.cluster_id for node in state.nodes if node.http_status == 200}

@@ -70,7 +70,7 @@ def test_invalid_options_are_refused(capsys: pytest.CaptureFixture[str], options
 @pytest.mark.parametrize("response", [[], {}, {"version": 1}, {"version": {}, "index_templates": [1]}])
 def test_another_kind_of_server_is_reported(response: Any) -> None:
     with pytest.raises(LogsError, match="not from Elasticsearch or OpenSearch"):
-        index.ensure(Mock(return_value=response), index.Wanted("logs"), False, Mock())
+        index.ensure(Mock(return_value=response), index.Wanted("logs"), False)
 
 
 @pytest.mark.parametrize(
@@ -81,7 +81,7 @@ def test_the_tagline_names_a_server_without_a_distribution(tagline: str, policie
     about = {"version": {"number": "7.10.2"}, "tagline": tagline}
     api = Mock(side_effect=[about, {"index_templates": []}, {}, LogsError("Stopped.")])
     with pytest.raises(LogsError, match="Stopped"):
-        index.ensure(api, index.Wanted("logs", data_stream=True, retention="7d"), True, Mock())
+        index.ensure(api, index.Wanted("logs", data_stream=True, retention="7d"), True)
     assert api.call_args.args[1].startswith(policies)
 
 
@@ -102,11 +102,12 @@ def test_only_our_policy_is_updated(product: str) -> None:
         plan({"description": "theirs", "phases": {}})
 
 
-def test_the_policy_must_apply_to_the_index() -> None:
+def test_the_policy_must_apply_to_the_index(monkeypatch: pytest.MonkeyPatch) -> None:
     def explain(*policies: str | None) -> Mock:
         return Mock(side_effect=[{"indices": {"i": {"policy": policy}}} for policy in policies])
 
-    retention.verify(explain(None, "p"), "elasticsearch", "i", "p", Mock())
-    for api, message in ((explain("other"), "the policy other"), (explain(*[None] * retention.ATTEMPTS), "no policy")):
+    retention.verify(explain(None, "p"), "elasticsearch", "i", "p")
+    monkeypatch.setattr(retention, "WAIT_SECONDS", 0)
+    for api, message in ((explain("other"), "the policy other"), (explain(None), "no policy")):
         with pytest.raises(LogsError, match=f"has {message} instead of p"):
-            retention.verify(api, "elasticsearch", "i", "p", Mock())
+            retention.verify(api, "elasticsearch", "i", "p")

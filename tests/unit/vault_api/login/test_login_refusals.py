@@ -4,6 +4,7 @@
 """Test when a new token counts as refused."""
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import refusals
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.refusals import find_token_refusal
 from unit.vault_api.fake import errors
 
@@ -11,8 +12,9 @@ PROBE = "sys/internal/ui/mounts"
 
 
 @pytest.fixture(autouse=True)
-def _no_waiting(monkeypatch):
-    monkeypatch.setattr("time.sleep", lambda _seconds: None)
+def _short_wait(monkeypatch):
+    monkeypatch.setattr(refusals, "_REPLICATION_SECONDS", 0.5)
+    monkeypatch.setattr(refusals, "_POLL_SECONDS", 0.05)
 
 
 def deny_at_first(vault, *, is_leader):
