@@ -24,7 +24,7 @@ from logs.account import faults, judge
 from logs.account.estate import BACKENDS, HOSTS, LOCAL_FILE_BYTES, SMALL_QUEUE_BYTES, STORAGE, Estate
 
 SEED = int(os.environ.get("LAB_SEED", "136"))
-MAX_OUTPUT_LINES = 44
+MAX_OUTPUT_LINES = 40
 ARCHIVE_LIMIT = 9 * LOCAL_FILE_BYTES
 
 pytestmark = pytest.mark.skipif(not fluent_bit_binary(), reason=f"Fluent Bit is not installed. {WHERE_FROM}")
