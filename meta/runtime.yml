@@ -56,6 +56,6 @@ plugin_routing:
     vault_unseal:
       action_plugin: custodes.security_dr._call
   callback:
-    # The public name of the kit's callback, for the playbooks that run outside of a kit.
-    brief:
-      redirect: custodes.security_dr._message_last
+    # Stored kits have this name in their ansible.cfg.
+    _message_last:
+      redirect: custodes.security_dr.brief

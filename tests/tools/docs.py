@@ -56,6 +56,7 @@ SETTINGS = {
 EXTERNAL_LABELS = {
     "action_plugins": "plugins/action.html",
     "ansible_configuration_settings": "reference_appendices/config.html",
+    "callback_plugins": "plugins/callback.html",
     "common_return_values": "reference_appendices/common_return_values.html",
 }
 """Labels in the documentation of Ansible that the generated pages refer to."""

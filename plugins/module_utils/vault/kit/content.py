@@ -117,7 +117,7 @@ internal_poll_interval = 0.01
 interpreter_python = auto_silent
 localhost_warning = false
 nocows = true
-stdout_callback = custodes.security_dr._message_last
+stdout_callback = custodes.security_dr.brief
 vars_plugins_enabled = host_group_vars,custodes.security_dr._kit
 """
 

@@ -2,20 +2,20 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Show the progress and the result of a playbook in a recovery kit. Stored kits name this plugin in ansible.cfg."""
+"""Show the progress and the result of a playbook, and not every task."""
 
 from __future__ import annotations
 
 DOCUMENTATION = r"""
-name: _message_last
+name: brief
 type: stdout
-short_description: (Internal) Show only the progress and the result of a playbook
+short_description: Show only the progress and the result of a playbook
 author: the custodes.security_dr authors (@custodes)
 description:
   - Prints the progress, the playbook's own text, warnings and diffs. A failed run ends with its message.
   - With C(-v), it prints Ansible's default output. The file in Ansible's C(log_path) always gets the tasks.
   - Before ansible-core 2.19, the messages of failed tasks and of C(debug) have Ansible's default format.
-  - The file C(ansible.cfg) of a recovery kit enables this plugin.
+  - To enable it, set C(ANSIBLE_STDOUT_CALLBACK=custodes.security_dr.brief). The file C(ansible.cfg) of a recovery kit enables it too.
 extends_documentation_fragment:
   - ansible.builtin.default_callback
   - ansible.builtin.result_format_callback
@@ -54,7 +54,7 @@ class _QuietDisplay:
 class CallbackModule(default.CallbackModule):  # type: ignore[misc]
     """See DOCUMENTATION. Each callback gets its own copy of a result, so the changes reach nothing else."""
 
-    CALLBACK_NAME = "custodes.security_dr._message_last"
+    CALLBACK_NAME = "custodes.security_dr.brief"
 
     def __init__(self) -> None:
         super().__init__()
