@@ -32,9 +32,9 @@ DEFAULT_COPY = "/var/lib/custodes/detection/config.json"
 FALLBACK_VARIABLE = "CUSTODES_CONFIG_COPY"
 """Environment variable with the path at which the service keeps a copy of its last valid configuration."""
 
-OK, FAILED = 0, 1
+OK = 0
 FAILING_SEVERITIES = frozenset({"medium", "high", "critical"})
-"""Severities for which a manual scan exits with FAILED."""
+"""Severities for which a manual scan fails."""
 
 
 class Detect:
@@ -180,9 +180,9 @@ def _scan(config: Mapping[str, Any], problems: list[str], *, record: bool) -> tu
 
         if record:
             report = job.run(_load_settings(config), VERSION, probes=probes, config_problem=" ".join(problems))
-            return report, FAILED if report["problem"] else OK
+            return report, _conclude(report["problem"])
         report = job.preview(_load_settings(config), VERSION, probes=probes)
-        return report, FAILED if _needs_attention(report) else OK
+        return report, _conclude("The host needs attention." if _needs_attention(report) else "")
 
 
 def _serve(path: str, environ: Mapping[str, str]) -> int:
@@ -199,7 +199,7 @@ def _serve(path: str, environ: Mapping[str, str]) -> int:
         config = _read_config_or_copy(path, environ, problems)
         idle.start_scan(config.get("processes"))
         report = job.run(_load_settings(config)._replace(idle=idle), VERSION, config_problem=" ".join(problems))
-        return FAILED if report["problem"] else OK, _format(report, as_json=False)
+        return _conclude(report["problem"]), _format(report, as_json=False)
 
     # After an error, the client repeats the scan and reports the error.
     with suppress(CustodesError):
@@ -213,7 +213,16 @@ def _sweep(settings: Settings, out: TextIO) -> int:
     result = job.run_sweep(settings, time.time())
     count = len(result.privileged) + len(result.modified) + len(result.pids)
     out.write("".join(f"{line}\n" for line in (*result.problems, f"Suspects for the next scan to check: {count}.")))
-    return FAILED if result.problems else OK
+    return _conclude(" ".join(result.problems))
+
+
+def _conclude(failure: Optional[str]) -> int:
+    """Return the exit code. A scan that succeeds must not pay for the import of the report's types."""
+    if not failure:
+        return OK
+    from ..report.outcome import Outcome  # noqa: PLC0415
+
+    return Outcome(failure=failure).exit_code
 
 
 def _needs_attention(report: Mapping[str, Any]) -> bool:
@@ -245,7 +254,7 @@ def _accept(settings: Settings, options: Any, environ: Mapping[str, str], out: T
     else:
         out.writelines(f"Accepted {one.id} as {one.by}: {one.rule}, {one.subject}\n" for one in done.values())
         out.writelines(f"This host has no finding {one} now. For its IDs, run: custodes detect\n" for one in missing)
-    return FAILED if missing else OK
+    return _conclude("A finding was not found." if missing else "")
 
 
 def _rebaseline(settings: Settings, options: Any, out: TextIO) -> int:
@@ -258,7 +267,7 @@ def _rebaseline(settings: Settings, options: Any, out: TextIO) -> int:
     baseline = job.rebaseline(settings, time.time(), confirm)
     if baseline is None:
         out.write("Canceled. The baseline was not changed.\n")
-        return FAILED
+        return _conclude("Canceled.")
     out.write(f"Baseline written: {len(baseline.items)} items, {baseline.written}.\n")
     return OK
 
@@ -269,7 +278,7 @@ def _prepare_image(settings: Settings, options: Any, out: TextIO) -> int:
     plan = f"This stops the scans, and deletes the baseline, the findings and the logs in {settings.log_directory}."
     if not _confirm(plan, options, out):
         out.write("Canceled. Nothing was changed.\n")
-        return FAILED
+        return _conclude("Canceled.")
     image.prepare(settings)
     out.write("Take the image now, without another boot. The next boot takes a baseline when its setup has ended.\n")
     return OK

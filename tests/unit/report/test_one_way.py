@@ -82,8 +82,7 @@ def test_a_heartbeat_reports_the_success_of_an_outcome(nodes):
 
 
 def test_an_agent_fails_only_by_an_outcome_or_an_error(nodes):
-    # The scanner assesses its host. It has no remarks, and would start more slowly with the types of report/.
-    commands = [name for name in nodes if name.startswith("module_utils/agent/") and Path(name).stem != "detect"]
+    commands = [name for name in nodes if name.startswith("module_utils/agent/")]
     returned = [
         (name, ast.unparse(node.value))
         for name in commands
