@@ -360,14 +360,11 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
     @contextmanager
     def session(self, url: str | None = None) -> Iterator[VaultClient]:
         """Log in, and revoke the token at the end of the block. Raises VaultError."""
-        from .vault_api.login.refusals import explaining_denials  # noqa: PLC0415
+        from .vault_api.login.auth import logging_out  # noqa: PLC0415
 
         client = self.login(url)
-        try:
-            with explaining_denials(client):
-                yield client
-        finally:
-            client.logout()
+        with logging_out(client):
+            yield client
 
     @property
     def hides_output(self) -> bool:

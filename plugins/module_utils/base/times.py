@@ -61,6 +61,11 @@ def parse_time(value: object) -> int:
     return int(parse_exact_time(value))
 
 
+def find_times(text: str) -> list[float]:
+    """Return the times in the output of a systemd tool."""
+    return [parse_time(f"{time}Z") for time in re.findall(r"(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d) UTC", text)]
+
+
 def format_time(unix_time: float) -> str:
     """Format a time for people, such as ``2026-11-24 02:00:00 UTC``."""
     return time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime(unix_time))

@@ -20,7 +20,7 @@ from ..base.disk.files import explain, read_own_json, read_regular
 from ..base.durations import parse_duration
 from ..base.errors import DetectionError, FileError
 from ..base.host import exporter, receipts
-from ..base.times import format_time, parse_time
+from ..base.times import find_times, format_time, parse_time
 from .findings import POSTPONED, UNCHECKED
 from .state import records
 from .state.scan_state import ScanState
@@ -85,7 +85,7 @@ class Scanner:
         if calendar in ("", _DEFAULT_CALENDAR):
             return _DEFAULT_INTERVAL
         out = self.run(["systemd-analyze", "calendar", "--iterations=4", "--", calendar])[1]
-        times = _find_times(out)
+        times = find_times(out)
         pauses = [later - earlier for earlier, later in zip(times, times[1:]) if later > earlier]
         return min(pauses, default=_DEFAULT_INTERVAL)
 
@@ -168,7 +168,7 @@ class Scanner:
         """Check that the scan which started at the `recorded` time is the last one that the service has tried."""
         service = self.units[SERVICE]
         timer_start, service_start = (
-            max(_find_times(unit.get("InactiveExitTimestamp", "")), default=0) for unit in (self.units[TIMER], service)
+            max(find_times(unit.get("InactiveExitTimestamp", "")), default=0) for unit in (self.units[TIMER], service)
         )
         if service.get("ActiveState") == "activating":
             # This run has no result yet, so the record must be that of the run before it.
@@ -206,8 +206,3 @@ class Scanner:
 
     def _has_unfinished_sweep(self) -> bool:
         return os.path.lexists(os.path.join(self.state_directory, records.UNFINISHED_SWEEP))
-
-
-def _find_times(text: str) -> list[float]:
-    """Return the times in the output of a systemd tool."""
-    return [parse_time(f"{time}Z") for time in re.findall(r"(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d) UTC", text)]

@@ -10,14 +10,13 @@ from __future__ import annotations
 
 import ctypes
 import os
-import pwd
 import re
 from collections.abc import Iterator, Mapping
-from contextlib import suppress
 from pathlib import Path
 from typing import Any, Optional
 
 from ..base.errors import ServiceError
+from ..base.host.user import find_user
 
 _FILE_OPTIONS = ("ca_cert", "cert_auth_public_key", "cert_auth_private_key", "token_file")
 _HIDDEN = {"ProtectHome": ("/home", "/root", "/run/user"), "PrivateTmp": ("/tmp", "/var/tmp")}  # noqa: S108
@@ -93,7 +92,7 @@ def _find_denied_as(user: str, path: str) -> str:
 
 def _become(user: str) -> None:
     """Take the user's IDs, without capabilities. A user that does not exist yet will own nothing and have no groups."""
-    account = _look_up(user)
+    account = find_user(user)
     uid, gid = (account.pw_uid, account.pw_gid) if account else (_NOBODY, _NOBODY)
     os.setgroups(os.getgrouplist(user, gid) if account else [])
     os.setgid(gid)
@@ -101,16 +100,10 @@ def _become(user: str) -> None:
     ctypes.CDLL(None).capset((ctypes.c_uint32 * 2)(_CAPABILITY_VERSION_3, 0), (ctypes.c_uint32 * 6)())
 
 
-def _look_up(user: str) -> Optional[pwd.struct_passwd]:
-    with suppress(KeyError):
-        return pwd.getpwnam(user)
-    return None
-
-
 def _explain(user: str, denied: str) -> str:
     status = os.stat(denied)
     who = "root without capabilities" if user == "root" else user
-    create = "" if _look_up(user) else f" Create the user first: useradd --system --user-group {user}."
+    create = "" if find_user(user) else f" Create the user first: useradd --system --user-group {user}."
     return (
         f"Permission denied for the user {who} at {denied} (owner {status.st_uid}, group {status.st_gid}, mode "
         f"{status.st_mode & 0o7777:04o}). Give that user access, or use a copy in another directory.{create}"

@@ -83,7 +83,6 @@ class Selection:
     def __init__(
         self, server: Prometheus, installed: Installed, trial: Trial, report: Callable[[Remark], None]
     ) -> None:
-        self._server = server
         self._installed = installed
         self._trial = trial
         self._report = report

@@ -11,8 +11,9 @@ from contextlib import suppress
 from datetime import date, timedelta
 
 from ...base.durations import parse_duration
+from ...base.times import find_times
 from .host import Host
-from .units import Unit, find_times
+from .units import Unit
 
 DAY = 86400
 PERIODS = {"hourly": 3600, "daily": DAY, "midnight": DAY, "weekly": 7 * DAY, "monthly": 31 * DAY}

@@ -13,7 +13,7 @@ from contextlib import suppress
 
 from ...base.errors import CaError
 from ...base.text import shorten_output
-from ...base.times import parse_time
+from ...base.times import find_times
 from .commands import check_programs, expand_script, list_programs
 from .host import Host
 from .sources import Sources, get_home, read_sources
@@ -97,11 +97,6 @@ class Unit:
         for path in re.findall(r"(?m)^(/.*) \(ignore_errors", self.get("EnvironmentFiles")):
             expand_script(host.read(path), variables)
         return variables
-
-
-def find_times(text: str) -> list[float]:
-    """Return the times in the output of a systemd tool."""
-    return [parse_time(f"{time}Z") for time in re.findall(r"(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d) UTC", text)]
 
 
 def get_service_name(timer: Unit) -> str:

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import grp
 import os
-import pwd
 import re
 import stat
 from collections.abc import Sequence
@@ -19,6 +18,7 @@ from ...base.disk.files import read_json
 from ...base.disk.service_paths import Permissions, ensure_directory
 from ...base.errors import FileError, ServiceError
 from ...base.host.journal import read_last_run
+from ...base.host.user import find_user
 from ...report.journal import parse_remarks
 from ...services.desired_state import DesiredState, File
 from ...services.program import AGENT, Builder
@@ -107,7 +107,7 @@ class SnapshotService(Service):
         self._remarks += [remark for remark in parse_remarks(journal) if not remark.text.startswith(OTHER_JOB)]
 
     def _create_user(self) -> None:
-        if _find_user() is None:
+        if find_user(SNAPSHOT_USER) is None:
             options = ["--system", "--no-create-home", "--shell=/usr/sbin/nologin", f"--home-dir={self._job['home']}"]
             group = f"--gid={SNAPSHOT_USER}" if _find_group(SNAPSHOT_USER) else "--user-group"
             self._apply_change("user created", self._require, ["useradd", *options, group, SNAPSHOT_USER])
@@ -148,7 +148,7 @@ class SnapshotService(Service):
     def _create_directories(self) -> None:
         state = self.desired.config["state_directory"]
         has_standby = len(self.desired.timers) > 1
-        user = _find_user()
+        user = find_user(SNAPSHOT_USER)
         own = Permissions(0o700, user.pw_uid, user.pw_gid) if user else Permissions(0o700)
         if os.path.dirname(os.path.normpath(state)) == _SHARED_STATE:
             self._ensure(_SHARED_STATE, Permissions(0o755, os.geteuid(), os.getegid()))
@@ -177,12 +177,6 @@ class SnapshotService(Service):
         if gid not in os.getgrouplist(SNAPSHOT_USER, max(own_gid, 0)):
             command = ["usermod", "--append", f"--groups={gid}", SNAPSHOT_USER]
             self._apply_change("user added to the group of the metrics", self._require, command)
-
-
-def _find_user() -> pwd.struct_passwd | None:
-    with suppress(KeyError):
-        return pwd.getpwnam(SNAPSHOT_USER)
-    return None
 
 
 def _find_group(name: str) -> grp.struct_group | None:

@@ -89,7 +89,7 @@ class Timeline:
     """
 
     def __init__(self, scan: Scan) -> None:
-        self._scan, self._cluster, self._window = scan, scan.cluster, scan.window
+        self._cluster, self._window = scan.cluster, scan.window
         self.foreign = 0
         self._new_mounts: set[str] = set()
         self._namespaces = set(self._cluster.namespaces)

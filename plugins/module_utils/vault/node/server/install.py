@@ -8,7 +8,6 @@ from __future__ import annotations
 import base64
 import grp
 import os
-import pwd
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
@@ -20,6 +19,7 @@ from ....base.disk.owned_files import Content
 from ....base.disk.service_paths import Permissions
 from ....base.errors import FileError, ServiceError
 from ....base.host import receipts
+from ....base.host.user import find_user
 from ....base.text import shorten_output
 from ...streams import hash_chunks, iter_chunks, open_large
 from ..new_host import fapolicyd, system_cas
@@ -63,7 +63,7 @@ class Installer:
             if _find_gid(group) < 0:
                 self._change(f"group {group}", "groupadd", "--system", group)
         login = ("-d", account["home"], "-s", account["shell"])
-        user = _find_user(name)
+        user = find_user(name)
         if user is None:
             self._change(f"user {name}", "useradd", "--system", "--no-create-home", *login, "-g", primary, name)
         elif corrects and user.pw_shell != account["shell"]:
@@ -97,7 +97,7 @@ class Installer:
             fapolicyd.trust(entries, partial(require, self._run))
 
     def _add(self, entry: Entry, uploads: Mapping[str, str]) -> bool:
-        kind, path, user = entry["kind"], entry["path"], _find_user(entry["owner"])
+        kind, path, user = entry["kind"], entry["path"], find_user(entry["owner"])
         permissions = Permissions(int(entry["mode"], 8), user.pw_uid if user else -1, _find_gid(entry["group"]))
         if kind in ("parent", "link", "certificate", "empty") and os.path.lexists(path) and self._keeps(entry):
             return False
@@ -172,12 +172,6 @@ class Installer:
                 os.setxattr(file.fileno(), CAPABILITIES, capabilities)
         receipts.record(path)
         return True
-
-
-def _find_user(name: str) -> pwd.struct_passwd | None:
-    with suppress(KeyError):
-        return pwd.getpwnam(name)
-    return None
 
 
 def _find_gid(name: str) -> int:
