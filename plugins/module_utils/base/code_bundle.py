@@ -64,6 +64,16 @@ class Cache:
                 file.write(hashlib.sha256(content).digest() + content)
             os.replace(partial, name, src_dir_fd=self._directory, dst_dir_fd=self._directory)
 
+    def compile(self, module: str, path: str, read: Callable[[str], bytes]) -> CodeType:
+        """Return the byte code of a module, and keep it for later processes. `read` returns the source at `path`."""
+        name = f"{module}.{MAGIC_NUMBER.hex()}.{sys.flags.optimize}"
+        if cached := self.read(name):
+            code: CodeType = marshal.loads(cached)  # noqa: S302 - only this user can have written it
+        else:
+            code = compile(read(path), path, "exec", dont_inherit=True)
+            self.write(name, marshal.dumps(code))
+        return code
+
     def _open(self, name: str, flags: int) -> int:
         if self._directory is None:
             raise FileNotFoundError(name)
@@ -93,7 +103,8 @@ class Importer:
 
     def exec_module(self, module: ModuleType) -> None:
         """Run the code of a module."""
-        exec(self._load_code(module.__name__), vars(module))  # noqa: S102 - the job of a loader
+        code = self.cache.compile(module.__name__, self._paths[module.__name__], self.get_data)
+        exec(code, vars(module))  # noqa: S102 - the job of a loader
 
     def get_data(self, path: str) -> bytes:
         """Return a file, from which a host builds the agent. Raises OSError."""
@@ -105,15 +116,6 @@ class Importer:
     def get_source(self, name: str) -> str:
         """Return the source of a module. Tracebacks use it too."""
         return self.get_data(self._paths[name]).decode()
-
-    def _load_code(self, name: str) -> CodeType:
-        file_name = f"{name}.{MAGIC_NUMBER.hex()}.{sys.flags.optimize}"
-        if cached := self.cache.read(file_name):
-            code: CodeType = marshal.loads(cached)  # noqa: S302 - only this user can have written it
-        else:
-            code = compile(self.get_source(name), self._paths[name], "exec", dont_inherit=True)
-            self.cache.write(file_name, marshal.dumps(code))
-        return code
 
 
 def _name_module(path: str) -> str:

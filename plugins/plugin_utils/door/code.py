@@ -14,7 +14,6 @@ import fcntl
 import hashlib
 import io
 import json
-import re
 import zipfile
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -30,8 +29,6 @@ from ...module_utils.base.untrusted import load_json
 from .functions import PLUGINS
 
 _RUN = Path(constants.DEFAULT_LOCAL_TMP)
-_CONNECTS = re.compile(rb"NodeTask|LoginTask|CONNECTION_SPEC")
-_LAZY_IMPORT = re.compile(rb"(?m)^ +from \.+vault_api\b.*")
 
 Parts = dict[str, list[str]]
 """The paths below module_utils that each ZIP file has, by its SHA-256."""
@@ -111,18 +108,11 @@ def _list_files(module: str) -> list[str]:
 def find_files(module: str) -> list[str]:
     """Return the paths below module_utils that a host needs to call the functions of a Python module."""
     roots = {tuple(module.split(".")), ("door", "host")}
-    connects_to_vault = _CONNECTS.search(_read_file(f"{module.replace('.', '/')}.py"))
-    return sorted(collect_files(_read_file if connects_to_vault else _read_without_client, roots))
+    return sorted(collect_files(_read_file, roots))
 
 
 def _read_file(path: str) -> bytes:
     return (PLUGINS / "module_utils" / path).read_bytes()
-
-
-def _read_without_client(path: str) -> bytes:
-    """Only a task that connects to Vault reaches the lazy imports of the door, which would double a small shipment."""
-    code = _read_file(path)
-    return _LAZY_IMPORT.sub(b"", code) if path in ("module.py", "door/tasks.py") else code
 
 
 def pack_files(paths: list[str]) -> bytes:

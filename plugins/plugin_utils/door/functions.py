@@ -11,7 +11,6 @@ file meanwhile, and each later worker inherits it.
 from __future__ import annotations
 
 import importlib
-import marshal
 import os
 import sys
 import threading
@@ -80,12 +79,7 @@ class _SharingLoader(SourceFileLoader):
     """Keep the byte code in the directory of the run. The collection may be read-only, or part of a kit."""
 
     def get_code(self, fullname: str) -> CodeType:
-        if cached := _get_cache().read(fullname):
-            code: CodeType = marshal.loads(cached)  # noqa: S302 - only this user can have written it
-        else:
-            code = compile(self.get_data(self.path), self.path, "exec", dont_inherit=True)
-            _get_cache().write(fullname, marshal.dumps(code))
-        return code
+        return _get_cache().compile(fullname, self.path, self.get_data)
 
 
 class _SharingFinder:

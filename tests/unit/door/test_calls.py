@@ -95,6 +95,21 @@ def test_each_marked_function_has_a_caller_and_a_valid_signature():
             assert not {"arguments", "on_host", "on_controller"} & set(signature.read_spec(function))
 
 
+def read_with_roles(file):
+    text = read_files()[file]
+    roles = tuple(f"roles/{name}/" for name in re.findall(r"name: custodes\.security_dr\.(\w+)", text))
+    return text + "".join(content for name, content in read_files().items() if name.startswith(roles))
+
+
+def test_a_playbook_preloads_only_functions_that_it_calls():
+    lists = {file: re.findall(r"preload: \[(.*)\]", text) for file, text in read_files().items()}
+    preloaded = [(file, name) for file, found in lists.items() for names in found for name in names.split(", ")]
+    assert preloaded
+    for file, name in preloaded:
+        functions.locate(name, Place.CONTROLLER)
+        assert re.search(rf"(on_controller: |['\"]){re.escape(name)}\b", read_with_roles(file)), (file, name)
+
+
 def test_each_function_that_python_names_is_marked():
     names = re.findall(r'\.call\(\s*"(\w+\.[\w.]+)"', "".join(read_plugins().values()))
     assert {name for name in names if (name, Place.HOST) not in set(list_marked())} == set()

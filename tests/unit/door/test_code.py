@@ -6,13 +6,11 @@
 import pytest
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.door.code import find_files
 
-CLIENT = "vault_api/client.py"
-
 
 @pytest.mark.parametrize("module", ["detection.fleet.finding_tasks", "detection.fleet.rollout_tasks"])
-def test_a_host_of_a_fleet_gets_neither_vaults_client_nor_the_agent(module):
-    assert {CLIENT, "agent/cli.py"}.isdisjoint(find_files(module))
+def test_a_host_of_a_fleet_does_not_get_the_agent(module):
+    assert "agent/cli.py" not in find_files(module)
 
 
 def test_a_task_that_connects_to_vault_gets_the_client_and_the_login():
-    assert {CLIENT, "vault_api/login/auth.py"} <= set(find_files("vault.node.api_tasks"))
+    assert {"vault_api/client.py", "vault_api/login/auth.py"} <= set(find_files("vault.node.api_tasks"))
