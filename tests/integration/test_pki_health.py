@@ -451,7 +451,7 @@ def test_the_assessment_and_the_metrics_agree_with_a_client(name, verdicts, dead
 def test_an_older_policy_misses_only_the_mount_without_roles(cluster, deadlines):
     older = read_with_policy(cluster, omit=("/certs/",))
     assert (older.unread_issuers, older.unread_crls) == ({}, {})
-    # The server builds this missing CRL within a minute, which may be between the two readings.
-    healing = {"key_imported_after_its_certificate/leaf/"}
-    expected = list_alerting_mounts(deadlines) - {"only_stored_certificates/leaf/"}
-    assert list_alerting_mounts(older) - healing == expected - healing
+    # The server builds a missing CRL within a minute, so the reading must equal the one before it or the one after it.
+    readings = (deadlines, read_with_policy(cluster))
+    expected = [list_alerting_mounts(one) - {"only_stored_certificates/leaf/"} for one in readings]
+    assert list_alerting_mounts(older) in expected

@@ -14,7 +14,7 @@ from enum import Enum
 from types import MappingProxyType
 from typing import Annotated, Any, TypeVar
 
-from ..base.durations import SECONDS
+from ..base.durations import SECONDS, WHOLE_SECONDS
 from ..base.errors import ConfigError
 from ..base.hiding.redaction import PRIVATE
 
@@ -32,6 +32,7 @@ Flat = Annotated[_Value, {FLAT: True}]
 """A dataclass that several functions share, or that a core takes as its settings."""
 FilePath = Annotated[str, {"type": "path"}]
 Seconds = Annotated[float, {"type": SECONDS}]
+WholeSeconds = Annotated[int, {"type": WHOLE_SECONDS}]
 
 EMPTY: Mapping[str, Any] = MappingProxyType({})
 """The default of a dictionary."""

@@ -11,20 +11,24 @@ import yaml
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import durations, settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, RecoveryError
+from ansible_collections.custodes.security_dr.plugins.module_utils.door import signature
+from ansible_collections.custodes.security_dr.plugins.module_utils.door.marks import Place
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.settings import Settings
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.door import functions
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.texts import duration
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery.options import read_settings
 from tools.checkout import ROOT
 from tools.public_api import read_api
+from unit.door.marked import list_marked
 from unit.modules.test_empty_options import get_argument_spec
 from unit.planted_secrets import MODULES
 
 NOT_TIME_SPANS = (
     r"\w*(bytes|port|percent|per_second|mib|keep|candidates|limit|every)|retries|attempts|min_count|hourly|daily|weekly|monthly|"
-    r"(logins_)?since|priority|[ug]id|parallel|key_(shares|threshold)|through|maximum|at_most|measured|spool_max|"
+    r"(logins_)?since|priority|[pug]id|logged_at|parallel|key_(shares|threshold)|through|maximum|at_most|measured|spool_max|"
     r"network_namespaces|index|\w+_(open_files|nice)"
 )
-"""Every other option that is a number must take a duration. ``since`` is a point in time."""
+"""Every other option that is a number must take a duration. ``since`` and ``logged_at`` are points in time."""
 
 
 @pytest.mark.parametrize(
@@ -80,9 +84,18 @@ def walk(spec):
         yield from walk(rule.get("options", {}))
 
 
-@pytest.mark.parametrize("module", [name for name in MODULES if "." not in name])
-def test_modules_convert_to_the_unit_of_the_option(module):
-    for name, kind in walk(get_argument_spec(module)):
+@pytest.mark.parametrize("module", MODULES)
+def test_modules_and_functions_on_hosts_convert_to_the_unit_of_the_option(module):
+    check_units(get_argument_spec(module))
+
+
+@pytest.mark.parametrize("name", sorted(name for name, place in list_marked() if place is Place.CONTROLLER))
+def test_functions_on_the_controller_convert_to_the_unit_of_the_option(name):
+    check_units(signature.read_spec(functions.load(name, Place.CONTROLLER)))
+
+
+def check_units(spec):
+    for name, kind in walk(spec):
         assert kind not in ("int", "float") or re.fullmatch(NOT_TIME_SPANS, name)
         if isinstance(kind, durations.Duration):
             validate = ArgumentSpecValidator({name: {"type": kind}}).validate

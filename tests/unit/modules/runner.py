@@ -93,7 +93,7 @@ def accepted_options(spec: Spec) -> Spec:
         name: {
             "suboptions" if key == "options" else key: accepted_options(value) if key == "options" else value
             for key, value in option.items()
-            if key not in ("no_log", "fallback", "deprecated_aliases", "context")
+            if key not in ("no_log", "fallback", "context")
         }
         for name, option in spec.items()
     }

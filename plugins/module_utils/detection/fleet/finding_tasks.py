@@ -9,14 +9,14 @@ import json
 from collections.abc import Sequence
 from typing import Any
 
-from ...door.marks import on_host
+from ...door.marks import Seconds, on_host
 from ...door.tasks import HostTask
 from . import host
 from .calls import open_scanner
 
 
 @on_host
-def describe(task: HostTask, seconds: float | None = None) -> dict[str, Any]:
+def describe(task: HostTask, seconds: Seconds | None = None) -> dict[str, Any]:
     """Return the state of the scanner and its findings, also those of the last `seconds`."""
     return {"answer": json.dumps(host.describe(open_scanner(task), seconds))}
 

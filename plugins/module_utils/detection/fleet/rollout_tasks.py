@@ -8,7 +8,7 @@ from __future__ import annotations
 import json
 from collections.abc import Sequence
 
-from ...door.marks import Secret, on_host
+from ...door.marks import Private, on_host
 from ...door.tasks import HostTask
 from ..health import SERVICE
 from . import fitness, installation
@@ -18,7 +18,7 @@ from .calls import open_scanner
 @on_host
 def check(
     task: HostTask,
-    digest: Secret[str],
+    digest: Private[str],
     installs: bool,
     private_directories: Sequence[str],
     directory: str = "",
@@ -34,14 +34,14 @@ def check(
 
 
 @on_host
-def inspect(task: HostTask, digest: Secret[str], directory: str = "") -> dict[str, str]:
+def inspect(task: HostTask, digest: Private[str], directory: str = "") -> dict[str, str]:
     """Return whether the host needs the installation."""
     found = installation.inspect(open_scanner(task), digest, directory, record=False)
     return {"answer": json.dumps(found)}
 
 
 @on_host
-def confirm(task: HostTask, digest: Secret[str], verify: bool, directory: str = "") -> dict[str, str]:
+def confirm(task: HostTask, digest: Private[str], verify: bool, directory: str = "") -> dict[str, str]:
     """Record the installation, and return the scanner's problems. With `verify`, repeat a bad scan first."""
     scanner = open_scanner(task)
     if verify and any(scanner.check_last_scan()):

@@ -11,7 +11,7 @@ from functools import partial
 from typing import Any
 
 from ...detection.health import Scanner
-from ...door.marks import on_host
+from ...door.marks import Seconds, WholeSeconds, on_host
 from ...door.tasks import HostTask
 from . import miner, scanner, survey
 
@@ -33,7 +33,7 @@ def check_renewal(task: HostTask, programs: Sequence[str], files: Sequence[str],
 
 
 @on_host
-def await_files(files: Sequence[str], wait: float) -> Json:
+def await_files(files: Sequence[str], wait: Seconds) -> Json:
     """Wait until an agent has written the files of its certificate."""
     return {"answer": survey.await_files(files, wait)}
 
@@ -47,13 +47,13 @@ def check_scanner(task: HostTask) -> Json:
 
 
 @on_host
-def await_scan(task: HostTask, marker: str, since: float, wait: float) -> Json:
+def await_scan(task: HostTask, marker: str, since: float, wait: Seconds) -> Json:
     """Wait for a scan that could see the simulated miner. Call this only if `check_scanner` has found a scanner."""
     return {"answer": scanner.await_scan(partial(_run, task), marker, since, wait)}
 
 
 @on_host
-def start_miner(task: HostTask, parent: str, marker: str, seconds: int) -> Json:
+def start_miner(task: HostTask, parent: str, marker: str, seconds: WholeSeconds) -> Json:
     """Start another simulated miner."""
     answer = {} if task.check_mode else miner.start_miner(parent, marker, seconds)
     return {"changed": True, "answer": answer}

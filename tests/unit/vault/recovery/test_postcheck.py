@@ -8,9 +8,14 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common.postcheck import Postcheck
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultUnreachableError
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common.postcheck import (
+    Postcheck,
+    check_cluster,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api import client
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.survey import Survey
-from unit.vault_api.fake import URL, FakeVault, errors
+from unit.vault_api.fake import OTHER, URL, FakeVault, errors, node
 
 
 @pytest.mark.parametrize(
@@ -45,3 +50,14 @@ def test_restore_to_pods_names_a_stored_reviewer_token(vault: FakeVault, body: A
     found = checks.run(0, namespaces=False, databases=False)
     assert [finding in fix["advice"] for fix in found["fixes"]] == [True] * bool(finding)
     assert (found["problems"], found["unchecked"]) == ([], found["limits"])
+
+
+def test_the_token_does_not_follow_a_leader_that_is_not_listed(
+    vault: FakeVault, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    node(vault, URL, 429, leader=OTHER)
+    node(vault, OTHER)
+    monkeypatch.setattr(client, "attempts", lambda *_limits: range(2))
+    with pytest.raises(VaultUnreachableError, match="is the leader of its cluster"):
+        check_cluster(vault.client(URL), [URL], {}, "2026-11-24T02:00:00Z", databases=False)
+    assert vault.tokens_at(OTHER) == set()
