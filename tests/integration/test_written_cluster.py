@@ -44,7 +44,7 @@ def read_secrets(cluster):
 
 @pytest.fixture(scope="module")
 def source(lab, tmp_path_factory):
-    """The snapshot and the root token of a lost cluster, whose node had another ID and another address."""
+    """The snapshot and the root token of a cluster with another node. It stays up, and must not disturb the new one."""
     cluster = lab.cluster("written-source", nodes=1)
     was_empty = inspect(cluster.nodes[0], is_empty)
     cluster.initialize()
@@ -80,6 +80,8 @@ def test_the_cluster_takes_changes_outlives_its_leader_and_is_backed_up(lab, sou
         assert inspect(node, read_written) == Written(source.info.sha256, is_unused=True)
     try:
         cluster.start()
+        leaders = {node.request("GET", "sys/leader").json().get("leader_address") for node in written}
+        assert leaders.isdisjoint(source.cluster.addresses)
         cluster.wait_ready_all()
         cluster.wait_voters()
         assert read_secrets(cluster) == SECRETS

@@ -25,6 +25,9 @@ _DATA, _CONFIG = b"data", b"config"
 _INDEXES, _MEMBERS = b"latest_indexes", b"latest_config"
 _ORIGIN = b"custodes_written_v1"
 """Our own key. Servers ignore it, and it is in none of their snapshots."""
+_LEADER_LOCK = b"core/lock"
+"""This entry names the leader of the source cluster, and is left out. Until the first election, the new nodes would
+send their requests to that leader. If it still runs, Vault would tell them that they were removed from the cluster."""
 
 _TERM, _INDEX = 1, 2
 """The fields of the message IndexValue."""
@@ -66,8 +69,9 @@ def write_database(snapshot: Path, sha256: str, members: Sequence[Member], outpu
     writer = BoltWriter(output)
     with open_snapshot(snapshot, sha256) as source:
         index = source.meta["Index"] + 1
+        entries = ((key, value) for key, value, _size in source.iter_entries() if key != _LEADER_LOCK)
         try:
-            writer.add_bucket(_DATA, ((key, value) for key, value, _size in source.iter_entries()))
+            writer.add_bucket(_DATA, entries)
         except DataError as error:
             raise SnapshotCorruptError(f"{snapshot} is not a valid snapshot: {error}") from None
     config = {
