@@ -121,7 +121,10 @@ class _Pages:
         padding = -size % PAGE_SIZE
         number, pages = self._count, (size + padding) // PAGE_SIZE
         header = PAGE.pack(number, kind, len(elements), pages - 1)
-        self._write(b"".join([header, *elements, *content, bytes(padding)]))
+        parts = [header, *elements, *content, bytes(padding)]
+        # One call is faster for many small parts, but a large value is not worth a copy.
+        for data in parts if size > PAGE.size + _LEAF_BYTES else [b"".join(parts)]:
+            self._write(data)
         self._count += pages
         return number
 

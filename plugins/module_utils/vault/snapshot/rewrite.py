@@ -49,13 +49,15 @@ class OpenSnapshot:
 
     def iter_entries(self) -> Iterator[tuple[bytes, bytes, int]]:
         """Yield the key, the value and the encoded size of each entry."""
-        rest = b""
-        while chunk := self._read():
-            data = rest + chunk
+        data = b""
+        # A large entry is read in one piece, because each further chunk would copy it again.
+        while chunk := self._read(max(READ_SIZE, _count_missing(data))):
+            data += chunk
+            del chunk
             spans, used = _locate_entries(data)
-            rest = data[used:]
             for key, start, key_end, end in spans:
                 yield key, _get_value(data, key_end, end), end - start
+            data = data[used:]
 
     def take_state(self) -> Iterator[bytes]:
         """Yield the bytes of state.bin."""
@@ -74,8 +76,8 @@ class OpenSnapshot:
         self._end = member.offset_data + member.size
         return member
 
-    def _read(self) -> bytes:
-        return self._file.read(min(READ_SIZE, self._end - self._file.tell()))
+    def _read(self, limit: int = READ_SIZE) -> bytes:
+        return self._file.read(min(limit, self._end - self._file.tell()))
 
 
 @contextmanager
@@ -240,6 +242,15 @@ def _locate_entries(data: bytes) -> tuple[_Spans, int]:
             start = end
     except IndexError:
         return spans, start
+
+
+def _count_missing(start: bytes) -> int:
+    """Return the number of bytes that complete the start of an entry, or 0 if its size is still unknown."""
+    try:
+        size, position = read_varint(start, 0)
+    except IndexError:
+        return 0
+    return position + size - len(start)
 
 
 def _get_value(data: bytes, key_end: int, end: int) -> bytes:
