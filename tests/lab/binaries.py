@@ -255,6 +255,7 @@ PLUGIN = Built(
     "github.com/hashicorp/vault-plugin-secrets-kv/cmd/vault-plugin-secrets-kv",
     "2 minutes",
 )
+BBOLT = Built("bbolt", "bbolt", "bbolt", "go.etcd.io/bbolt/cmd/bbolt", "1 minute")
 STEP_CA = Built("step-ca", "step-ca", "step-ca", "github.com/smallstep/certificates/cmd/step-ca", "1 to 3 minutes")
 FAKE_GCS = Built(
     "fake-gcs-server", "fake-gcs-server", "fake-gcs-server", "github.com/fsouza/fake-gcs-server", "1 to 3 minutes"

@@ -52,7 +52,7 @@ ENTERPRISE_RESTORE_FIXED_IN = ("1.19.23", "1.20.17", "1.21.12", "2.1.2")
 COMPATIBLE_PRODUCTS = {((VAULT, (1, 14)), (OPENBAO, (2, 6)))}
 """Pairs of source and target versions for which a restore from one product to the other is known to work."""
 
-WRITABLE_SERIES = {VAULT: {(1, 21), (2, 0)}, OPENBAO: {(2, 7)}}
+WRITABLE_SERIES = {VAULT: {(1, 19), (1, 21), (2, 0)}, OPENBAO: {(2, 6), (2, 7)}}
 """The series whose servers were tested on a data directory that this collection wrote. Its format is internal."""
 
 ROOT_NAMESPACE_PATH = re.compile(
@@ -137,6 +137,12 @@ def parse_version(version: Optional[str]) -> tuple[int, ...]:
     For None and for a string without numbers, the tuple is empty and sorts before all versions.
     """
     return tuple(int(number) for number in re.findall(r"\d{1,18}", (version or "").partition("+")[0])[:3])
+
+
+def parse_version_output(output: str) -> Optional[tuple[str, str]]:
+    """Return the product and the version that a program's command ``version`` has printed, or None."""
+    match = re.search(rf"({VAULT}|{OPENBAO}) v?(\d[\w.+-]*)", output)
+    return (match[1], match[2]) if match else None
 
 
 def is_enterprise(version: str) -> bool:

@@ -29,7 +29,7 @@ from ....base.text_files import select_certificates
 from ....formats.hcl import MAX_LENGTH
 from ....formats.hcl_tokens import Scalar
 from ....vault_api.configuration import list_config_paths
-from ....vault_api.products import OPENBAO, VAULT, read_variable
+from ....vault_api.products import parse_version_output, read_variable
 from ..new_host import system_cas
 from ..own_addresses import list_own_addresses
 from . import public_config
@@ -251,10 +251,10 @@ class Capture:
             timeout=60,
             check=False,
         )
-        match = re.search(rf"({VAULT}|{OPENBAO}) v?(\d[\w.+-]*)", result.stdout.decode(errors="replace"))
-        if not match:
+        server = parse_version_output(result.stdout.decode(errors="replace"))
+        if not server:
             raise _refuse(f"'{program} version' has ended with status {result.returncode}, and printed no version")
-        return match[1], match[2]
+        return server
 
     def _list_names(self) -> list[str]:
         urls = [read_variable(self._process.environment, name) or "" for name in ("API_ADDR", "CLUSTER_ADDR")]
