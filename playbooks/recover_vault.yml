@@ -16,7 +16,7 @@
 # yes, or name it in vault_recovery_confirm. The nodes need nothing but Vault: the playbook uses Vault's API from the
 # controller. If the nodes are in the inventory, the playbook also connects to them. It then locks the nodes, so that
 # no other controller can start a recovery. It also reads the free disk space, checks whether the source cluster still runs, and
-# restores on the first node while the others are stopped. For Vault in Kubernetes, set vault_kubernetes instead: see
+# writes the data directories of empty nodes. For Vault in Kubernetes, set vault_kubernetes instead: see
 # docs/guides/kubernetes.md.
 #
 # With a second site, the playbook recovers the active site, and the other site must be stopped.
@@ -74,7 +74,7 @@
             name: custodes.security_dr.vault_recovery
             tasks_from: plan
 
-        - name: Step 3 - Initialize a temporary cluster, or take a safety snapshot
+        - name: Step 3 - Prepare the nodes
           ansible.builtin.import_role:
             name: custodes.security_dr.vault_recovery
             tasks_from: initialize

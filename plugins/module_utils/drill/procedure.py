@@ -81,7 +81,7 @@ class Code(Enum):
     LOCK = "Lock the DR cluster"
     WIPE_EARLIER = "Delete the data left by a killed drill"
     PLAN = "Choose the snapshot and plan the restore"
-    INITIALIZE = "Initialize a temporary cluster"
+    INITIALIZE = "Prepare the nodes"
     RESTORE = "Restore the snapshot and unseal the DR cluster"
     VERIFY = "Read the canaries and write the recovery record"
     DELETE_SNAPSHOTS = "Delete the snapshots on the controller"

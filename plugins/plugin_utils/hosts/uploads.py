@@ -13,7 +13,7 @@ from typing import Any
 
 from ansible.errors import AnsibleError
 
-from ...module_utils.vault.node.new_host.blank_host import UPLOAD_DIRECTORY
+from ...module_utils.vault.node.raft_data import UPLOAD_DIRECTORY
 from . import transfers
 
 

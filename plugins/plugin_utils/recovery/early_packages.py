@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Put the agent's packages on a new host while its server elects and unseals. The takeover adds missing ones."""
+"""Put the agent's packages on a new host while the nodes join. The takeover adds missing ones."""
 
 from __future__ import annotations
 
@@ -52,10 +52,7 @@ def send(task: Task, python: Python, *, needs_optional: bool) -> None:
 
 
 def note_operation(name: str) -> None:
-    """Begin the scheduled work after the last operation before the first election. Earlier, it would delay Vault."""
-    permits = background.list_permits()
-    # A single node has no other nodes to stop.
-    last_operation = "inspect" if len(permits) == 1 else "stop"
-    if name == last_operation:
-        for permit in permits:
+    """Begin the scheduled work when a server has started on its data. Earlier, it would delay the first secret."""
+    if name == "start":
+        for permit in background.list_permits():
             background.release(permit)

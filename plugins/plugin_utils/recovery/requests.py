@@ -23,6 +23,7 @@ from .. import run_state
 from ..ansible_core import Result
 from ..door.task import Task
 from ..hosts.commands import run_hidden
+from ..hosts.uploads import uploaded
 from ..inputs.secrets import hide_secrets
 from ..terminal.progress import showing_progress
 from . import early_packages
@@ -170,6 +171,15 @@ def _set_aside(task: Task, host: HostSettings, options: Options) -> Result:
     return _copy(task, host, {**options, "move": True})
 
 
+def _write_data(task: Task, host: HostSettings, options: Options) -> Result:
+    with uploaded(task.connection, task.host, {"snapshot": options["snapshot"]}) as paths:
+        return call_with(task, "vault.recovery.data_tasks.write", {**options, **paths}, wait_timeout=host.stop_timeout)
+
+
+def _inspect_data(task: Task, host: HostSettings, options: Options) -> Result:
+    return call_with(task, "vault.recovery.data_tasks.inspect", options, wait_timeout=host.stop_timeout)
+
+
 def _write_peers(task: Task, host: HostSettings, options: Options) -> Result:
     return call_with(task, "vault.recovery.node_tasks.write_peers", options, path=host.data_path)
 
@@ -206,6 +216,9 @@ _OPERATIONS: dict[str, _Operation] = {
     "await_data": _await_data,
     "copy": _copy,
     "set_aside": _set_aside,
+    "write_data": _write_data,
+    "inspect_data": _inspect_data,
+    "withdraw_data": _forward_to("vault.recovery.data_tasks.withdraw"),
     "write_peers": _write_peers,
     "replace_certificate": _replace_certificate,
     "rebuild": _rebuild,

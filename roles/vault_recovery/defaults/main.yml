@@ -26,6 +26,8 @@ vault_recovery_snapshot_candidates: 3
 # Seal type of the snapshots to consider. "shamir" selects escrow snapshots, which need no KMS. The nodes must use the
 # same seal type.
 vault_recovery_seal: ""
+# "auto" writes the data directories of empty nodes where that is possible. "api" always uses the server's restore API.
+vault_recovery_method: auto
 # Login paths whose leases and tokens are not restored, such as auth/approle/login.
 vault_recovery_drop_leases: []
 

@@ -89,6 +89,14 @@ argument_specs:
         description: Whether to replay the archived Raft log without the store's C(log_key). Anyone who can write to the store could have forged it.
         type: bool
         default: false
+      vault_recovery_method:
+        description:
+          - How empty nodes get the snapshot. V(auto) writes their data directories where that is possible, and otherwise uses the server's API.
+          - V(api) always takes the vendor's way. It initializes a temporary cluster, and uploads the snapshot to it.
+        type: str
+        choices: [auto, api]
+        default: auto
+        version_added: 2.0.0
       vault_recovery_drop_leases:
         description: Login paths whose leases and tokens are not restored, such as V(auth/approle/login).
         type: list

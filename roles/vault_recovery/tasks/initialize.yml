@@ -1,8 +1,8 @@
 ---
-- name: Stop the other nodes, if the playbook can start them again
+- name: Stop the empty nodes, if the playbook writes their data
   ansible.builtin.import_tasks: operations.yml
 
-- name: Step 3 - Initialize a temporary cluster, or take a safety snapshot
+- name: Step 3 - Prepare the nodes
   custodes.security_dr._call:
     on_controller: recovery.step.advance
     through: 3

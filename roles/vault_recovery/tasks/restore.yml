@@ -1,4 +1,7 @@
 ---
+- name: Write the data directories
+  ansible.builtin.import_tasks: operations.yml
+
 - name: Step 4 - Restore the snapshot
   custodes.security_dr._call:
     on_controller: recovery.step.advance

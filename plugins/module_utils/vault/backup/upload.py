@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -33,7 +33,7 @@ from ...vault_api.nodes.health import NodeHealth, read_health
 from ...vault_api.nodes.join import join_empty_nodes
 from ...vault_api.products import VAULT, has_declarative_audit
 from ..snapshot.archive import SnapshotInfo
-from ..snapshot.manifest import known_product, read_manifest, verify
+from ..snapshot.manifest import Manifest, known_product, read_manifest, verify
 from .download import SNAPSHOT_API
 from .verified_upload import VerifiedUpload, before_upload, mark_unchanged
 
@@ -117,20 +117,14 @@ def check_audit_stanzas(nodes: Sequence[VaultClient], path: Path) -> None:
     if not has_declarative_audit(health.product, health.version):
         return
     manifest = read_manifest(path) or {}
-    expected = manifest.get("audit_stanzas")
-    if expected == [] or known_product(manifest) == VAULT:
+    if known_product(manifest) == VAULT:
         return
-    # Each audit device has one storage entry, its salt. The entry remains after the device is removed.
-    salts = verify(path).key_counts.get("audit", 0) if expected is None else 0
-    for node in nodes if expected or salts else ():
+    key_counts = verify(path).key_counts if manifest.get("audit_stanzas") is None else {}
+    needs_stanzas = bool(compare_stanzas((), manifest, key_counts))
+    for node in nodes if needs_stanzas else ():
         declared = read_declared_devices(node)
-        if declared is None:
-            continue
-        if missing := sorted(set(expected or ()) - set(declared)):
-            problem = f"lacks these stanzas of the source cluster: {', '.join(missing)}"
-        elif expected is None and len(declared) < salts:
-            problem = f"has {len(declared)} audit stanzas, but the snapshot has {salts} current or former audit devices"
-        else:
+        problem = "" if declared is None else compare_stanzas(declared, manifest, key_counts)
+        if not problem:
             continue
         raise VaultConfigError(
             f"Cannot restore: the configuration of {node.connection.url} {problem}. OpenBao removes any audit device "
@@ -139,6 +133,20 @@ def check_audit_stanzas(nodes: Sequence[VaultClient], path: Path) -> None:
             "run this again. To restore anyway, set vault_recovery_allow_audit_removal (module option "
             "allow_audit_removal) to true."
         )
+
+
+def compare_stanzas(declared: Collection[str], manifest: Manifest, key_counts: Mapping[str, int]) -> str:
+    """Return which audit stanzas of a snapshot a node of OpenBao lacks, as the end of a sentence about it, or ""."""
+    if known_product(manifest) == VAULT:
+        return ""
+    expected = manifest.get("audit_stanzas")
+    if missing := sorted(set(expected or ()) - set(declared)):
+        return f"lacks these stanzas of the source cluster: {', '.join(missing)}"
+    # Each audit device has one storage entry, its salt. The entry remains after the device is removed.
+    salts = key_counts.get("audit", 0)
+    if expected is None and len(declared) < salts:
+        return f"has {len(declared)} audit stanzas, but the snapshot has {salts} current or former audit devices"
+    return ""
 
 
 def explain_refusal(error: VaultApiError, target: NodeHealth) -> CustodesError:

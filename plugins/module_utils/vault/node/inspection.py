@@ -6,24 +6,46 @@
 
 from __future__ import annotations
 
+import shutil
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any, TypedDict, cast
 
-from ...base.errors import RecoveryError
+from ...base.errors import RecoveryError, VaultConfigError
 from ...door.marks import FilePath
 from ...report.model import Remark
+from ...vault_api.configuration import is_true
+from ...vault_api.products import read_variable
 from .agent.status import find_agent
 from .checks import inspect_server
 from .lock import RECOVERY_LOCK, lock_node
 from .origin_query import query_nodes
-from .server.process import find_data_directory, find_server, read_main_pid
+from .raft_data import UPLOAD_DIRECTORY
+from .server.config import read_configuration
+from .server.identity import read_identity
+from .server.process import ServerProcess, find_data_directory, find_server, read_main_pid
 
 if TYPE_CHECKING:
     from ..snapshot.chosen import ChosenSnapshot
 
 QUERY_SECONDS = 3.0
+
+
+class Membership(TypedDict):
+    """The facts that decide whether a recovery can write a node's data directory. An unknown text is "".
+
+    Attributes:
+        id, address: its node ID, and the host and the port of its cluster address.
+        has_wal, is_non_voter: its settings raft_wal and retry_join_as_non_voter.
+        upload_bytes: the free space for an uploaded snapshot.
+    """
+
+    id: str
+    address: str
+    has_wal: bool
+    is_non_voter: bool
+    upload_bytes: int
 
 
 @dataclass(frozen=True)
@@ -81,6 +103,24 @@ def inspect_node(
         "lock": lock,
         "server": checks,
         "data_directory": directory,
+        "membership": _read_membership(server) if server else None,
         "has_agent": find_agent() is not None,
         "origin_responses": query_nodes(options.origin_urls, options.ca_certificates, QUERY_SECONDS),
     }
+
+
+def _read_membership(server: ServerProcess) -> Membership | None:
+    try:
+        config = read_configuration(server)
+        upload_bytes = shutil.disk_usage(UPLOAD_DIRECTORY).free
+    except (VaultConfigError, OSError):
+        return None
+    identity, options = read_identity(server, config), config.raft_options
+    has_variable = bool(read_variable(server.environment, "RAFT_RETRY_JOIN_AS_NON_VOTER"))
+    return Membership(
+        id=identity.node_id,
+        address=identity.cluster_address,
+        has_wal=is_true(options.get("raft_wal")),
+        is_non_voter=has_variable or is_true(options.get("retry_join_as_non_voter")),
+        upload_bytes=upload_bytes,
+    )

@@ -35,6 +35,7 @@ BACKUP_PREFIX, PARTIAL_SUFFIX = "custodes-backup-", ".partial"
 EARLIER_PREFIX = "aside-"
 """Prefix of the backup directories of the first releases."""
 BACKUP_PREFIXES = (BACKUP_PREFIX, EARLIER_PREFIX)
+UPLOAD_DIRECTORY = "/var/tmp"  # noqa: S108 - each upload has a private directory in it
 CONNECT_TIMEOUT = 3.0
 """Timeout for a connection to a node, in seconds."""
 
@@ -199,7 +200,7 @@ def back_up_data(path: Path, timestamp: str, move: bool, writes: bool = True) ->
                     "configuration."
                 )
             if writes and move:
-                _move(data_directory, backup_name, entries)
+                move_entries(data_directory, backup_name, entries)
             elif writes:
                 _copy_to_backup(data_directory, backup_name, entries)
     except OSError as error:
@@ -223,7 +224,8 @@ def delete(path: Path, writes: bool = True) -> list[str]:
     return names
 
 
-def _move(data_directory: Directory, backup_name: str, entries: Sequence[str]) -> None:
+def move_entries(data_directory: Directory, backup_name: str, entries: Sequence[str]) -> None:
+    """Move entries to a subdirectory, in their order. Raises OSError."""
     with suppress(FileExistsError):
         os.mkdir(backup_name, 0o700, dir_fd=data_directory.handle)
     with data_directory.open_subdirectory(backup_name) as backup_directory:

@@ -147,13 +147,15 @@ def read_settled_cluster(clients: Sequence[VaultClient], sleep: Callable[[float]
 
 
 def unmet_conditions(state: ClusterState, goal: str) -> list[str]:
-    """Return the reasons why the cluster has not reached the goal (one of GOALS). Empty if it has."""
+    """Return the reasons why the cluster has not reached a goal of `wait_for`. Empty if it has."""
     missing = [node.problem or f"{node.url} is not responding" for node in state.nodes if not node.reachable]
     if goal == "reachable" or missing:
         return missing
     missing = [f"{node.url} is {node.state}" for node in state.nodes if node.sealed or not node.initialized]
     if goal == "unsealed" or missing:
         return missing
+    if goal == "active":
+        return [] if any(node.http_status == 200 for node in state.nodes) else ["no node is active"]
     missing = _report_stale_keys(state) or [
         f"{node.url} is {node.state}, leader {node.leader_address or 'unknown'}"
         for node in state.nodes
@@ -241,7 +243,7 @@ def wait_for(
     """Read the state of the cluster until it reaches the goal.
 
     Args:
-        goal: one of GOALS.
+        goal: one of GOALS, or ``active`` for unsealed nodes of which one leads.
         timeout: timeout in seconds. 0 reads the state once.
         interval: seconds between two queries.
 

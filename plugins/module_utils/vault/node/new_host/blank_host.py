@@ -26,6 +26,7 @@ from ....base.host.journal import JOURNAL_LINES
 from ....base.waiting import attempts
 from ....net.addresses import resolve_name
 from ..own_addresses import list_own_addresses
+from ..raft_data import UPLOAD_DIRECTORY
 from ..server.install import Installer, Run, has_checksum, require
 from ..server.large_files import CHECKSUMS, name_version
 from ..server.listeners import is_loopback
@@ -37,7 +38,6 @@ from .unused_server import COPY_SUFFIX, USUAL_DATA_PATHS, has_data
 
 MARKER = "/var/lib/custodes/rebuild.json"
 """Names the recovery that builds this host. It is written before any other change."""
-UPLOAD_DIRECTORY = "/var/tmp"  # noqa: S108 - each upload has a private directory in it
 START_SECONDS = 120
 
 _FAPOLICYD_NOTE = f"Let fapolicyd trust the program and the plugins, by their SHA-256 in {fapolicyd.TRUST_FILE}."

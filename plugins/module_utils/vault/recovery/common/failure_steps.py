@@ -30,7 +30,7 @@ def describe_failure(context: Context, step: BaseStep, error: CustodesError, tit
     """Describe the error of a step. After the restore, it may be a symptom, so add the state of the nodes."""
     code = error.cause.value if error.cause else None
     failure = Failure(step.code, title, context.hide(error), code, type(error).__name__)
-    is_during_restore = step.number == 4 and bool(context.state.get("restore"))
+    is_during_restore = step.number == 4 and bool(context.state.get("restore")) and not context.state.get("written")
     has_new_data = is_during_restore or step.number in (5, 6)
     has_known_cause = error.cause in (Code.KEY_SHARE_REFUSED, Code.NOT_RESTORED)
     if has_new_data and not has_known_cause:
@@ -104,7 +104,8 @@ def fail(context: Context) -> None:
     """Write the record of a failed run, and report the reason and the next step."""
     failure = get_failure(context)
     code = Code(failure.code) if failure.code else None
-    problem = context.hide(explain_failure(failure.message, context.state.get("snapshot"), failure.logs, code))
+    snapshot = failure.snapshot or context.state.get("snapshot")
+    problem = context.hide(explain_failure(failure.message, snapshot, failure.logs, code))
     if context.run.preparations:
         # A refusal speaks only for its own step.
         problem = problem.replace("Nothing was changed.", "No data was changed.")
@@ -133,8 +134,7 @@ def _describe_changes(context: Context, failure: Failure) -> Iterator[str]:
     yield from context.run.preparations
     if not (has_changes or failure.was_rolled_back or context.run.preparations):
         yield "This run has changed no node."
-    if stopped := ", ".join(context.state.get("stopped", ())):
-        yield f"This recovery has stopped the empty nodes {stopped}. The playbook starts them after the restore."
+    yield from failure.aftermath
 
 
 class FailureStep(BaseStep):

@@ -169,9 +169,9 @@ class Context:
 
     @property
     def running(self) -> list[str]:
-        """The nodes that this recovery has not stopped, and that do not wait for a previous pod."""
-        down = [*self.state.get("stopped", ()), *self.state.get("absent_pods", ())]
-        return [url for url in self.nodes if url not in down]
+        """The nodes that do not wait for a previous pod."""
+        absent = self.state.get("absent_pods", ())
+        return [url for url in self.nodes if url not in absent]
 
     @property
     def directory(self) -> Path:

@@ -112,14 +112,13 @@ class State(TypedDict, total=False):
         moved_to: the labels of the stores to which the backups have moved, according to a note in a store.
         data_directories: the last data directory that a node's host has reported. A node that is down reports none.
         seen_empty: nodes that a run of this recovery has found running and empty.
-        stopped: empty nodes that this recovery has stopped, or is about to stop.
+        written: the nodes whose data directory this recovery writes. It is set before they are stopped.
         absent_pods: nodes that Kubernetes starts only when the previous pods are ready. Each plan finds them again.
         unchecked_pods: nodes that were absent, until the recovery has seen that they have no data of their own.
         initializing: this recovery has sent, or is about to send, the request that initializes the first node.
         init_shares: number of key shares and threshold in that request. None once the initialization has succeeded.
         restore: ``begun``, ``done`` or None.
-        one_node: the restore ran while the other nodes were stopped.
-        restarted: every node has restarted since the restore.
+        restarted: every node has started, or has joined, since the restore.
         taken_over_from: the restored snapshot, once the new nodes may have stored a newer one.
         quorum: ``survivors``, ``lost``, ``peers``, ``seal_type`` and ``timestamp`` of a quorum recovery.
         survivors_served: the survivors have served requests, so other nodes may have joined them.
@@ -140,7 +139,7 @@ class State(TypedDict, total=False):
     node_problems: list[str]
     data_directories: dict[str, str]
     seen_empty: list[str]
-    stopped: list[str]
+    written: list[str]
     absent_pods: list[str]
     unchecked_pods: list[str]
     initializing: bool | None
@@ -154,7 +153,6 @@ class State(TypedDict, total=False):
     restore_keeps_keys: bool
     replaced_cluster_id: str | None
     restored_cluster_id: str | None
-    one_node: bool
     restarted: bool
     secrets: list[dict[str, Any]]
     readable_at: str | None
@@ -181,7 +179,7 @@ NEW_NODES: State = {
     "restore": None,
     "replaced_cluster_id": None,
     "restored_cluster_id": None,
-    "one_node": False,
+    "written": [],
     "restarted": False,
     "secrets": [],
     "readable_at": None,

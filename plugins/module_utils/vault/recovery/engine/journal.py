@@ -41,7 +41,7 @@ ABANDONED_AFTER = timedelta(hours=24)
 
 def may_have_changed_nodes(data: Mapping[str, Any]) -> bool:
     """Return whether any run of the recovery with this journal may have changed a node."""
-    facts = ("stopped", "initializing", "temporary_cluster_id", "restore", "safety_snapshot", "quorum", "failover")
+    facts = ("written", "initializing", "temporary_cluster_id", "restore", "safety_snapshot", "quorum", "failover")
     return any(data.get(fact) for fact in facts)
 
 

@@ -6,6 +6,7 @@
 Format 1 exists in two layouts: the first had fewer facts and other names. The content shows the difference. Format 2
 of the journal adds the nodes that a recovery has stopped or restarted, and the progress of the run. The layout of that
 progress is not part of the format: only discovery.py reads it in a later run, and asks for vault_api_addr without it.
+Format 3 has the nodes whose data directory is written, in place of the stopped ones.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ from ....base.disk.files import damaged_file_error, read_own_json
 from ....base.formats import check_format
 from ....base.times import parse_datetime
 
-JOURNAL_FORMAT = 2
+JOURNAL_FORMAT = 3
 _JOURNAL_FIELDS = ("format", "started_at", "last_at", "runs", "steps")
 
 
@@ -38,11 +39,13 @@ def read_journal(path: Path) -> dict[str, Any]:
         journal.setdefault("survivors_served", journal["serves"])
     if journal.get("quorum") and "timestamp" not in journal["quorum"]:
         journal["quorum"]["timestamp"] = f"{parse_datetime(journal['started_at']):%Y%m%dT%H%M%SZ}"
-    if journal["format"] != JOURNAL_FORMAT:
+    if journal["format"] == 1:
         # Only a restart after the last restore counts. The first layout has another name for that step.
         prefixes = ("Begin the restore", "Restart ")
         last = next((step["name"] for step in reversed(journal["steps"]) if step["name"].startswith(prefixes)), "")
-        journal.update(
-            format=JOURNAL_FORMAT, restarted=last.startswith("Restart ") and journal.get("restore") == "done"
-        )
+        journal["restarted"] = last.startswith("Restart ") and journal.get("restore") == "done"
+    if stopped := journal.pop("stopped", None):
+        # A run starts the empty nodes that are down.
+        journal["seen_empty"] = sorted({*journal.get("seen_empty", ()), *stopped})
+    journal["format"] = JOURNAL_FORMAT
     return journal

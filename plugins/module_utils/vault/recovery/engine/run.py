@@ -9,6 +9,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Any, TypedDict
 
+from ...snapshot.chosen import ChosenSnapshot
 from .stored import Stored
 
 
@@ -58,6 +59,8 @@ class Failure(Stored):
         code: a value of `errors.Code`.
         needs_logs, logs: whether only the logs of the nodes can show the cause, and what they have shown.
         was_rolled_back: the run has changed nodes, and has tried to undo that.
+        snapshot: the snapshot that a rollback has taken from the nodes.
+        aftermath: sentences on the state in which that rollback has left them.
     """
 
     step: str
@@ -68,6 +71,8 @@ class Failure(Stored):
     needs_logs: bool = False
     logs: list[dict[str, Any]] = field(default_factory=list)
     was_rolled_back: bool = False
+    snapshot: ChosenSnapshot | None = None
+    aftermath: list[str] = field(default_factory=list)
 
 
 @dataclass

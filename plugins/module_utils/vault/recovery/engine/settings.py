@@ -100,6 +100,7 @@ class Settings:
     age_identity: str = ""
     snapshot_candidates: int = CANDIDATES
     seal: str = ""
+    method: str = "auto"
     accept_unauthenticated_log: bool = False
     allow_other_product: bool = False
     allow_audit_removal: bool = False

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from ....base.errors import CustodesError
-from ..common.failure_steps import FailureStep, decide_after_failure, describe_failure
+from ..common.failure_steps import FailureStep, describe_failure
 from ..common.prompts import lacks_key_shares
 from ..engine.context import Context, Observe
 from ..engine.journal import Journal
@@ -21,6 +21,7 @@ from ..engine.settings import Settings
 from ..engine.step import BaseStep, Procedure
 from ..restore import decide as restore
 from ..restore.progress import RestoreRun
+from ..restore.steps import RollbackStep
 from ..restore.steps import Step as RestoreStep
 from .cases import HandOver, MoveVotes, Promote, RestoreStaged, takes_last_snapshot
 from .plan import SitePlan
@@ -34,7 +35,7 @@ def decide(journal: Journal, settings: Settings, observe: Observe) -> BaseStep |
     """Return the first step that is needed and that this run has not done, or None if the run is complete."""
     run = journal.run
     if run.failure:
-        return Step.ROLL_BACK if _can_roll_back(journal) else decide_after_failure(run, run.failure)
+        return Step.ROLL_BACK if _can_roll_back(journal) else restore.decide_after_failed_restore(journal, run.failure)
     for step in _change_site(journal, settings, observe):
         if step.code not in run.done:
             return step
@@ -106,7 +107,7 @@ def _promote(journal: Journal, case: Promote) -> Iterator[Step]:
 
 
 def _hand_over(journal: Journal, settings: Settings, observe: Observe, case: HandOver) -> Iterator[BaseStep]:
-    """Vault, planned. The clients wait only for the upload: the restore is prepared with a trial snapshot."""
+    """Vault, planned. The clients wait only for the restore, which is prepared with a trial snapshot."""
     if case.has_last_snapshot:
         yield from (Step.FENCE, Step.CHOOSE)
         yield from restore.prepare(journal, settings, observe)
@@ -172,4 +173,4 @@ def _explain(context: Context, step: BaseStep, error: CustodesError) -> Failure:
     return describe_failure(context, step, error, step.code.replace("_", " ").capitalize())
 
 
-FAILOVER = Procedure((*Step, *RestoreStep, *FailureStep), _observe_and_decide, _explain)
+FAILOVER = Procedure((*Step, *RestoreStep, *RollbackStep, *FailureStep), _observe_and_decide, _explain)

@@ -237,4 +237,4 @@ def note_roll_back(context: Context) -> None:
     for host, path in context.state.get("outdated_data", {}).items():
         failure.message += f" The outdated data of {host} is in {path}."
     failure.needs_logs = False
-    context.record("Roll back", {**NEW_NODES, "stopped": [], "failover": None})
+    context.record("Roll back", {**NEW_NODES, "failover": None})

@@ -21,6 +21,7 @@ from ..common import one_plan
 from ..engine.context import Context
 from ..restore import escrow_steps, preflight_steps
 from ..restore.origin import check_origin, describe_living_source
+from ..restore.planning.method import Method, find_obstacle_of_server
 from ..restore.planning.plan_summary import count_nodes, iter_data, name_recovery
 from ..restore.planning.requirements import FREE_SPACE_FACTOR, Source
 from ..restore.planning.risks import check_key_shares, find_risks
@@ -54,7 +55,7 @@ def prepare(context: Context) -> None:
 
 
 def _needs_installation(context: Context) -> bool:
-    if any(context.journal.data.get(fact) for fact in ("temporary_cluster_id", "restore")):
+    if any(context.journal.data.get(fact) for fact in ("temporary_cluster_id", "written", "restore")):
         reports = context.journal.get(RebuildRun).reports.values()
         return any(report["survey"]["state"] in NEW_STATES for report in reports)
     # An operator may have finished a failed run by hand. The restore judges such a cluster.
@@ -219,6 +220,8 @@ def iter_installations(context: Context) -> Iterator[Fact]:
 def _iter_plan(context: Context) -> Iterator[Fact]:
     progress = context.journal.get(RebuildRun)
     yield from iter_installations(context)
+    if context.run.check_mode:
+        yield Fact("Method", _predict_method(context))
     if uncertified := ", ".join(progress.list_uncertified()):
         text = f"Create private keys on {uncertified}, and start behind a temporary CA."
         if progress.own_pki and context.takes_over is not False:
@@ -228,6 +231,14 @@ def _iter_plan(context: Context) -> Iterator[Fact]:
         yield Fact(
             one_plan.DETAIL, "Without a terminal, the run is a rehearsal, unless vault_recovery_takeover is true."
         )
+
+
+def _predict_method(context: Context) -> str:
+    """A real run adds the method to its plan when the empty servers run."""
+    server = next(iter(context.journal.get(RebuildRun).plans.values()))["server"]
+    if reason := find_obstacle_of_server(context.settings.method, server["product"], server["version"]):
+        return Method([], reason).describe()
+    return "write the data directories, if the configuration of the new servers allows that"
 
 
 def _iter_purposes(context: Context) -> Iterator[Fact]:

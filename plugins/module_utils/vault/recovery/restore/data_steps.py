@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The steps that replace the data: initialize a temporary cluster or take a safety snapshot, then restore."""
+"""The steps of a restore through the API: initialize a temporary cluster or take a safety snapshot, then upload."""
 
 from __future__ import annotations
 
@@ -159,7 +159,6 @@ def restore(context: Context) -> None:
                 "replaced_cluster_id": progress.plan.cluster_id,
                 "restored_cluster_id": None,
                 "restore_keeps_keys": generation is not None and generation == get_passport(chosen)["key_generation"],
-                "one_node": bool(state.get("stopped")),
                 "restarted": False,
             },
             **({"forced": True} if context.run.is_shamir else {}),

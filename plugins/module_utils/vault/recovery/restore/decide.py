@@ -21,10 +21,10 @@ from ..engine.run import Failure
 from ..engine.settings import Settings, needs_age_key
 from ..engine.step import BaseStep, Procedure, skip_passed
 from . import lease_steps
-from .nodes import awaits_pods, can_set_aside, nodes_to_start, nodes_to_stop, restart_reason
+from .nodes import awaits_pods, can_set_aside, may_have_unused_data, nodes_to_start, restart_reason
 from .plan import CONTINUE, INITIALIZE, NOTHING, REPLACE, VERIFY
-from .progress import HungNodes, LockedOutNodes, NeedsRestart, Restart, RestoreRun
-from .steps import TITLES, Step
+from .progress import HungNodes, LockedOutNodes, NeedsRestart, RestoreRun
+from .steps import TITLES, RollbackStep, Step
 
 
 def decide(journal: Journal, settings: Settings, observe: Observe) -> Step | None:
@@ -33,15 +33,25 @@ def decide(journal: Journal, settings: Settings, observe: Observe) -> Step | Non
 
 
 def prepare(journal: Journal, settings: Settings, observe: Observe) -> Iterator[Step]:
-    """Yield the remaining steps between the choice of the snapshot and its upload. A failover contains them."""
+    """Yield the remaining steps between the choice of the snapshot and its restore. A failover contains them."""
     yield from skip_passed(_preflight(journal, settings, observe), journal.run.done)
-    yield from skip_passed(_prepare_nodes(journal, observe), journal.run.done)
+    yield from skip_passed(_prepare_nodes(journal), journal.run.done)
 
 
 def restore_and_verify(journal: Journal, settings: Settings) -> Iterator[Step]:
-    """Yield the remaining steps from the upload until the canaries are read. A failover contains them."""
+    """Yield the remaining steps from the restore until the canaries are read. A failover contains them."""
     yield from skip_passed(_restore(journal, settings), journal.run.done)
     yield from skip_passed(_verify(journal), journal.run.done)
+
+
+def decide_after_failed_restore(journal: Journal, failure: Failure) -> BaseStep | None:
+    """Return the next step of a run that has failed. The logs are read before the rollback restarts the servers."""
+    done = journal.run.done
+    step = decide_after_failure(journal.run, failure)
+    has_stopped_nodes = failure.step == Step.STOP_EMPTY.code or Step.STOP_EMPTY.code in done
+    if step is FailureStep.FAIL and has_stopped_nodes and may_have_unused_data(journal):
+        return next(skip_passed(RollbackStep, done), step)
+    return step
 
 
 def _recover(journal: Journal, settings: Settings, observe: Observe) -> Iterator[Step]:
@@ -56,7 +66,7 @@ def _recover(journal: Journal, settings: Settings, observe: Observe) -> Iterator
     if journal.run.action == NOTHING or journal.run.check_mode:
         yield Step.DISCARD
         return
-    yield from _prepare_nodes(journal, observe)
+    yield from _prepare_nodes(journal)
     yield from _restore(journal, settings)
     yield from _verify(journal)
     if not settings.is_drill:
@@ -70,6 +80,10 @@ def _preflight(journal: Journal, settings: Settings, observe: Observe) -> Iterat
     progress = journal.get(RestoreRun)
     yield Step.INSPECT
     yield Step.LOCK
+    if may_have_unused_data(journal):
+        yield Step.HALT
+    if progress.may_withdraw:
+        yield Step.WITHDRAW
     if Step.START_DOWN.is_ahead(run.done) and nodes_to_start(journal, observe()):
         yield Step.START_DOWN
     if Step.START_DOWN.code in run.done:
@@ -117,11 +131,11 @@ def _complete_inputs(journal: Journal, settings: Settings) -> Iterator[Step]:
         yield Step.ASK_TARGET_TOKEN
 
 
-def _prepare_nodes(journal: Journal, observe: Observe) -> Iterator[Step]:
+def _prepare_nodes(journal: Journal) -> Iterator[Step]:
     action = journal.run.action
-    if action in (INITIALIZE, CONTINUE):
-        if Step.STOP_OTHERS.is_ahead(journal.run.done) and nodes_to_stop(journal, observe()):
-            yield Step.STOP_OTHERS
+    if journal.get(RestoreRun).plan.written_nodes:
+        yield Step.STOP_EMPTY
+    elif action in (INITIALIZE, CONTINUE):
         yield Step.INITIALIZE
     if awaits_pods(journal.state) and action != VERIFY and not journal.run.is_shamir:
         yield Step.GATHER_PODS
@@ -130,11 +144,15 @@ def _prepare_nodes(journal: Journal, observe: Observe) -> Iterator[Step]:
 
 
 def _restore(journal: Journal, settings: Settings) -> Iterator[Step]:
+    if journal.get(RestoreRun).plan.written_nodes:
+        yield from (Step.WRITE, Step.START_WRITTEN, Step.AWAIT_LEADER)
+        return
     if journal.run.action != VERIFY:
         yield Step.RESTORE
-    if reason := restart_reason(journal, settings.is_drill):
-        # Before a restore on one node, STOP_OTHERS has shown that the stop command works.
-        if reason is not Restart.ONE_NODE and journal.get(RestoreRun).controls:
+    elif may_have_unused_data(journal):
+        yield Step.AWAIT_LEADER
+    if restart_reason(journal, settings.is_drill):
+        if journal.get(RestoreRun).controls:
             yield Step.STOP_ALL
         yield Step.RESTART
     if awaits_pods(journal.state):
@@ -167,7 +185,7 @@ def _verify(journal: Journal) -> Iterator[Step]:
 
 def _observe_and_decide(context: Context) -> BaseStep | None:
     if failure := context.run.failure:
-        return decide_after_failure(context.run, failure)
+        return decide_after_failed_restore(context.journal, failure)
     return decide(context.journal, context.settings, context.observe)
 
 
@@ -175,4 +193,4 @@ def _explain(context: Context, step: BaseStep, error: CustodesError) -> Failure:
     return describe_failure(context, step, error, f"Step {step.number} - {TITLES[step.number]}")
 
 
-RESTORE = Procedure((*Step, *FailureStep), _observe_and_decide, _explain)
+RESTORE = Procedure((*Step, *RollbackStep, *FailureStep), _observe_and_decide, _explain)

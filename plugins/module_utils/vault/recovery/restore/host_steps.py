@@ -21,7 +21,7 @@ from ..engine.facts import NEW_NODES
 from ..engine.journal import INIT_FILE
 from ..engine.operations import find_backups, format_backups, get_host, list_problems, make_timestamp, on_nodes, read_ca
 from ..engine.run import Operation
-from .nodes import may_be_hung, needs_restart, nodes_to_start, nodes_to_stop, restart_reason, stopped_nodes
+from .nodes import may_be_hung, nodes_to_start, restart_reason
 from .observation import archive_keys
 from .pod_steps import restart_pods
 from .progress import HungNodes, LockedOutNodes, NeedsRestart, Restart, RestoreRun
@@ -74,7 +74,7 @@ def _port(url: str) -> int:
 def note_inspection(context: Context) -> None:
     """Keep the reports of the hosts."""
     progress = context.journal.get(RestoreRun)
-    names = ("lock", "server", "data_directory", "has_agent", "origin_responses", "stop_problem", "error")
+    names = ("lock", "server", "data_directory", "membership", "has_agent", "origin_responses", "stop_problem", "error")
     inspected = [answer for answer in context.answers if answer["item"]["name"] == "inspect"]
     reports = {get_host(answer): {name: answer.get(name) for name in names} for answer in inspected}
     progress.reports = reports
@@ -159,37 +159,7 @@ def _check_set_aside(context: Context) -> list[str]:
     return moved
 
 
-def intend_stop(context: Context) -> None:
-    """Record the other nodes as stopped, if they report now that they are empty."""
-    cluster = context.observe()
-    context.save({"stopped": [*stopped_nodes(context.state, cluster), *nodes_to_stop(context.journal, cluster)]})
-
-
-def request_stop(context: Context) -> list[Operation]:
-    """Ask to stop those of them that still run."""
-    cluster = context.observe()
-    return on_nodes(context, [url for url in context.state["stopped"] if cluster[url].up], "stop")
-
-
-def note_stop(context: Context) -> None:
-    """Check that the nodes are down. If the command has stopped none of them, restore on all nodes instead."""
-    problems = list_problems(context.answers)
-    wanted = context.state["stopped"]
-    cluster = _wait_down(context, wanted, 0 if problems else STOP_SECONDS)
-    stopped = stopped_nodes(context.state, cluster)
-    context.save({"stopped": stopped})
-    if running := ", ".join(url for url in wanted if url not in stopped):
-        problem = f"{running} still responded after the stop command. {problems}".strip()
-        context.journal.get(RestoreRun).controls = False
-        if stopped or needs_restart(context.journal):
-            raise refuse_without_restart(problem)
-        problem += " The playbook restores on all nodes instead, and cannot restart them."
-        context.record("The other nodes did not stop", problem=context.hide(problem))
-    elif context.answers:
-        context.record("Stop the other nodes")
-
-
-def _wait_down(context: Context, urls: list[str], timeout: float) -> Cluster:
+def wait_down(context: Context, urls: list[str], timeout: float) -> Cluster:
     """Return the cluster as soon as these nodes are down, or after `timeout` seconds."""
     return poll(context.observe, timeout, 0.1, until=lambda cluster: not any(cluster[url].up for url in urls))
 
@@ -197,7 +167,7 @@ def _wait_down(context: Context, urls: list[str], timeout: float) -> Cluster:
 def refuse_without_restart(problem: str) -> RecoveryError:
     """Return the error for a stop command that does not work."""
     return RecoveryError(
-        f"Cannot recover this cluster: the nodes must restart after the restore, but the playbook cannot stop them. "
+        "Cannot recover this cluster: the nodes must restart, but the playbook cannot stop them. "
         f"{problem} Nothing was restored. Give Ansible root access to these hosts, or correct "
         "vault_recovery_stop_command and vault_recovery_start_command. To restart the nodes yourself, list them in "
         "vault_recovery_nodes and use an inventory without them."
@@ -208,7 +178,7 @@ def _get_reason(context: Context) -> Restart:
     fault = context.journal.get(RestoreRun).fault
     if isinstance(fault, NeedsRestart):
         return Restart[fault.reason]
-    return restart_reason(context.journal, context.settings.is_drill) or Restart.ONE_NODE
+    return restart_reason(context.journal, context.settings.is_drill) or Restart.RAFT_KEYS
 
 
 def request_stop_all(context: Context) -> list[Operation]:
@@ -219,7 +189,7 @@ def request_stop_all(context: Context) -> list[Operation]:
 def note_stop_all(context: Context) -> None:
     """Note the nodes that still run. This step must not fail, because the next one starts the other nodes."""
     problems = list_problems(context.answers)
-    cluster = _wait_down(context, context.nodes, 0 if problems else STOP_SECONDS)
+    cluster = wait_down(context, context.nodes, 0 if problems else STOP_SECONDS)
     if running := ", ".join(url for url in context.nodes if cluster[url].up):
         problems = f"{running} still responded after the stop command. {problems}"
     progress = context.journal.get(RestoreRun)
@@ -232,9 +202,7 @@ def request_restart(context: Context) -> list[Operation]:
     if context.run.kubernetes:
         return []
     reason = _get_reason(context)
-    # A recovery that has stopped nodes must try to start them, even if the inspection doubts that it can.
-    must_try = reason is Restart.ONE_NODE and len(context.run.hosts) == len(context.nodes)
-    if not context.journal.get(RestoreRun).controls and not must_try:
+    if not context.journal.get(RestoreRun).controls:
         code = Code.MISSED_KEYS if reason is Restart.MISSED_KEYS else None
         raise RecoveryError(_MANUAL_RESTART.format(reason=reason.value)).with_code(code)
     running = [] if context.journal.get(RestoreRun).awaits_start else context.running
@@ -251,7 +219,7 @@ def note_restart(context: Context) -> None:
         restart_pods(context)
     problems = f"{progress.stop_problem} {list_problems(context.answers)}".strip()
     if not problems:
-        context.record(f"Restart every node: {reason.value}", {"stopped": [], "restarted": True, "readable_at": None})
+        context.record(f"Restart every node: {reason.value}", {"restarted": True, "readable_at": None})
     elif reason in (Restart.RAFT_KEYS, Restart.TEMPORARY_NAME):
         # The cluster serves without this restart, and the summary asks for it. A node that stays down fails JOIN.
         context.note(f"Cannot restart the nodes. {problems}")

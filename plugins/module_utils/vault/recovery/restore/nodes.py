@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Decide which nodes a restore starts, stops, restarts or empties. No function here has a side effect."""
+"""Decide which nodes a restore starts, restarts or empties. No function here has a side effect."""
 
 from __future__ import annotations
 
@@ -13,12 +13,6 @@ from ..engine.facts import State
 from ..engine.journal import Journal
 from .plan import REPLACE
 from .progress import Restart, RestoreRun
-
-
-def stopped_nodes(state: State, cluster: Cluster) -> list[str]:
-    """Return the nodes that this recovery has stopped, and that are still down. The first node is never one of them."""
-    stopped = [url for url in state["nodes"][1:] if url in state.get("stopped", ())]
-    return [url for url in stopped if url in cluster and not cluster[url].up]
 
 
 def awaits_pods(state: State) -> bool:
@@ -36,8 +30,7 @@ def nodes_to_start(journal: Journal, cluster: Cluster) -> list[str]:
     own = list(cluster)
     if not journal.may_have_changed_nodes():
         own = [url for url in own if url in journal.state.get("seen_empty", ())]
-    stopped = stopped_nodes(journal.state, cluster)
-    down = [url for url in own if not cluster[url].up and url not in stopped]
+    down = [url for url in own if not cluster[url].up]
     reports = journal.get(RestoreRun).reports
     return [url for url in down if not reports[journal.run.hosts[url]].get("stop_problem")]
 
@@ -47,7 +40,14 @@ def may_be_hung(state: State, url: str) -> bool:
 
     If the restored node dies while two nodes join it, they block each other. They have no data of their own.
     """
-    return bool(state.get("one_node")) and state.get("restore") == "done" and url != state["nodes"][0]
+    written = state.get("written", [])
+    return bool(written) and url not in written
+
+
+def may_have_unused_data(journal: Journal) -> bool:
+    """Return whether this recovery has begun to write data directories, and has not seen a leader since."""
+    state = journal.state
+    return bool(state.get("written")) and not state.get("restored_cluster_id") and not journal.run.check_mode
 
 
 def can_set_aside(journal: Journal, urls: Sequence[str]) -> bool:
@@ -59,17 +59,9 @@ def can_set_aside(journal: Journal, urls: Sequence[str]) -> bool:
 def can_rejoin(journal: Journal, urls: Sequence[str]) -> bool:
     """Return whether this recovery began with empty nodes, and the playbook can empty these nodes again."""
     state = journal.state
-    began_empty = bool(state.get("temporary_cluster_id")) and not state.get("replaced_cluster_id")
+    has_filled_nodes = bool(state.get("written") or state.get("temporary_cluster_id"))
+    began_empty = has_filled_nodes and not state.get("replaced_cluster_id")
     return bool(urls) and began_empty and can_set_aside(journal, urls)
-
-
-def nodes_to_stop(journal: Journal, cluster: Cluster) -> list[str]:
-    """Return the nodes to stop for a restore on the first node. If any other node has joined a cluster, return none."""
-    if not journal.get(RestoreRun).controls:
-        return []
-    stopped = stopped_nodes(journal.state, cluster)
-    running = [url for url in journal.state["nodes"][1:] if url not in stopped]
-    return running if all(cluster[url].empty for url in running) else []
 
 
 def can_restart(journal: Journal) -> bool:
@@ -100,12 +92,8 @@ def restart_reason(journal: Journal, is_drill: bool = False) -> Restart | None:
     """Return why all nodes must restart after the restore, or None."""
     state = journal.state
     progress = journal.get(RestoreRun)
-    if state.get("stopped"):
-        return Restart.ONE_NODE
     if state.get("restarted"):
         return None
-    if state.get("one_node"):
-        return Restart.ONE_NODE
     # A node with old mounts is detected later, unless a live cluster has gone back to a snapshot with the same mounts.
     if progress.plan.standby_reads and (can_restart(journal) or journal.run.action == REPLACE):
         return Restart.STANDBY_READS

@@ -164,6 +164,7 @@ def _add_leftovers(inputs: PlanInputs, leftovers: _Leftovers) -> PlanInputs:
         init_file_empty=misses_own_keys and leftovers.init_file.exists(),
         lost_shares=leftovers.lost_shares,
         restore=leftovers.restore,
+        has_restarted=bool(facts.get("restarted")),
         restore_keeps_keys=bool(facts.get("restore_keeps_keys")),
         temporary_cluster_id=facts.get("temporary_cluster_id"),
         replaced_cluster_id=facts.get("replaced_cluster_id"),

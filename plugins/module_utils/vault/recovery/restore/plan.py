@@ -3,9 +3,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Plan a recovery before it changes anything: choose the action, check the requirements, and list the steps.
 
-If it can, a recovery restores on one node and lets the others join, so that no standby keeps the keys or the data of
-the temporary cluster. Otherwise the leader replicates the snapshot to running nodes. Those can keep their old Raft TLS
-keys, and then reject a node that restarts or joins, so all nodes restart afterward.
+If it can, a recovery writes the data directories of empty nodes (planning/method.py). Through the API, the leader
+replicates the snapshot to running nodes. Those can keep their old Raft TLS keys, and then reject a node that restarts
+or joins, so all nodes restart afterward.
 """
 
 from __future__ import annotations
@@ -24,6 +24,7 @@ from ..common.login_check import login_problems
 from .origin import describe_living_source
 from .planning import action_facts, requirements
 from .planning.action import CONTINUE, INITIALIZE, NOTHING, REPLACE, VERIFY, Action, Refusal, choose_action
+from .planning.method import Method, WrittenNode, choose_method
 from .planning.plan_inputs import PlanInputs
 from .planning.refusals import describe_refusal, describe_replacement
 from .planning.requirements import Check, Source
@@ -35,7 +36,7 @@ STEPS = {
     CONTINUE: ["continue with the temporary cluster that a previous run initialized"],
     REPLACE: ["take a safety snapshot of the cluster being replaced"],
     VERIFY: [
-        "skip the upload: a previous run sent the snapshot (to restore again, start nodes with empty data directories)"
+        "skip the restore, which a previous run has done (to restore again, start nodes with empty data directories)"
     ],
 }
 
@@ -56,6 +57,8 @@ class Plan:
         product: product of the nodes, or of the snapshot if no node reports it.
         standby_reads: whether standbys serve reads and so must restart after the restore.
         set_aside: nodes whose data this recovery has created and cannot use. They start again as empty nodes.
+        method: how the nodes get the snapshot, for the operator. Empty if the run restores nothing.
+        written_nodes: the nodes whose data directory the run writes. Without any, it uses the server's API.
         risks: the caller must get the operator's consent to these before the action.
     """
 
@@ -70,6 +73,8 @@ class Plan:
     leader: str | None = None
     product: str | None = None
     set_aside: list[str] = field(default_factory=list)
+    method: str = ""
+    written_nodes: list[WrittenNode] = field(default_factory=list)
     risks: list[Risk] = field(default_factory=list)
 
     def to_dict(self) -> dict[str, Any]:
@@ -92,12 +97,14 @@ def plan(inputs: PlanInputs) -> Plan:
 
     nodes = inputs.reachable_nodes
     set_aside = action_facts.find_nodes_to_set_aside(inputs)
+    method = _choose_method(inputs, action)
+    written_nodes = method.nodes if method else []
     product = common_product(node["product"] for node in nodes)
     return Plan(
         action=action,
         problems=problems,
         checks=[check.to_dict() for check in checks],
-        steps=list(_list_steps(inputs, source, action, set_aside)) if action else [],
+        steps=list(_list_steps(inputs, source, action, set_aside, written_nodes)) if action else [],
         seal_type=_get_common_seal_type(nodes),
         versions=_list_versions(nodes),
         product=product or known_product(source.manifest),
@@ -105,6 +112,8 @@ def plan(inputs: PlanInputs) -> Plan:
         standby_reads=_has_standby_reads(inputs),
         leader=None if set_aside else action_facts.find_leader(nodes),
         set_aside=set_aside,
+        method=method.describe() if method else "",
+        written_nodes=written_nodes,
         risks=[check.risk for check in checks if check.risk],
     )
 
@@ -178,30 +187,48 @@ def _check_root_token(inputs: PlanInputs, outcome: Action | Refusal) -> Check:
     return Check(name)
 
 
-def _list_steps(inputs: PlanInputs, source: Source, action: Action, set_aside: list[str]) -> Iterator[str]:
-    controls_new_cluster = inputs.controls and action in (INITIALIZE, CONTINUE)
-    stops_others = controls_new_cluster and _has_only_empty_followers(inputs, set_aside)
+def _choose_method(inputs: PlanInputs, action: Action | None) -> Method | None:
+    """Return None if the run restores nothing."""
+    if action == INITIALIZE:
+        return choose_method(inputs)
+    if action == CONTINUE:
+        return Method([], "a previous run has initialized a temporary cluster")
+    if action == REPLACE:
+        return Method([], "the cluster has data")
+    return None
+
+
+def _list_steps(
+    inputs: PlanInputs, source: Source, action: Action, set_aside: list[str], written_nodes: list[WrittenNode]
+) -> Iterator[str]:
     if set_aside:
         yield f"set the data of the interrupted run aside on {', '.join(set_aside)}"
-    if stops_others:
-        yield f"stop the empty nodes other than {inputs.nodes[0]['url']}"
+    if urls := ", ".join(node["url"] for node in written_nodes):
+        yield f"stop {urls}"
+        yield f"write the data of {inputs.snapshot.get('path')} to their data directories, and start them"
+    else:
+        yield from _list_api_steps(inputs, source, action)
+    if source.seal_type == "shamir":
+        yield "unseal every node with the key shares"
+    yield "read the canaries on every node, and write the record"
+
+
+def _list_api_steps(inputs: PlanInputs, source: Source, action: Action) -> Iterator[str]:
     yield from STEPS[action]
     if inputs.absent_pods and source.seal_type != "shamir":
         yield "join each further pod when Kubernetes starts it"
     if action != VERIFY:
         yield f"restore {inputs.snapshot.get('path')} on the leader"
-    if stops_others or inputs.stopped:
-        yield "restart the restored node, and start the others"
-    elif _has_standby_reads(inputs):
+
+    if action == VERIFY and inputs.has_restarted:
+        return
+    if _has_standby_reads(inputs):
         yield (
             "restart OpenBao on every node after the restore, because its standbys keep serving reads from the old "
             "mounts (restart the nodes yourself if they are neither inventory hosts nor pods)"
         )
     else:
         yield from _describe_restart(inputs, source, action)
-    if source.seal_type == "shamir":
-        yield "unseal every node with the key shares"
-    yield "read the canaries on every node, and write the record"
 
 
 def _describe_restart(inputs: PlanInputs, source: Source, action: Action) -> Iterator[str]:
@@ -213,9 +240,7 @@ def _describe_restart(inputs: PlanInputs, source: Source, action: Action) -> Ite
             yield "restart the server on every inventory host, if its configuration has no cluster_name"
         return
     step = "restart every node, so that it loads the restored Raft TLS keys"
-    if action == VERIFY:
-        step += ", unless that is already done"
-    elif is_shamir:
+    if is_shamir and action != VERIFY:
         step += ", unless the restore seals it"
     if inputs.controls or inputs.is_in_pods:
         yield step
@@ -223,18 +248,8 @@ def _describe_restart(inputs: PlanInputs, source: Source, action: Action) -> Ite
         yield f"ask you to {step}"
 
 
-def _has_only_empty_followers(inputs: PlanInputs, set_aside: list[str]) -> bool:
-    """Return whether there are nodes after the first, and all of them are empty when the initialization begins."""
-    followers = inputs.nodes[1:]
-    if not followers:
-        return False
-    if set_aside:
-        return True
-    return not any(node["initialized"] for node in followers)
-
-
 def _has_standby_reads(inputs: PlanInputs) -> bool:
-    node_count = len(inputs.nodes) + len(inputs.stopped) + len(inputs.absent_pods)
+    node_count = len(inputs.nodes) + len(inputs.absent_pods)
     return node_count > 1 and any(map(_reads_on_standby, inputs.reachable_nodes))
 
 

@@ -10,6 +10,7 @@ import re
 import time
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack, suppress
+from dataclasses import fields
 from pathlib import Path
 from typing import Any, cast
 
@@ -22,8 +23,9 @@ from ....report.risks import Risk, Setting, load_risk
 from ....vault_api.login import generate_root
 from ....vault_api.nodes.addresses import spelled_as
 from ....vault_api.nodes.cluster import read_cluster
-from ....vault_api.products import common_product
+from ....vault_api.products import common_product, has_declarative_audit
 from ....vault_api.route import open_socket
+from ...backup.upload import compare_stanzas
 from ...catalog import passed_over
 from ...catalog.copies import Copy
 from ...catalog.fetch import FetchResult
@@ -44,9 +46,9 @@ from ..engine.run import Operation, Question
 from ..engine.settings import TARGET_TOKEN
 from ..report.record import CHOICE_STEP
 from . import newer_state
-from .host_steps import refuse_without_restart
+from .host_steps import note_inspection, refuse_without_restart
 from .identity import identify
-from .nodes import needs_restart, stopped_nodes
+from .nodes import needs_restart
 from .observation import plan_recovery
 from .origin import check_origin, describe_living_source
 from .plan import NOTHING, REPLACE, VERIFY
@@ -177,6 +179,12 @@ def ask_target_token(_context: Context) -> list[Question]:
     return [Question(name=TARGET_TOKEN, text=text, is_secret=True, choices=[])]
 
 
+def note_started_nodes(context: Context) -> None:
+    """Keep the reports of the hosts, and learn what only a running node can tell."""
+    note_inspection(context)
+    context.journal.get(RestoreRun).lacks_login = _lacks_login(context)
+
+
 def lock(context: Context) -> None:
     """Fail if another controller is recovering this cluster. Lock the pods and the store."""
     locks_store = context.journal.get(RestoreRun).locks_store
@@ -219,7 +227,6 @@ def _show_plan(context: Context, facts: Iterable[Fact]) -> None:
 
 
 def _note_absent_nodes(context: Context) -> None:
-    context.save({"stopped": stopped_nodes(context.state, context.observe())})
     if context.run.kubernetes:
         context.save({"absent_pods": find_absent(context)})
 
@@ -236,7 +243,7 @@ def plan(context: Context) -> None:
     run.action = result["action"]
     run.seal_type = result["seal_type"]
     run.key_threshold = result["key_threshold"]
-    progress.plan = RestorePlan(result["cluster_id"], result["leader"], result["standby_reads"], result["set_aside"])
+    progress.plan = RestorePlan(**{field.name: result[field.name] for field in fields(RestorePlan)})
     check_absent(context)
     if run.action == NOTHING:
         context.say(result["summary"])
@@ -294,7 +301,8 @@ def _make_plan(context: Context, chosen: ChosenSnapshot, *, is_preview: bool = F
         replace_with_key_shares=_may_replace(context) and not (settings.target_token or is_preview),
         generate_root_enabled=settings.generate_root_enabled,
         offers_replacement=isinstance(settings.procedure, RestoreOptions),
-        stopped=state["stopped"],
+        method=settings.method,
+        members={url: member for url, host in run.hosts.items() if (member := progress.reports[host]["membership"])},
         is_in_pods=bool(context.run.kubernetes),
         absent_pods=state.get("absent_pods", []),
         controls=progress.controls,
@@ -359,12 +367,23 @@ def request_origin(context: Context) -> list[Operation]:
     return on_nodes(context, context.run.hosts, "query", urls=urls, ca_certificates=ca_certificates)
 
 
+def guard_start(context: Context) -> None:
+    """Stop before a node with written data starts beside the source cluster. The plan comes only after that start."""
+    if context.state.get("written"):
+        reports = context.journal.get(RestoreRun).reports
+        _check_origin_again(context, [{"item": host, **report} for host, report in reports.items()])
+
+
 def note_origin(context: Context) -> None:
     """Stop if the source cluster responds again. A cluster that is restored from its own snapshot may respond."""
+    reports = [{"item": get_host(one), "origin_responses": one.get("responses")} for one in context.answers]
+    _check_origin_again(context, reports)
+
+
+def _check_origin_again(context: Context, reports: list[dict[str, Any]]) -> None:
     origin_id = _get_origin_id(context)
     if context.settings.origin_isolated or origin_id in (None, "", context.journal.get(RestoreRun).plan.cluster_id):
         return
-    reports = [{"item": get_host(one), "origin_responses": one.get("responses")} for one in context.answers]
     if live := sorted({one["url"] for one in _ask_origin(context, reports) if one["cluster_id"] == origin_id}):
         context.require(describe_living_source(f"The source cluster responds again at {', '.join(live)}."))
 
@@ -441,7 +460,7 @@ def _get_manifest(context: Context) -> Manifest:
 
 
 def _list_node_checks(context: Context) -> list[dict[str, Any]]:
-    """Return what each running node has of the snapshot's dependencies. The run that stopped a node has checked it."""
+    """Return what each running node has of the snapshot's dependencies."""
     if context.run.kubernetes:
         absent = [context.statefulset.find_pod(url) for url in context.state.get("absent_pods", ())]
         checks = check_pods(context.statefulset, known_dependencies(_get_manifest(context)))
@@ -452,11 +471,26 @@ def _list_node_checks(context: Context) -> list[dict[str, Any]]:
 
 
 def _check_audit_stanzas(context: Context, checks: list[dict[str, Any]]) -> Iterator[Risk]:
-    if missing := find_missing_stanzas(checks, _get_manifest(context).get("audit_stanzas")):
+    missing = find_missing_stanzas(checks, _get_manifest(context).get("audit_stanzas"))
+    if not missing and context.journal.get(RestoreRun).plan.written_nodes:
+        # Before an upload, the temporary cluster answers this question.
+        missing = _compare_stanzas_with_source(context, checks)
+    if missing:
         yield Risk(
             "audit_removal",
-            f"The nodes have different audit stanzas. {' '.join(missing)} As the leader, OpenBao removes any audit "
+            f"The nodes lack audit stanzas. {' '.join(missing)} As the leader, OpenBao removes any audit "
             "device that has no stanza.",
             Fix("Copy the source cluster's audit stanzas to every node, and restart OpenBao."),
             Setting("vault_recovery_allow_audit_removal", "true"),
         )
+
+
+def _compare_stanzas_with_source(context: Context, checks: list[dict[str, Any]]) -> list[str]:
+    state, manifest = context.state, _get_manifest(context)
+    versions = state["server_versions"]
+    if not any(has_declarative_audit(state["product"], version) for version in versions):
+        return []
+    key_counts = state["chosen"].get("key_counts") or manifest.get("key_counts") or {}
+    known = {one["item"]: one["audit_stanzas"] for one in checks if one.get("audit_stanzas") is not None}
+    problems = {host: compare_stanzas(names, manifest, key_counts) for host, names in known.items()}
+    return [f"{host} {problem}." for host, problem in problems.items() if problem]

@@ -10,12 +10,12 @@ from enum import Enum
 from typing import Any
 
 from ..engine.stored import Stored
+from .planning.method import WrittenNode
 
 
 class Restart(Enum):
     """Why the nodes must restart. The value appears in the record."""
 
-    ONE_NODE = "the other nodes join the restored node"
     RAFT_KEYS = "the nodes load the restored Raft TLS keys"
     MISSED_KEYS = "a node missed the key change"
     STALE_NODE = "a node serves outdated data"
@@ -52,6 +52,7 @@ class RestorePlan(Stored):
     leader: str | None = None
     standby_reads: bool = False
     set_aside: list[str] = field(default_factory=list)
+    written_nodes: list[WrittenNode] = field(default_factory=list)
 
 
 @dataclass
@@ -74,6 +75,8 @@ class RestoreRun(Stored):
         safety_key_generation: identifies the keys of the cluster that is replaced.
         root_accessor: accessor of the generated root token that has sent the snapshot to that cluster.
         has_sealed: this run has seen that the restore sealed the cluster.
+        halted_nodes: the written nodes that this run has stopped, to see whether a server has used their data.
+        may_withdraw: no server has used that data.
         awaits_start: the stop command of a restart has run on every node.
         stop_problem: why that command has not stopped every node, or "".
         fault: what is wrong with a node after the restore, until a step has repaired it.
@@ -96,6 +99,8 @@ class RestoreRun(Stored):
     safety_key_generation: str | None = None
     root_accessor: str = ""
     has_sealed: bool = False
+    halted_nodes: list[str] = field(default_factory=list)
+    may_withdraw: bool = False
     awaits_start: bool = False
     stop_problem: str = ""
     fault: NeedsRestart | HungNodes | LockedOutNodes | None = None

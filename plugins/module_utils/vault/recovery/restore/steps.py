@@ -21,18 +21,21 @@ from . import (
     recheck_steps,
     succession,
     verify_steps,
+    write_steps,
 )
 
 TITLES = {
     1: "Choose the snapshot",
     2: "Check the cluster and plan the recovery",
-    3: "Initialize a temporary cluster, or take a safety snapshot",
+    3: "Prepare the nodes",
     4: "Restore the snapshot",
     5: "Unseal every node and wait until it serves requests",
     6: "Read the canaries and wait until the cluster is fault-tolerant",
     7: "Write the recovery record",
 }
 """The seven steps that the playbook shows."""
+
+_HALT = OnHosts("Check whether a server has used the written data", write_steps.request_halt)
 
 
 class Step(BaseStep):
@@ -48,10 +51,20 @@ class Step(BaseStep):
         OnHosts("Lock and inspect the nodes", host_steps.request_inspection, host_steps.note_empty_nodes),
     )
     LOCK = Work(2, preflight_steps.lock)
-    START_DOWN = Work(2, host_steps.note_start, OnHosts("Start the nodes that are down", host_steps.request_start))
+    HALT = Work(2, write_steps.note_halt, _HALT)
+    WITHDRAW = Work(
+        2,
+        write_steps.note_withdrawal,
+        OnHosts("Remove the unused data of the last run", write_steps.request_withdrawal),
+    )
+    START_DOWN = Work(
+        2,
+        host_steps.note_start,
+        OnHosts("Start the nodes that are down", host_steps.request_start, preflight_steps.guard_start),
+    )
     INSPECT_AGAIN = Work(
         2,
-        host_steps.note_inspection,
+        preflight_steps.note_started_nodes,
         OnHosts("Inspect the started nodes", host_steps.request_inspection, host_steps.note_empty_nodes),
     )
     SET_ASIDE_FIRST = Work(
@@ -82,17 +95,22 @@ class Step(BaseStep):
     RECHECK = Work(2, recheck_steps.check_data, title="Read the canaries")
     DISCARD = Work(2, end_steps.discard)
 
-    STOP_OTHERS = Work(
-        3,
-        host_steps.note_stop,
-        OnHosts("Stop the other nodes, which are empty", host_steps.request_stop, host_steps.intend_stop),
+    STOP_EMPTY = Work(
+        3, write_steps.note_stop, OnHosts("Stop the empty nodes", write_steps.request_stop, write_steps.intend_stop)
     )
     INITIALIZE = Work(3, data_steps.initialize, title="Initialize a temporary cluster")
     GATHER_PODS = Work(3, pod_steps.join_in_order, title="Join the pods")
     SAFETY_SNAPSHOT = Work(3, data_steps.take_safety_snapshot, title="Take a safety snapshot")
 
+    WRITE = Work(
+        4,
+        write_steps.note_write,
+        OnHosts("Write the data directories", write_steps.request_write, write_steps.intend_write),
+    )
     RESTORE = Work(4, data_steps.restore, title="Restore the snapshot")
 
+    START_WRITTEN = Work(5, write_steps.note_start, OnHosts("Start the servers", write_steps.request_start))
+    AWAIT_LEADER = Work(5, write_steps.await_leader, title="Wait for a leader")
     STOP_ALL = Work(
         5, host_steps.note_stop_all, OnHosts("Stop the nodes for their restart", host_steps.request_stop_all)
     )
@@ -119,3 +137,12 @@ class Step(BaseStep):
     WAIT_REDUNDANT = Work(6, verify_steps.wait_redundant, title="Wait until the cluster is fault-tolerant")
 
     FINISH = Work(7, end_steps.finish, title="Write the recovery record")
+
+
+class RollbackStep(BaseStep):
+    """The steps after a failure that take back written data, in their order."""
+
+    HALT_AFTER_FAILURE = Work(0, write_steps.note_halt, _HALT)
+    EMPTY_AFTER_FAILURE = Work(
+        0, write_steps.note_roll_back, OnHosts("Move the unused data aside", write_steps.request_roll_back)
+    )

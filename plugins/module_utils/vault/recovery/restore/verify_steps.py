@@ -61,7 +61,8 @@ def join_again(context: Context) -> None:
         join_nodes(context, context.nodes)
     except VaultMissedRestoreError:
         nodes = read_cluster(context.pollers(context.nodes)).nodes
-        urls = [node.url for node in nodes if node.cluster_id == context.state.get("temporary_cluster_id")]
+        temporary_id = context.state.get("temporary_cluster_id")
+        urls = [node.url for node in nodes if temporary_id and node.cluster_id == temporary_id]
         leaders = {node.url for node in nodes if node.http_status == 200}
         has_restored_leader = bool(leaders) and leaders.isdisjoint(urls)
         if not has_restored_leader or not can_rejoin(context.journal, urls):
@@ -144,7 +145,8 @@ def _read(context: Context) -> Reads:
 
 def _check_marker(context: Context) -> str:
     """Return why the marker cannot be checked, or "". Raises RecoveryError if the restore has not replaced the data."""
-    if not context.state.get("restore"):
+    # A written node has never had other data.
+    if not context.state.get("restore") or context.state.get("written"):
         return ""
     try:
         return check_marker(context.pollers(context.nodes), context.directory, time.time())

@@ -17,7 +17,7 @@ from typing import Final, Literal
 Action = Literal["initialize", "continue", "replace", "verify", "nothing"]
 """The journal stores these strings, so they must not change."""
 
-INITIALIZE: Final = "initialize"  # Initialize empty nodes, and restore the snapshot.
+INITIALIZE: Final = "initialize"  # Restore the snapshot on empty nodes. method.py chooses how.
 CONTINUE: Final = "continue"  # Restore the snapshot on the temporary cluster that a previous run initialized.
 REPLACE: Final = "replace"  # Take a safety snapshot of a cluster that holds data, and restore the snapshot.
 VERIFY: Final = "verify"  # Only verify the cluster, because a previous run restored the snapshot.

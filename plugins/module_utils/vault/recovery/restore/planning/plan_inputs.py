@@ -11,6 +11,7 @@ from typing import Any
 
 from .....vault_api.nodes.health import NodeState
 from ....node.check_results import NOT_CHECKED
+from ....node.inspection import Membership
 from ....snapshot.chosen import ChosenSnapshot
 
 
@@ -27,6 +28,7 @@ class PlanInputs:
         init_file_empty: whether the file for these keys exists but is empty, because a run was killed.
         lost_shares: number of key shares in a request that initialized the first node, if no run saved its answer.
         restore: state of a previous run's restore: ``begun``, ``done`` or None.
+        has_restarted: whether every node has started, or has joined, since that restore.
         restore_keeps_keys: whether the snapshot of that restore has the same keys as the cluster that it replaces.
         temporary_cluster_id: ID of the cluster that a previous run initialized, or None if not recorded.
         replaced_cluster_id: ID of the cluster whose data a previous run started to replace, or None if not recorded.
@@ -44,7 +46,8 @@ class PlanInputs:
         recovered_cluster_id: ID of the cluster, if a recent recovery from this snapshot has already succeeded.
         is_in_pods: whether the nodes are pods.
         absent_pods: nodes that Kubernetes has yet to start. They are not in `nodes`.
-        stopped: empty nodes that a previous run has stopped. They are not in `nodes`.
+        method: the value of vault_recovery_method.
+        members: the facts of each node whose host could read its configuration.
         controls: whether the playbook can stop and start every node.
         movable: nodes whose data the playbook can set aside.
     """
@@ -56,6 +59,7 @@ class PlanInputs:
     init_file_empty: bool = False
     lost_shares: int | None = None
     restore: str | None = None
+    has_restarted: bool = False
     restore_keeps_keys: bool = False
     temporary_cluster_id: str | None = None
     replaced_cluster_id: str | None = None
@@ -72,7 +76,8 @@ class PlanInputs:
     login_options: Mapping[str, Any] = field(default_factory=dict, repr=False)
     offers_replacement: bool = False
     recovered_cluster_id: str | None = None
-    stopped: Sequence[str] = ()
+    method: str = "auto"
+    members: Mapping[str, Membership] = field(default_factory=dict)
     is_in_pods: bool = False
     absent_pods: Sequence[str] = ()
     controls: bool = False

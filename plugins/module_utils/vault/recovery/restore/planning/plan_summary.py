@@ -62,7 +62,6 @@ def iter_data(context: Context) -> Iterator[Fact]:
         yield from label(NOTE, _describe_test(chosen))
     yield from label(NOTE, _describe_passed_over(chosen))
     yield from label(NOTE, _describe_skipped_snapshots(chosen))
-    yield from label(NOTE, _describe_upload(chosen))
 
 
 def iter_nodes(context: Context, plan: Mapping[str, Any]) -> Iterator[Fact]:
@@ -73,6 +72,10 @@ def iter_nodes(context: Context, plan: Mapping[str, Any]) -> Iterator[Fact]:
     if not (is_empty and "rebuild" in context.state):
         server = " ".join(filter(None, [plan["product"], *plan["versions"]]))
         yield Fact("Nodes", f"{names}: {server}{', empty' if is_empty else ''}")
+    if plan["method"]:
+        yield Fact("Method", plan["method"])
+    if not plan["written_nodes"]:
+        yield from label(NOTE, _describe_upload(context.state["chosen"]))
     yield from label(RISK, [risk["text"] for risk in plan["risks"] if risk["is_purpose"]])
     restarts_nodes = context.journal.get(RestoreRun).controls or context.run.kubernetes
     if not (is_empty and restarts_nodes):
@@ -86,7 +89,7 @@ def describe_plan(inputs: PlanInputs, plan: Plan, now: datetime, check_mode: boo
     """Return all details of the plan. The permissions are listed only while there is time to add them."""
     return [
         *_describe_snapshot(inputs.snapshot, now),
-        *_describe_upload(inputs.snapshot),
+        *([] if plan.written_nodes else _describe_upload(inputs.snapshot)),
         *_describe_skipped_snapshots(inputs.snapshot),
         *_describe_source(inputs.snapshot),
         *_describe_nodes(inputs),
@@ -178,8 +181,6 @@ def _describe_source(snapshot: ChosenSnapshot) -> Iterator[str]:
 def _describe_nodes(inputs: PlanInputs) -> Iterator[str]:
     for node in inputs.nodes:
         yield f"Node {node['url']}: {node['state']}, {_describe_server(node)}"
-    for url in inputs.stopped:
-        yield f"Node {url}: empty, stopped by this recovery"
     for url in inputs.absent_pods:
         yield f"Node {url}: not checked, because Kubernetes starts it when the previous pods are ready"
 

@@ -1,0 +1,111 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Choose how empty nodes get the snapshot: the recovery writes their data directories, or uses the server's API.
+
+A lone voter leads within a second, and the other nodes then copy its data. For that, they hold about four times the
+data in memory. If all nodes are written, nothing is copied, but the first election comes only after 16 to 19 s.
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple, TypedDict
+
+from .....vault_api.products import can_write_data
+from ....node.raft_data import UPLOAD_DIRECTORY
+from ....snapshot.chosen import ChosenSnapshot
+from .plan_inputs import PlanInputs
+
+LARGE_BYTES = 256 * 2**20
+"""From this size on, all nodes are written. tests/benchmarks/README.md has the measurements."""
+
+
+class WrittenNode(TypedDict):
+    """A node whose data directory the recovery writes, with its ID and its cluster address for the member list."""
+
+    url: str
+    id: str
+    address: str
+
+
+class Method(NamedTuple):
+    """Either the nodes to write, or the reason for the server's API, as the end of a sentence."""
+
+    nodes: list[WrittenNode]
+    api_reason: str = ""
+
+    def describe(self) -> str:
+        """Return the text for the plan."""
+        if not self.nodes:
+            return f"the server's API, because {self.api_reason}"
+        if len(self.nodes) == 1:
+            return f"write the data directory of {self.nodes[0]['url']}"
+        return "write the data directory of every node"
+
+
+def choose_method(inputs: PlanInputs) -> Method:
+    """Return the method for nodes that are all empty."""
+    if reason := _find_obstacle_of_cluster(inputs):
+        return Method([], reason)
+    first, *_others = urls = [node["url"] for node in inputs.nodes]
+    if reason := _find_obstacle_of_node(inputs, first):
+        return Method([], reason)
+    writes_all = is_large(inputs.snapshot) and _can_write_all(inputs, urls)
+    return Method([_describe_node(inputs, url) for url in (urls if writes_all else [first])])
+
+
+def is_large(snapshot: ChosenSnapshot) -> bool:
+    """Return whether the snapshot has LARGE_BYTES of data. Check mode knows only the size of its file."""
+    return (snapshot.get("state_size") or _get_file_size(snapshot)) >= LARGE_BYTES
+
+
+def find_obstacle_of_server(method: str, product: str | None, version: str | None) -> str:
+    """Return the reason for the server's API that is known before a server runs, or ""."""
+    if method == "api":
+        return "vault_recovery_method is api"
+    if not can_write_data(product, version):
+        return f"a written data directory is not tested with {product or 'this server'} {version or ''}".rstrip()
+    return ""
+
+
+def _find_obstacle_of_cluster(inputs: PlanInputs) -> str:
+    if inputs.is_in_pods:
+        return "the nodes are pods"
+    if not inputs.controls:
+        return "the playbook cannot stop and start every node"
+    reasons = [find_obstacle_of_server(inputs.method, node["product"], node["version"]) for node in inputs.nodes]
+    return next(filter(None, reasons), "")
+
+
+def _find_obstacle_of_node(inputs: PlanInputs, url: str) -> str:
+    member = inputs.members.get(url)
+    if url not in inputs.movable or member is None:
+        return f"the data directory or the configuration of {url} is unknown"
+    if not (member["id"] and member["address"]):
+        return f"the configuration of {url} has no node ID or no literal cluster_addr"
+    if member["has_wal"]:
+        return f"{url} has raft_wal, with which a written data directory is not tested"
+    if member["upload_bytes"] < _get_file_size(inputs.snapshot):
+        return f"{UPLOAD_DIRECTORY} on the host of {url} has no room for the snapshot"
+    return ""
+
+
+def _can_write_all(inputs: PlanInputs, urls: list[str]) -> bool:
+    """A node that must not vote, or that has the identity of another one, is left to the server's own join."""
+    if any(_find_obstacle_of_node(inputs, url) for url in urls):
+        return False
+    members = [inputs.members[url] for url in urls]
+    ids = {member["id"] for member in members}
+    addresses = {member["address"] for member in members}
+    are_distinct = len(ids) == len(addresses) == len(urls)
+    return are_distinct and not any(member["is_non_voter"] for member in members)
+
+
+def _describe_node(inputs: PlanInputs, url: str) -> WrittenNode:
+    member = inputs.members[url]
+    return WrittenNode(url=url, id=member["id"], address=member["address"])
+
+
+def _get_file_size(snapshot: ChosenSnapshot) -> int:
+    manifest = snapshot.get("manifest") or {}
+    return snapshot.get("size") or manifest.get("size") or 0
