@@ -18,6 +18,7 @@ class Restart(Enum):
 
     RAFT_KEYS = "the nodes load the restored Raft TLS keys"
     MISSED_KEYS = "a node missed the key change"
+    OLD_THRESHOLD = "a node still expects the number of key shares of its previous data"
     STALE_NODE = "a node serves outdated data"
     STANDBY_READS = "standby nodes still serve the old data"
     TEMPORARY_NAME = "a node still reports the name of the temporary cluster"

@@ -24,6 +24,7 @@ from ..engine.journal import INIT_FILE
 from ..report.record import REDUNDANCY_STEP
 from .marker import check_marker
 from .nodes import can_rejoin, can_restart, may_have_old_raft_keys
+from .old_threshold import has_old_threshold
 from .progress import HungNodes, LockedOutNodes, NeedsRestart, Restart, RestoreRun
 
 RESTART_ACTION = (
@@ -35,6 +36,9 @@ RESTART_ACTION = (
 def join(context: Context) -> None:
     """Let the nodes join. If a later step can repair a node, note its fault instead of failing."""
     progress = context.journal.get(RestoreRun)
+    if has_old_threshold(context):
+        progress.fault = NeedsRestart(Restart.OLD_THRESHOLD.name)
+        return
     hung: dict[str, str] = {}
     try:
         join_nodes(context, context.nodes, lambda url, error: hung.update({url: context.hide(error)}))
