@@ -16,7 +16,7 @@ from unittest import mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, QuorumError
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.node_tasks import read_peers
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.membership import inspect_member
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.quorum.observation import check_quorum
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.quorum.steps import Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
@@ -40,10 +40,10 @@ def kill():
     raise Killed
 
 
-def read_raft_data(directory: str, urls: Sequence[str]) -> dict[str, Any]:
+def read_raft_data(directory: str, urls: Sequence[str], port: int) -> dict[str, Any]:
     """Return the answer of a host to the operation read_data."""
     try:
-        return read_peers(directory, urls)
+        return inspect_member(Path(directory), urls, lambda _command: (127, ""), None, port)
     except FileError as error:
         return {"msg": str(error)}
 
@@ -116,7 +116,9 @@ class QuorumLoss:
         cluster = self.origin.cluster
         directories = [data if data and node in lost else str(node.data) for node in cluster.nodes]
         urls = [node.address for node in cluster.nodes]
-        raft_results = [read_raft_data(directory, urls) for directory in directories]
+        raft_results = [
+            read_raft_data(path, urls, node.port) for path, node in zip(directories, cluster.nodes, strict=True)
+        ]
         nodes = [
             {
                 "name": name,

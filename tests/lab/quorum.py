@@ -12,6 +12,7 @@ from pathlib import Path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import raft_data as directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.lock import lock_node
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.membership import inspect_member
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.peers_json import write_peers
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.procedure_options import (
     QuorumOptions,
@@ -61,8 +62,7 @@ class QuorumRecovery(Recovery):
                 lock = host["vault_recovery_lock_path"]
                 return lock_node(lock, options["holder"], options["force_unlock"], path, not check)
             if name == "read_data":
-                data = directory.inspect_data(path)
-                return {**data, "reachable_addresses": directory.reachable_addresses(data["peers"], options["urls"])}
+                return inspect_member(path, options["urls"], lambda _command: (127, ""), None, options["port"])
             if name == "await_data":
                 deadline = time.monotonic() + self.open_seconds
                 while not (data := directory.inspect_data(path))["in_use"] and time.monotonic() < deadline:

@@ -154,7 +154,7 @@ def _read_log(task: Task, host: HostSettings, _options: Options) -> Result:
 
 
 def _read_data(task: Task, host: HostSettings, options: Options) -> Result:
-    return call_with(task, "vault.recovery.node_tasks.read_peers", options, path=host.data_path)
+    return call_with(task, "vault.recovery.node_tasks.read_peers", options, path=host.data_path, service=host.service)
 
 
 def _await_data(task: Task, host: HostSettings, options: Options) -> Result:

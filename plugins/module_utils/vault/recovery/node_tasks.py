@@ -18,6 +18,7 @@ from ...vault_api.server_log import search_log
 from ..node import peers_json, raft_data
 from ..node.inspection import QUERY_SECONDS, Inspection, inspect_node
 from ..node.lock import RECOVERY_LOCK, lock_node
+from ..node.membership import inspect_member
 from ..node.origin_query import query_nodes
 
 
@@ -61,15 +62,16 @@ def read_log(command: str) -> dict[str, str]:
 
 
 @on_host
-def read_peers(path: FilePath, urls: Sequence[str] = ()) -> dict[str, Any]:
+def read_peers(
+    task: HostTask, path: FilePath, urls: Sequence[str] = (), service: str | None = None, port: int = 8200
+) -> dict[str, Any]:
     """Read the Raft configuration from the data directory. That needs no token and no leader, and Vault may run.
 
     Args:
         urls: API addresses. If there are any, the host also probes them and the addresses of the peers.
+        service, port: identify the server, whose own ID and cluster address the result then has.
     """
-    data = raft_data.inspect_data(Path(path))
-    reachable = raft_data.reachable_addresses(data["peers"], urls) if urls else []
-    return {**data, "reachable_addresses": reachable}
+    return inspect_member(Path(path), urls, task.run_program, service, port)
 
 
 @on_host

@@ -208,7 +208,7 @@ def test_a_lost_node_without_a_host_is_named_by_its_node_id() -> None:
         (
             [*cluster("standby", "dead", "dead"), Node("db", "https://db:8200", False, {}, {"reachable": False})],
             [*LOST, "db"],
-            f"the host db to one of Vault's nodes: {NODES}. Set vault_quorum_node_id for that host to the node_id in ",
+            f"the host db to one of Vault's nodes: {NODES}. Set vault_quorum_node_id for that host to its ID in that ",
         ),
         (
             [node(1, "standby"), node(2, "dead"), node(3, "dead", node_id="vault-2")],

@@ -107,7 +107,7 @@ def test_a_released_journal_continues_with_its_plan(tmp_path, source, slash):
     settings = Settings(
         str(tmp_path), hosts=hosts, procedure=QuorumOptions(plan["lost"]), auth={"token": "t"}, key_shares=["ab" * 33]
     )
-    data = {**DATA, "backups": [backup] * (done >= 2), "locked": True, "backup_path": backup}
+    data = {**DATA, "backups": [backup] * (done >= 2), "locked": True, "backup_path": backup, "place": {}}
     terminal, asked = Terminal(print, print), {}
 
     with mock.patch.object(check, "read_cluster") as read:

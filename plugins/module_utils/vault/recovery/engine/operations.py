@@ -10,6 +10,7 @@ from contextlib import suppress
 from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any
+from urllib.parse import urlsplit
 
 from ....base.disk.files import read_regular
 from ....base.text_files import decode_certificates
@@ -35,6 +36,13 @@ def on_nodes(context: Context, nodes: Iterable[str], name: str, /, **options: An
 def get_host(answer: Mapping[str, Any]) -> str:
     """Return the host that has given an answer."""
     return str(answer["item"]["host"])
+
+
+def get_port(url: str) -> int:
+    """Return the port by which a host finds the server at this address."""
+    with suppress(ValueError):
+        return urlsplit(url).port or 443
+    return 443
 
 
 def list_problems(answers: Iterable[Mapping[str, Any]]) -> str:

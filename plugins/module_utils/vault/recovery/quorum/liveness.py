@@ -9,6 +9,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Optional
 
 from ...node.raft_data import BACKUP_PREFIXES
+from .members import list_taken_addresses
 from .nodes import Node, find_node_id
 
 
@@ -68,7 +69,7 @@ def check_lost_nodes_are_down(lost: Sequence[str], nodes: Sequence[Node], *, joi
         if (node and node.api_reachable) or (joined and not (node and node.connected)):
             continue
         peer = peers.get((find_node_id(node, list(peers.values())) if node else name) or "")
-        addresses = [node.url if node else None, peer["address"] if peer else None]
+        addresses = {node.url if node else None, peer["address"] if peer else None} - list_taken_addresses(nodes)
         evidence = [
             f"{observer.name} can reach {address}"
             for observer in nodes

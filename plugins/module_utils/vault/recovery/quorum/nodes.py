@@ -23,7 +23,7 @@ class Node:
         name: Name of the host in the inventory.
         url: Address of Vault's API.
         connected: True if Ansible can connect to the host.
-        data: Result of `directory.inspect_data`. Empty if the host is unreachable.
+        data: Result of `membership.inspect_member`. Empty if the host is unreachable. A pod has no ``place``.
         health: Result of `NodeHealth.to_dict`.
         node_id: Vault's node_id from the inventory. Empty if not set.
     """
@@ -55,13 +55,39 @@ class Node:
         """True if the node reports that it is the active node."""
         return self.health.get("http_status") == 200
 
+    @property
+    def own_id(self) -> str:
+        """The node_id in the server's settings. Empty if it is not known."""
+        return str(self.data.get("place", {}).get("node_id", ""))
+
+    @property
+    def own_address(self) -> str:
+        """The cluster address in the server's settings. Empty if it is not known."""
+        return str(self.data.get("place", {}).get("address", ""))
+
+    @property
+    def own_aliases(self) -> Sequence[str]:
+        """The stored addresses that lead to `own_address`."""
+        return list(self.data.get("place", {}).get("aliases", ()))
+
+    @property
+    def receives_at_own_address(self) -> bool:
+        """True if `own_address` belongs to the host, or accepts connections, as a translated address does."""
+        is_local = self.data.get("place", {}).get("is_local")
+        return bool(is_local) or self.own_address in self.data.get("reachable_addresses", ())
+
 
 def find_node_id(node: Node, peers: Sequence[Mapping[str, Any]]) -> Optional[str]:
-    """Return the ID of the Raft peer that matches the host's configured node_id, its name, or its address.
+    """Return the ID of the Raft peer that matches the server's own settings, or else what the inventory says.
 
-    Return None if there is no match.
+    The inventory has the host's vault_quorum_node_id, its name, and its API address. Return None if there is no match.
     """
     ids = [str(peer["id"]) for peer in peers]
+    if node.own_id in ids:
+        return node.own_id
+    at_own_address = [str(peer["id"]) for peer in peers if peer["address"] in (node.own_address, *node.own_aliases)]
+    if len(at_own_address) == 1 and node.node_id not in ids:
+        return at_own_address[0]
     for name in (node.node_id, node.name):
         if name:
             if name in ids:

@@ -12,7 +12,8 @@ from typing import Any, Optional
 
 from ..engine.stored import Stored
 from .liveness import check_lost_nodes_are_down, check_single_cluster, describe_stopped_survivors, may_have_peers_json
-from .nodes import Node, find_node_id
+from .members import Member, advise_with_leader, check_new_list, describe_moves, list_doubts, list_members, match_hosts
+from .nodes import Node
 
 RECOVER, REJOIN, NOTHING = "recover", "rejoin", "nothing"
 """The actions. ``recover``: create a cluster of the survivors, then let the other nodes join. ``rejoin``: only let the
@@ -36,6 +37,7 @@ class Plan(Stored):
             are reachable, but Vault does not respond, or is stuck while it joins.
         to_rejoin: Host names of the lost nodes whose host is reachable.
         peers: The content of peers.json.
+        moves: A sentence about the survivors whose ID or address differs from the stored one, or "".
         follow_ups: Follow-up tasks for the operator.
         seal_type: Seal type of the survivors. None if they use auto-unseal and Vault does not report the type.
         product, key_threshold: The product of the nodes, and the number of key shares that the survivors need.
@@ -48,6 +50,7 @@ class Plan(Stored):
     to_reset: list[str] = field(default_factory=list)
     to_rejoin: list[str] = field(default_factory=list)
     peers: list[dict[str, Any]] = field(default_factory=list)
+    moves: str = ""
     follow_ups: list[str] = field(default_factory=list)
     seal_type: Optional[str] = None
     product: Optional[str] = None
@@ -83,7 +86,8 @@ def plan(
         elif active or responding.intersection(earlier_plan["lost"]):
             return Plan(problems=[describe_stopped_survivors(nodes, earlier_plan)])
     if earlier_plan is None and active and all(node.health.get("serving") for node in nodes):
-        return Plan(NOTHING)
+        advice = advise_with_leader(_match_members(nodes, _read_newest_peers(nodes)))
+        return Plan(NOTHING, follow_ups=[advice] if advice else [])
     if not active and (problem := _check_probes(nodes)):
         return Plan(problems=[problem])
     result = (
@@ -107,6 +111,15 @@ def plan(
     result.to_reset = [node.name for node in lost_nodes if node.connected and not node.api_reachable] + joining
     result.follow_ups = _build_follow_ups(lost_nodes, [name for name in result.lost if name not in by_name])
     return result
+
+
+def _read_newest_peers(survivors: Sequence[Node]) -> list[Mapping[str, Any]]:
+    newest = max(survivors, key=lambda node: int(node.data.get("index") or 0), default=None)
+    return list(newest.data.get("peers") or []) if newest else []
+
+
+def _match_members(nodes: Sequence[Node], peers: Sequence[Mapping[str, Any]]) -> list[Member]:
+    return list_members(nodes, match_hosts(nodes, peers), peers)
 
 
 def _check_probes(nodes: Sequence[Node]) -> str:
@@ -232,15 +245,26 @@ def _continue_plan(
             f"Cannot reach the hosts of these survivors: {', '.join(unreachable)}. Nothing was changed. Repair the "
             "connection, and run this again."
         )
+    if result.action == RECOVER and not result.problems:
+        _follow_settings(result, nodes)
     return result
+
+
+def _follow_settings(result: Plan, nodes: Sequence[Node]) -> None:
+    """Update the list of an earlier run. The operator may have corrected an address, because no leader was elected."""
+    members = _match_members([node for node in nodes if node.name in result.survivors], result.peers)
+    current = {member.stored["id"]: member.to_peer() for member in members}
+    result.peers = [current.get(peer["id"], peer) for peer in result.peers]
+    result.moves = describe_moves(members)
+    result.problems += check_new_list([member for member in members if member.node.is_alive], nodes)
 
 
 def _create_plan(nodes: Sequence[Node], lost: Sequence[str]) -> Plan:
     survivors = [node for node in nodes if node.is_alive]
     unresponsive = [node.name for node in nodes if not node.is_alive]
-    newest_survivor = max(survivors, key=lambda node: int(node.data.get("index") or 0), default=None)
-    peers = list(newest_survivor.data.get("peers") or []) if newest_survivor else []
-    ids = {node.name: find_node_id(node, peers) for node in nodes}
+    peers = _read_newest_peers(survivors)
+    ids = match_hosts(nodes, peers)
+    members = list_members(survivors, ids, peers)
     without_host = _find_ids_without_host(ids, peers)
     result = Plan(RECOVER, survivors=[node.name for node in survivors], lost=unresponsive + without_host)
     problems = result.problems
@@ -252,6 +276,7 @@ def _create_plan(nodes: Sequence[Node], lost: Sequence[str]) -> Plan:
             f"The quorum is not lost: {next(node.name for node in survivors if node.is_active)} is the leader. To "
             "replace a lost node, start a node with an empty data directory. It joins the cluster automatically."
         )
+        problems += filter(None, [advise_with_leader(members)])
     unmatched = _check_host_matches(survivors, ids, peers) if peers else []
     if not unmatched and sorted(lost) != sorted(result.lost):
         problems.append(
@@ -261,25 +286,27 @@ def _create_plan(nodes: Sequence[Node], lost: Sequence[str]) -> Plan:
     if problems:
         return result
     voters = [peer["id"] for peer in peers if not peer["non_voter"]]
-    voting = [node for node in survivors if ids[node.name] in voters]
+    voting = [member for member in members if not member.stored["non_voter"]]
+    # Raft does not reach a voter that has moved, however healthy that node is.
+    in_place = [member.node for member in voting if not member.has_moved]
     # A follower's data may be outdated, so `voting` can miss a node that was recently promoted to voter. The survivors
     # may then be a majority although this check does not detect it. That is safe in both possible cases. If they are
     # unsealed, they elect a leader, which is reported above. If they are sealed, they hold every committed write, so
     # the recovery loses no data.
-    if len(voting) * 2 > len(voters):
-        voter_states = ", ".join(f"{node.name} is {node.health.get('state')}" for node in voting)
+    if len(in_place) * 2 > len(voters):
+        voter_states = ", ".join(f"{node.name} is {node.health.get('state')}" for node in in_place)
         problems.append(
             f"A majority of the {len(voters)} voters is alive ({voter_states}): the quorum is not lost. Unseal the "
             "sealed nodes and wait for a leader. If no leader is elected, read the logs and check the network "
             "between the nodes."
         )
+        problems += list_doubts(members)
+    else:
+        problems += check_new_list(members, nodes)
+    result.moves = describe_moves(members)
     # Non-voters stay non-voters, because autopilot promotes them later if needed. If no voter survives, every survivor
     # becomes a voter, because a cluster without voters has no leader.
-    result.peers = [
-        {**peer, "non_voter": peer["non_voter"] and bool(voting)}
-        for peer in peers
-        if peer["id"] in [ids[node.name] for node in survivors]
-    ]
+    result.peers = [{**one.to_peer(), "non_voter": one.stored["non_voter"] and bool(voting)} for one in members]
     return result
 
 
@@ -319,7 +346,7 @@ def _check_host_matches(
     unmatched_names = unknown if len(ids) != len(peers) else [node.name for node in survivors if node.name in unknown]
     problems = [
         f"Cannot match the host {name} to one of Vault's nodes: {peer_list}. Set vault_quorum_node_id for that host to "
-        "the node_id in its configuration. If it is not a node of this cluster, remove it from the inventory group "
+        "its ID in that list. If it is not a node of this cluster, remove it from the inventory group "
         "'vault'."
         for name in unmatched_names
     ]

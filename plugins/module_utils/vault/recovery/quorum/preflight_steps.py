@@ -16,7 +16,7 @@ from ..common import lock_steps, one_plan
 from ..common.address_check import check_addresses
 from ..common.login_check import login_problems
 from ..engine.context import Context
-from ..engine.operations import get_host, on_nodes
+from ..engine.operations import get_host, get_port, on_nodes
 from ..engine.procedure_options import QuorumOptions
 from ..engine.run import Operation
 from . import pods
@@ -24,7 +24,7 @@ from .observation import check_quorum
 from .plan import NOTHING, RECOVER, Plan
 from .progress import QuorumRun
 
-_DATA = ("present", "in_use", "index", "peers", "data_bytes", "free_bytes", "backups", "reachable_addresses")
+_DATA = ("present", "in_use", "index", "peers", "data_bytes", "free_bytes", "backups", "reachable_addresses", "place")
 
 
 def get_pod_path(context: Context) -> str:
@@ -34,7 +34,10 @@ def get_pod_path(context: Context) -> str:
 
 def request_data(context: Context) -> list[Operation]:
     """Ask each host for its Raft data. It also connects to the other nodes, which the controller may not reach."""
-    return on_nodes(context, context.run.hosts, "read_data", urls=context.nodes)
+    operations = []
+    for url in context.run.hosts:
+        operations += on_nodes(context, [url], "read_data", urls=context.nodes, port=get_port(url))
+    return operations
 
 
 def note_data(context: Context) -> None:
@@ -89,6 +92,8 @@ def plan(context: Context) -> None:
         # An earlier plan has changed no data, so its journal and its locks can go.
         context.save({"quorum": None})
         context.say(["Every node is serving requests. There is nothing to recover."])
+        for advice in found.follow_ups:
+            context.note(advice)
         return
     if problems := login_problems(settings.auth.get("auth_method") or "token", settings.login):
         raise QuorumError(f"Cannot recover the quorum: {' '.join(problems)} Nothing was changed.")
@@ -103,10 +108,13 @@ def plan(context: Context) -> None:
 def _describe_plan(found: Plan) -> list[Fact]:
     to_reset = ", ".join(found.to_reset) or "none, because they are empty or unreachable"
     to_rejoin = ", ".join(found.to_rejoin) or "none, because their hosts are unreachable"
-    steps = [f"Move the data aside on these lost nodes: {to_reset}"]
+    steps = [f"Move the data aside on these lost nodes: {to_reset}"] if found.lost else []
+    if found.moves:
+        steps.append(f"Repair the Raft member list: {found.moves}")
     if found.action == RECOVER:
         steps.append(f"Create a cluster of these survivors: {', '.join(found.survivors)}")
-    steps.append(f"Rejoin these lost nodes: {to_rejoin}")
+    if found.lost:
+        steps.append(f"Rejoin these lost nodes: {to_rejoin}")
     return one_plan.label("Nodes", steps) + one_plan.label("Later", found.follow_ups)
 
 
