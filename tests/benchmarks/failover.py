@@ -12,8 +12,8 @@ large     killed, with 512 MiB of data (OpenBao)
 
 The servers have their default timings, and each playbook opens new ssh connections. The failover starts as soon as site
 A is off, so the longest pause includes no time for a decision. Vault loses every write since its staged snapshot, which
-is taken just before the client starts. The recovery starts with running, empty servers. The ratio counts the mean wait
-for the first election, like benchmarks.recover. Both playbooks have 10 forks, as in a kit.
+is taken just before the client starts. The recovery starts with running, empty servers. Both playbooks have 10 forks,
+as in a kit.
 """
 
 from __future__ import annotations
@@ -29,7 +29,6 @@ from pathlib import Path
 
 import yaml
 from benchmarks._measure import Cost, Row, main, note
-from benchmarks.recover import MEAN_ELECTION_SECONDS, parse_election_seconds
 from lab.estate import SECRET
 from lab.failover import TIMEOUT, bring_up_to_date, list_snapshots, protected_sites, switch
 from lab.playbook import Playbook
@@ -54,19 +53,13 @@ systemctl start vault
 
 @dataclass(frozen=True)
 class Timing:
-    """One run. `first_write` and `total` are seconds since the command, `election` is a part of both."""
+    """One run. `first_write` and `total` are seconds since the command."""
 
     first_write: float
     total: float
     pause: float
     writes: int
     lost: int
-    election: float = MEAN_ELECTION_SECONDS
-
-    @property
-    def adjusted(self) -> float:
-        """The seconds until the first write, with the mean wait for the first election."""
-        return self.first_write - self.election + MEAN_ELECTION_SECONDS
 
 
 def run_playbook(sites: Sites, writer: Writer, playbook: Playbook, to: str) -> Timing:
@@ -116,7 +109,7 @@ def kill_site(sites: Sites, case: str, *, recovers: bool = False) -> Timing:
     sites.fill(mebibytes)
     bring_up_to_date(sites)
     sites.network.delay(milliseconds)
-    directory, since = Path(tempfile.mkdtemp(prefix="run-", dir=sites.directory)), f"--since=@{time.time():.0f}"
+    directory = Path(tempfile.mkdtemp(prefix="run-", dir=sites.directory))
     if recovers:
         playbook = prepare_recovery(sites, directory)
     else:
@@ -124,11 +117,7 @@ def kill_site(sites: Sites, case: str, *, recovers: bool = False) -> Timing:
     with sites.writer(INTERVAL) as writer:
         writer.wait_accepted(NAMES["a"], 100)
         sites.network.power_off("a")
-        timing = run_playbook(sites, writer, playbook, "b")
-    if sites.follows:
-        return timing
-    logs = sites.network.run(NAMES["b"], f"journalctl --unit=vault --output=cat {since}")
-    return replace(timing, election=parse_election_seconds(logs.values()))
+        return run_playbook(sites, writer, playbook, "b")
 
 
 def summarize(case: str, timings: Sequence[Timing], lost_goal: int | None = None) -> Iterator[Row]:
@@ -163,14 +152,11 @@ def measure_killed(sites: Sites, case: str, repeats: int) -> Iterator[Row]:
     goal = SECONDS_GOAL if sites.follows else None
     yield Row(f"{label}: from the command to the first write, the slowest of {repeats}", slowest, "s", goal)
     if theirs:
-        for what, field, limit in (
-            ("until the first write, vs recover_vault from a local file", "adjusted", RATIO_GOAL),
-            ("the same with the random wait for the first election", "first_write", None),
-        ):
-            pairs = [(getattr(one, field), getattr(other, field)) for one, other in zip(ours, theirs, strict=True)]
-            costs = [Cost(statistics.median(side)) for side in zip(*pairs, strict=True)]
-            value = statistics.median(one / other for one, other in pairs)
-            yield Row(f"{label}: {what}", value, "x", limit, ours=costs[0], theirs=costs[1])
+        pairs = [(one.first_write, other.first_write) for one, other in zip(ours, theirs, strict=True)]
+        costs = [Cost(statistics.median(side)) for side in zip(*pairs, strict=True)]
+        value = statistics.median(one / other for one, other in pairs)
+        what = f"{label}: until the first write, vs recover_vault from a local file"
+        yield Row(what, value, "x", RATIO_GOAL, ours=costs[0], theirs=costs[1])
     yield from summarize(label, ours)
 
 

@@ -1,50 +1,37 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Back up three large nodes to a real S3 server, test the snapshot, and recover three empty nodes from it.
+"""Back up a large node to a real S3 server, test the snapshot, and recover three empty nodes from it.
 
     python -m benchmarks.large [MEBIBYTES]
 
-The collection has its default settings, and the listeners have the http_read_timeout of the role vault_server.
+The collection has its default settings.
 """
 
 from __future__ import annotations
 
 import argparse
 import json
-import os
 import shutil
 import sys
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
+from benchmarks._filler import grow
 from benchmarks._measure import BenchmarkError, Row, main, note, run, vault_version
-from benchmarks.recover import allow_long_uploads, reset_cluster, run_playbook
+from benchmarks.recover import RSS_GOAL, reset_cluster, run_playbook
 from lab import Lab
 from lab.pki import write_private
-from lab.playbook import Origin, make_origin
+from lab.playbook import make_origin, take_snapshot
 from lab.restored import create_login, node_options
-from lab.seed import fill
 
 COPIES = 10
-"""The disk space, in sizes of the data: each node has a database and a log, and the snapshot has several copies."""
-COPIES_IN_MEMORY = 8
-"""Each of the two joining servers needs almost four times the size of the data."""
+"""The disk space, in sizes of the data: each node has a database and an upload, and the snapshot has more copies."""
+ENTRY_BYTES = 400_000
+SECONDS_GOAL = 300.0
 TIMEOUT = 7200.0
-RSS_GOAL = 150.0
-
-
-def start_origin(lab: Lab) -> Origin:
-    """Start three nodes with the default election timeout, because the lab's is too short for this load."""
-    origin = make_origin(lab, database=False, wait_voters=True, stabilization="10s")
-    allow_long_uploads(origin.cluster)
-    for node in origin.cluster.nodes:
-        config = json.loads(node.config_file.read_text())
-        del config["storage"]["raft"]["performance_multiplier"]
-        node.config_file.write_text(json.dumps(config))
-    origin.cluster.restart()
-    return origin
 
 
 def create_store(lab: Lab) -> dict[str, Any]:
@@ -75,14 +62,13 @@ def measure_agent(lab: Lab, label: str, arguments: list[str], config: dict[str, 
 def measure(lab: Lab, mebibytes: int) -> Iterator[Row]:
     if shutil.disk_usage(lab.directory).free < COPIES * mebibytes * 2**20:
         raise BenchmarkError(f"{lab.directory} has less than {COPIES * mebibytes} MiB of free space. Set TMPDIR.")
-    if os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") < COPIES_IN_MEMORY * mebibytes * 2**20:
-        raise BenchmarkError(f"The servers need {COPIES_IN_MEMORY * mebibytes} MiB of memory. Pass a smaller size.")
     note(vault_version())
-    origin, store = start_origin(lab), create_store(lab)
+    origin, store = make_origin(lab, database=False, stabilization="10s"), create_store(lab)
     cluster = origin.cluster
     node = {**node_options(lab, cluster, lab.directory / "work"), **create_login(cluster, "custodes-restore-test")}
     del node["restore_timeout"]
-    fill(cluster, mebibytes)
+    origin = replace(origin, snapshot=take_snapshot(cluster, cluster.directory / "with-login"))
+    grow(origin, mebibytes, ENTRY_BYTES)
 
     vault = {"url": cluster.leader().address, "ca_cert": str(cluster.ca_file), "token": cluster.root_token}
     backup = {"vault": vault, "destinations": [store]}
@@ -95,7 +81,7 @@ def measure(lab: Lab, mebibytes: int) -> Iterator[Row]:
     variables = {"vault_recovery_store": store, "vault_recovery_snapshot": "latest"}
     timing = run_playbook(origin, reset_cluster(lab, origin), timeout=TIMEOUT, **variables)
     yield Row(f"recovery of {mebibytes} MiB from S3, until three nodes return the canaries", timing.canaries, "s")
-    yield Row("the same until it has ended", timing.total, "s")
+    yield Row("the same until it has ended", timing.total, "s", SECONDS_GOAL)
     yield Row("the same, peak memory of the largest process of Ansible", timing.peak_mib, "MiB", RSS_GOAL)
 
 

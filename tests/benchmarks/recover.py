@@ -1,17 +1,17 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Compare recover-vault.yml on three nodes with a shell script that restores on one node with the server's CLI.
+"""Compare recover-vault.yml on three nodes with the fastest script for the server's API, which restores on one node.
 
     python -m benchmarks.recover --server openbao-2.7 --core 2.19 --mebibytes 0 --repeats 1
 
-Both start with running, empty servers that have the default timings, and use the same stop and start commands. The
-comparison lasts from the start of the process until it has read the canaries on all three nodes. Until then, the
-playbook does more than the script (lock, journal, verification of the snapshot, preflight). The playbook's total time
-also includes the later steps (redundancy check, recovery record).
+Both start with running, empty servers that have the default timings, and use the same stop and start commands. A client
+polls every node, and counts from the start of the process. The playbook does more than the script: it locks the nodes,
+keeps a journal, verifies the snapshot, and checks the nodes.
 
-During the initialization, the server waits for a random time of 5 to 10 s before its first election. The ratio counts
-the mean of 7.5 s on both sides, because that wait alone can change the ratio of one pair by a quarter.
+During the script's initialization, the server waits for a random time of 5 to 10 s before its first election. The
+ratios count the mean of 7.5 s, because that wait alone can change the ratio of one pair by a quarter.
+
 Dynamic canaries are disabled, because a Vault built with `-tags minimal` has no database engine.
 """
 
@@ -26,25 +26,33 @@ import sys
 import tempfile
 import time
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import datetime
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 import yaml
 from benchmarks._controller import find_controller
+from benchmarks._filler import with_large_snapshot
 from benchmarks._measure import BenchmarkError, Cost, Row, failure, main, note, run
+from benchmarks._observer import Moments, observe
 from compat.__main__ import SERVERS
 from lab import Lab
 from lab.binaries import binary
 from lab.pki import write_private
-from lab.playbook import ROOT, Origin, Run, make_origin, take_snapshot
+from lab.playbook import ROOT, Origin, Run, make_origin
 from lab.processes import spawn
-from lab.seed import fill
 from lab.vault import VaultCluster
 
-RATIO_GOAL = 1.1
-SECONDS_GOAL = 60.0
+SMALL_GOALS = {"first_secret": 0.5, "all_nodes": 0.6}
+LARGE_GOALS = {"voters": 0.6}
+RSS_GOAL = 150.0
+LABELS = {
+    "first_secret": "{case}, until the first secret, vs a shell script",
+    "all_nodes": "the same until every node returns it",
+    "voters": "the same until every node votes",
+}
 MEAN_ELECTION_SECONDS = 7.5
 TIMEOUT = 900.0
 CANARY_STEP = "Read the canaries on every node"
@@ -62,20 +70,11 @@ sys.exit(code)
 
 @dataclass(frozen=True)
 class Timing:
-    """Seconds of one recovery: until the canaries were read, until the process ended, and before the first election."""
+    """Seconds until the playbook has read the canaries and until it has ended, and the peak of its largest process."""
 
     canaries: float
     total: float
-    election: float
-    peak_mib: float = 0.0
-
-    @property
-    def adjusted(self) -> float:
-        """The seconds until the canaries were read, with the mean wait for the first election."""
-        return self.canaries - self.election + MEAN_ELECTION_SECONDS
-
-    def __str__(self) -> str:
-        return f"canaries after {self.canaries:.1f} s (election {self.election:.1f} s), end after {self.total:.1f} s"
+    peak_mib: float
 
 
 def read_election_seconds(cluster: VaultCluster) -> float:
@@ -110,7 +109,7 @@ def reset_cluster(lab: Lab, origin: Origin) -> Path:
     """Start empty nodes with empty logs, and return a new private directory."""
     origin.cluster.destroy()
     for node in origin.cluster.nodes:
-        node.log_file.unlink()
+        node.log_file.unlink(missing_ok=True)
     origin.cluster.wipe_and_start_with_defaults()
     return Path(tempfile.mkdtemp(prefix="run-", dir=lab.directory))
 
@@ -139,11 +138,11 @@ def run_playbook(
     canary_step = {step["name"]: step for step in steps}[CANARY_STEP]
     end_time = datetime.fromisoformat(canary_step["started_at"]).timestamp() + canary_step["seconds"]
     peak_mib = int(finished.output.split()[-1]) / 1024
-    return Timing(end_time - start_time, total, read_election_seconds(origin.cluster), peak_mib)
+    return Timing(end_time - start_time, total, peak_mib)
 
 
-def run_script(origin: Origin, directory: Path) -> Timing:
-    """Recover with the script, and with the commands of the inventory. It reads the secret ID from a file."""
+def run_script(origin: Origin, directory: Path) -> float:
+    """Recover with the script, and with the commands of the inventory. Return its wait for the first election."""
     secret_id = directory / "secret-id"
     write_private(secret_id, origin.seed.recovery.secret_id.encode())
     (directory / "vault").symlink_to(origin.cluster.server.path)
@@ -160,49 +159,43 @@ def run_script(origin: Origin, directory: Path) -> Timing:
         "SECRET_ID_FILE": str(secret_id),
         "CANARIES": f"{origin.seed.canary} {origin.seed.canary_v1}",
     }
-    seconds = run(["bash", str(SCRIPT)], environment, name="the shell script recover.sh", timeout=TIMEOUT).seconds
-    return Timing(seconds, seconds, read_election_seconds(origin.cluster))
+    run(["bash", str(SCRIPT)], environment, name="the shell script recover.sh", timeout=TIMEOUT)
+    return read_election_seconds(origin.cluster)
 
 
-def summarize(case: str, pairs: list[tuple[Timing, Timing]], *, with_goals: bool) -> Iterator[Row]:
-    """Yield the ratio with the mean election and as measured, and the total time of the playbook."""
-    for label, seconds, goal in (
-        (
-            f"{case}, until every node returns the canaries, vs a shell script",
-            [(ours.adjusted, theirs.adjusted) for ours, theirs in pairs],
-            RATIO_GOAL if with_goals else None,
-        ),
-        (
-            "the same with the random wait for the first election",
-            [(ours.canaries, theirs.canaries) for ours, theirs in pairs],
-            None,
-        ),
-    ):
+def summarize(case: str, pairs: list[tuple[Moments, Moments]], goals: dict[str, float]) -> Iterator[Row]:
+    """Yield the ratio for each moment."""
+    for name, label in LABELS.items():
+        seconds = [(getattr(ours, name), getattr(theirs, name)) for ours, theirs in pairs]
         costs = [Cost(statistics.median(side)) for side in zip(*seconds, strict=True)]
         value = statistics.median(ours / theirs for ours, theirs in seconds)
-        yield Row(label, value, "x", goal, ours=costs[0], theirs=costs[1])
-    label = f"the same until it has ended, redundant and recorded, the slowest of {len(pairs)}"
-    yield Row(label, max(ours.total for ours, _theirs in pairs), "s", SECONDS_GOAL if with_goals else None)
+        yield Row(label.format(case=case), value, "x", goals.get(name), ours=costs[0], theirs=costs[1])
 
 
-def measure_snapshot(mebibytes: int, controllers: dict[str, Path], repeats: int) -> Iterator[Row]:
+def measure_snapshot(mebibytes: int, entry_bytes: int, controllers: dict[str, Path], repeats: int) -> Iterator[Row]:
     """Recover one snapshot. In each repeat, all controllers are compared with the same run of the script."""
-    pairs: dict[str, list[tuple[Timing, Timing]]] = {series: [] for series in controllers}
+    pairs: dict[str, list[tuple[Moments, Moments]]] = {series: [] for series in controllers}
+    peak_mib = 0.0
     with Lab() as lab:
         origin = make_origin(lab, database=False, stabilization="10s")
+        size = "a small snapshot"
         if mebibytes:
-            fill(origin.cluster, mebibytes)
-            origin = replace(origin, snapshot=take_snapshot(origin.cluster, lab.directory / "filled"))
-        case = f"recovery of {f'{mebibytes} MiB' if mebibytes else 'a small snapshot'} on {origin.cluster.server}"
+            allow_long_uploads(origin.cluster)
+            origin = with_large_snapshot(origin, mebibytes, entry_bytes)
+            size = f"{mebibytes} MiB in entries of {entry_bytes} bytes"
+        case = f"recovery of {size} on {origin.cluster.server}"
         for _repeat in range(repeats):
-            script = run_script(origin, reset_cluster(lab, origin))
-            print(f"{case}, script: {script}", flush=True)
+            election, script = observe(origin, partial(run_script, origin, reset_cluster(lab, origin)), TIMEOUT)
+            print(f"{case}, script: {script}, with an election of {election:.1f} s", flush=True)
             for series, controller in controllers.items():
-                playbook = run_playbook(origin, reset_cluster(lab, origin), controller)
-                print(f"{case}, ansible-core {series}: {playbook}", flush=True)
-                pairs[series].append((playbook, script))
+                recover = partial(run_playbook, origin, reset_cluster(lab, origin), controller)
+                timing, playbook = observe(origin, recover, TIMEOUT)
+                print(f"{case}, ansible-core {series}: {playbook}, end {timing.total:.1f} s", flush=True)
+                pairs[series].append((playbook, script.shift(MEAN_ELECTION_SECONDS - election)))
+                peak_mib = max(peak_mib, timing.peak_mib)
     for series in controllers:
-        yield from summarize(f"{case}, ansible-core {series}", pairs[series], with_goals=not mebibytes)
+        yield from summarize(f"{case}, ansible-core {series}", pairs[series], LARGE_GOALS if mebibytes else SMALL_GOALS)
+    yield Row("the same, peak memory of the largest process of Ansible", peak_mib, "MiB", RSS_GOAL)
 
 
 def measure(arguments: argparse.Namespace) -> Iterator[Row]:
@@ -215,14 +208,15 @@ def measure(arguments: argparse.Namespace) -> Iterator[Row]:
         os.environ["VAULT_BIN"] = str(path)
         for mebibytes in arguments.mebibytes:
             repeats = arguments.repeats or (1 if mebibytes else 3)
-            yield from measure_snapshot(mebibytes, controllers, repeats)
+            yield from measure_snapshot(mebibytes, arguments.entry_bytes, controllers, repeats)
 
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--server", nargs="+", choices=SERVERS, default=["openbao-2.7", "vault-2.0"])
     parser.add_argument("--core", nargs="+", default=["2.19", "2.21"], help="series of ansible-core")
-    parser.add_argument("--mebibytes", nargs="+", type=int, default=[0, 512], help="data in addition to the canaries")
+    parser.add_argument("--mebibytes", nargs="+", type=int, default=[0, 1024], help="data in addition to the canaries")
+    parser.add_argument("--entry-bytes", type=int, default=100_000, help="the size of each entry of that data")
     parser.add_argument("--repeats", type=int, help="by default 3, and 1 with additional data")
     parsed = parser.parse_args()
     sys.exit(main(lambda: measure(parsed)))
