@@ -16,8 +16,7 @@
 - name: Remove the agent and the restore test
   custodes.security_dr._call:
     on_host: agent.snapshot_tasks.remove
-    job:
-      name: "{{ __vault_protect_removal.plan.hosts[inventory_hostname] }}"
+    name: "{{ __vault_protect_removal.plan.hosts[inventory_hostname] }}"
   become: true
   when: inventory_hostname in __vault_protect_removal.plan.hosts
 

@@ -56,8 +56,8 @@ def world(lab, tmp_path_factory):
 def test_secrets_return_although_a_backup_has_run_since_their_deletion(world, tmp_path):
     node = NodeOptions.from_options(world.node)
     job = Job(lambda: nullcontext(world.client), [open_store(world.store)], node, tmp_path, 0, {})
-    options = {"snapshot": "latest", "since": None, "only_missing": False, "allow_other_cluster": False}
-    result = sandbox_operations.compare_secrets(job, options | {"paths": ["secret/deleted,secret/purged,secret/kept"]})
+    comparison = sandbox_operations.Comparison(["secret/deleted,secret/purged,secret/kept"])
+    result = sandbox_operations.compare_secrets(job, comparison)
     assert (result["snapshot"]["name"], result["restorable"]) == (world.first, 2)
     assert "vanished between" in result["remarks"][0]["text"]
 

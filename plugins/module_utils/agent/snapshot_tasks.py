@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from typing import Any, cast
+from typing import Any, TypeVar
 
 from ..base.errors import CustodesError
 from ..door.marks import Private, on_host
@@ -15,70 +15,71 @@ from ..services.desired_state import inline_secrets
 from ..vault.catalog.history import read_history
 from ..vault.deployment import first_runs
 from ..vault.deployment.job import Deployment
+from ..vault.node.agent.files import SavedFile
 from ..vault.node.agent.jobs import FirstRuns, Job
 from ..vault.stores import open_store
 from ..vault_api.sites.record import STAGE_DIRECTORY
 from . import zipapp
 
 Result = dict[str, Any]
-Work = Private[Mapping[str, Any]]
+_Work = TypeVar("_Work")
 
 
 @on_host
-def check(task: HostTask, job: Work) -> Result:
+def check(task: HostTask, job: Private[Job]) -> Result:
     """Fail if the host cannot run the snapshot agent."""
     return _deploy(task, Deployment.check, job)
 
 
 @on_host
-def prepare(task: HostTask, job: Work) -> Result:
+def prepare(task: HostTask, job: Private[Job]) -> Result:
     """Install only the packages, and compile the agent."""
     return _deploy(task, Deployment.prepare, job)
 
 
 @on_host
-def install(task: HostTask, job: Work) -> Result:
+def install(task: HostTask, job: Private[Job]) -> Result:
     """Do the job. Even after a failure, ``is_installed`` says whether the host has the job's secret ID."""
     return _deploy(task, Deployment.install, job)
 
 
 @on_host
-def roll_back(task: HostTask, job: Work) -> Result:
-    """Put the files of an earlier inspection back, which `job` has by their paths."""
-    return _deploy(task, Deployment.roll_back, job)
+def roll_back(task: HostTask, files: Private[Mapping[str, SavedFile]]) -> Result:
+    """Put the files of an earlier inspection back."""
+    return _deploy(task, Deployment.roll_back, files)
 
 
 @on_host
-def remove(task: HostTask, job: Work) -> Result:
-    """Remove the restore test, and the agent with the job's ``name``."""
-    return _deploy(task, Deployment.remove, job)
+def remove(task: HostTask, name: str = "") -> Result:
+    """Remove the restore test, and the agent with this name."""
+    return _deploy(task, Deployment.remove, name)
 
 
 @on_host
-def verify(task: HostTask, job: Mapping[str, Any]) -> Result:
+def verify(task: HostTask, job: FirstRuns) -> Result:
     """Start the services that need a snapshot."""
-    runs = cast(FirstRuns, job)
-    result: Result = {"changed": bool(runs.get("proves"))}
-    if "standby_service" in runs:
-        first_runs.stage(task.run_with, runs["standby_service"])
-    if runs.get("inspects_standby"):
+    result: Result = {"changed": job.proves}
+    if job.standby_service:
+        first_runs.stage(task.run_with, job.standby_service)
+    if job.inspects_standby:
         result["host"] = {"directories": {STAGE_DIRECTORY: read_history(open_store(STAGE_DIRECTORY))}}
-    if "log_config" in runs:
-        result["log_proof"] = first_runs.prove_log(task.run_with, runs["host"], runs["log_config"])._asdict()
-    if runs.get("proves"):
-        prove = first_runs.prove_again if runs.get("is_forced") else first_runs.prove
-        result["proof"] = prove(task.run_with, runs["host"])._asdict()
+    if job.log_config:
+        result["log_proof"] = first_runs.prove_log(task.run_with, job.host, job.log_config)._asdict()
+    if job.proves:
+        prove = first_runs.prove_again if job.is_forced else first_runs.prove
+        result["proof"] = prove(task.run_with, job.host)._asdict()
     return result
 
 
-def _deploy(task: HostTask, step: Callable[[Deployment, Any], None], job: Mapping[str, Any]) -> Result:
+def _deploy(task: HostTask, step: Callable[[Deployment, _Work], None], work: _Work) -> Result:
+    job = work if isinstance(work, Job) else Job()
     # Otherwise Ansible would mask every path and name in the messages.
     task.mask_only(_list_secrets(job))
     deployment = Deployment(task.run_with, zipapp.build, task.check_mode)
     try:
-        step(deployment, job)
+        step(deployment, work)
     except CustodesError as error:
-        is_installed = deployment.has_secret_id(cast(Job, job))
+        is_installed = deployment.has_secret_id(job)
         error.fields = {**error.fields, "changed": bool(deployment.changes), "is_installed": is_installed}
         raise
     task.report(*deployment.remarks)
@@ -93,8 +94,9 @@ def _deploy(task: HostTask, step: Callable[[Deployment, Any], None], job: Mappin
     }
 
 
-def _list_secrets(job: Mapping[str, Any]) -> set[str]:
+def _list_secrets(job: Job) -> set[str]:
     secrets: set[str] = set()
-    for service in (job[name] for name in ("snapshot", "restore_test") if name in job):
-        secrets |= {*service["credentials"].values(), *inline_secrets(service["config"])}
+    for service in (job.snapshot, job.restore_test):
+        if service:
+            secrets |= {*service["credentials"].values(), *inline_secrets(service["config"])}
     return secrets

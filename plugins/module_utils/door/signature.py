@@ -9,12 +9,13 @@ import dataclasses
 import inspect
 import sys
 from collections.abc import Callable, Mapping, Sequence
-from typing import Annotated, Any, Literal, NamedTuple, get_args, get_origin
+from typing import Annotated, Any, Literal, NamedTuple, TypeVar, get_args, get_origin
 
 from .marks import FLAT
 
 Rules = dict[str, Any]
 Spec = dict[str, Rules]
+_Dataclass = TypeVar("_Dataclass")
 
 TASK = "task"
 """The parameter that gets the calling task instead of an argument."""
@@ -26,7 +27,6 @@ _TYPES: dict[Any, str] = {
     bool: "bool",
     list: "list",
     Sequence: "list",
-    dict: "dict",
     Mapping: "dict",
     object: "raw",
     Any: "raw",
@@ -61,14 +61,25 @@ def call(function: Callable[..., Any], options: Mapping[str, Any], task: object)
     return {"changed": False, **(result if isinstance(result, Mapping) else dataclasses.asdict(result))}
 
 
+def load(kind: type[_Dataclass], options: Mapping[str, Any]) -> _Dataclass:
+    """Return a dataclass from options that are validated with its spec. Further options are ignored."""
+    return kind(**_bind(kind, options))
+
+
+def dump(value: Any) -> dict[str, Any]:
+    """Return the argument for a dataclass. A default is left out, because a module refuses an empty option."""
+    fields = dataclasses.fields(value)
+    return {one.name: getattr(value, one.name) for one in fields if getattr(value, one.name) != one.default}
+
+
 def _bind(function: Callable[..., Any], options: Mapping[str, Any]) -> dict[str, Any]:
     arguments = {}
     for name, (rules, kind) in _read_parameters(function).items():
         value: Any = {option: options[option] for option in rules["options"]} if rules.get(FLAT) else options[name]
         if kind and isinstance(value, list):
-            value = [kind(**_bind(kind, item)) for item in value]
+            value = [load(kind, item) for item in value]
         elif kind and value is not None:
-            value = kind(**_bind(kind, value))
+            value = load(kind, value)
         arguments[name] = value
     return arguments
 
@@ -108,6 +119,9 @@ def _read_type(hint: Any) -> _Parameter:
         return _Parameter({"type": _TYPES[type(arguments[0])], "choices": list(arguments)}, None)
     if isinstance(origin, type) and dataclasses.is_dataclass(origin):
         return _Parameter({"type": "dict", "options": read_spec(origin)}, origin)
+    if isinstance(origin, type) and issubclass(origin, dict):
+        # This includes a TypedDict, whose keys only mypy checks.
+        return _Parameter({"type": "dict"}, None)
     if _TYPES[origin] == "list":
         rules, kind = _read_type(arguments[0])
         return _Parameter({**rules, "type": "list", "elements": rules["type"]}, kind)

@@ -7,14 +7,13 @@ from __future__ import annotations
 
 import os
 import tempfile
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Annotated, Any
+from typing import Annotated, Any, Literal
 
-from ..base.durations import SECONDS
 from ..base.errors import StoreError
-from ..base.hiding.redaction import PRIVATE
-from ..door.marks import FLAT, on_host
+from ..door.marks import FLAT, FilePath, Flat, Private, Seconds, Secret, on_host
 from ..door.tasks import HostTask, LoginTask
 from ..report.model import load_remark
 from ..report.outcome import REMARKS
@@ -35,88 +34,97 @@ from .sandbox.workspace import get_default_directory, workspace
 from .stores import STORES_SPEC, open_store
 from .stores.base import Store
 
-COMPARE_SPEC: dict[str, dict[str, Any]] = {
-    **JOB_SPEC,
-    "snapshot": {"type": "str", "default": LATEST},
-    "paths": {"type": "list", "elements": "str", "required": True},
-    "since": {"type": "str"},
-    "only_missing": {"type": "bool", "default": False},
-    "allow_other_cluster": {"type": "bool", "default": False},
-}
-RESTORE_SPEC: dict[str, dict[str, Any]] = {
-    **JOB_SPEC,
-    "comparison_id": {"type": "str", "required": True},
-    "confirm": {"type": "str", "required": True},
-    "confirm_grants": {"type": "list", "elements": "str", "default": []},
-    "copy_password": {"type": "str", "no_log": True},
-}
-ESCROW_SPEC: dict[str, dict[str, Any]] = {
-    "snapshot": {"type": "path", "required": True},
-    "sha256": {"type": "str"},
-    "key_shares": {"type": "list", "elements": "str", "required": True, "no_log": True},
-    "seal_type": {
-        "type": "str",
-        "choices": ["awskms", "azurekeyvault", "gcpckms", "static", "transit"],
-        "default": "awskms",
-    },
-    "seal_options": {"type": "dict", "default": {}},
-    "seal_credentials": {"type": "dict", "default": {}, **PRIVATE},
-    **STORES_SPEC,
-    "canaries": {"type": "list", "elements": "str", "default": []},
-    "must_not_reach": {"type": "list", "elements": "str", "default": []},
-    "vault_binary": {"type": "str", "default": "vault"},
-    "extra_config": {"type": "str", "default": ""},
-    "work_directory": {"type": "path"},
-    "timeout": {"type": SECONDS, "default": 600.0},
-}
-DIFF_SPEC: dict[str, dict[str, Any]] = {
-    **STORES_SPEC,
-    **NODE_SPEC,
-    "old": {"type": "str", "default": PREVIOUS},
-    "new": {"type": "str", "default": LATEST},
-    "depth": {"type": "str", "choices": ["storage", "objects"], "default": "storage"},
-    "paths": {"type": "list", "elements": "str", "default": ["*"]},
-    "namespace": {"type": "str"},
-}
+_Stores = Annotated[list[dict[str, Any]], STORES_SPEC["stores"]]
+_JobOptions = Annotated[dict[str, Any], {FLAT: True, "options": JOB_SPEC}]
+_NodeOptions = Annotated[dict[str, Any], {FLAT: True, "options": NODE_SPEC}]
 
-_CompareOptions = Annotated[dict[str, Any], {FLAT: True, "options": COMPARE_SPEC}]
-_RestoreOptions = Annotated[dict[str, Any], {FLAT: True, "options": RESTORE_SPEC}]
-_EscrowOptions = Annotated[dict[str, Any], {FLAT: True, "options": ESCROW_SPEC}]
-_DiffOptions = Annotated[dict[str, Any], {FLAT: True, "options": DIFF_SPEC}]
+
+@dataclass(frozen=True)
+class Comparison:
+    """The objects of a snapshot to compare with the live cluster."""
+
+    paths: Sequence[str]
+    snapshot: str = LATEST
+    since: str | None = None
+    only_missing: bool = False
+    allow_other_cluster: bool = False
+
+
+@dataclass(frozen=True, repr=False)
+class Restore:
+    """The operator's answers to a comparison."""
+
+    comparison_id: str
+    confirm: str
+    confirm_grants: Sequence[str] = ()
+    copy_password: Secret[str] | None = None
+
+
+@dataclass(frozen=True, repr=False)
+class Diff:
+    """Two snapshots to compare with each other."""
+
+    stores: _Stores
+    old: str = PREVIOUS
+    new: str = LATEST
+    depth: Literal["storage", "objects"] = "storage"
+    paths: Sequence[str] = ("*",)
+    namespace: str | None = None
+
+
+@dataclass(frozen=True, repr=False)
+class Escrow:
+    """A snapshot, its seal, and the stores for its escrow snapshot."""
+
+    snapshot: FilePath
+    key_shares: Secret[Sequence[str]]
+    stores: _Stores
+    sha256: str | None = None
+    seal_type: Literal["awskms", "azurekeyvault", "gcpckms", "static", "transit"] = "awskms"
+    seal_options: Mapping[str, Any] = field(default_factory=dict)
+    seal_credentials: Private[Mapping[str, Any]] = field(default_factory=dict)
+    canaries: Sequence[str] = ()
+    must_not_reach: Sequence[str] = ()
+    vault_binary: str = "vault"
+    extra_config: str = ""
+    work_directory: FilePath | None = None
+    timeout: Seconds = 600.0
 
 
 @on_host
-def compare_with_cluster(task: LoginTask, options: _CompareOptions) -> dict[str, Any]:
+def compare_with_cluster(task: LoginTask, comparison: Flat[Comparison], _job: _JobOptions) -> dict[str, Any]:
     """Compare a snapshot with the live cluster. This returns no value, and writes its files in check mode too."""
-    options["allow_other_cluster"] |= task.consent.is_accepted(OTHER_CLUSTER)
-    result = compare_secrets(_open_job(task), options)
+    if task.consent.is_accepted(OTHER_CLUSTER):
+        comparison = replace(comparison, allow_other_cluster=True)
+    result = compare_secrets(_open_job(task), comparison)
     task.report(*map(load_remark, result.pop(REMARKS)))
     return result
 
 
 @on_host
-def restore_to_cluster(task: LoginTask, options: _RestoreOptions) -> dict[str, Any]:
+def restore_to_cluster(task: LoginTask, restore: Flat[Restore], _job: _JobOptions) -> dict[str, Any]:
     """Restore the objects of a comparison. One that equals the snapshot stays, so a killed run can be repeated."""
-    return restore_secrets(_open_job(task), options, check_mode=task.check_mode)
+    return restore_secrets(_open_job(task), restore, check_mode=task.check_mode)
 
 
 @on_host
-def diff_snapshots(task: HostTask, options: _DiffOptions) -> dict[str, Any]:
+def diff_snapshots(task: HostTask, request: Flat[Diff], node: _NodeOptions) -> dict[str, Any]:
     """List the changes between two snapshots, without a value. The depth ``storage`` needs no key and no node."""
-    sources = open_diff_sources(options)
-    if options["depth"] == "objects":
+    sources = open_diff_sources(request)
+    if request.depth == "objects":
         task.require_library("hvac", HVAC_IMPORT_ERROR)
-        return compare_snapshots(sources, NodeOptions.from_options(options), Selection(options["paths"]), os.environ)
-    with workspace(Path(options["work_directory"] or get_default_directory())) as directory:
+        options = NodeOptions.from_options({**node, "namespace": request.namespace})
+        return compare_snapshots(sources, options, Selection(request.paths), os.environ)
+    with workspace(Path(node["work_directory"] or get_default_directory())) as directory:
         return dict(diff.compare(sources, directory))
 
 
 @on_host
-def create_escrow(task: HostTask, options: _EscrowOptions) -> dict[str, Any]:
+def create_escrow(task: HostTask, job: Flat[Escrow]) -> dict[str, Any]:
     """Create, verify and store a snapshot that the recovery key shares unseal. Check mode starts no node."""
     task.require_library("hvac", HVAC_IMPORT_ERROR)
     task.require_library("cryptography", CRYPTOGRAPHY_IMPORT_ERROR)
-    request, seal_type = build_escrow_request(options), options["seal_type"]
+    request, seal_type = build_escrow_request(job), job.seal_type
     environ = resolve_profile(seal_type, request.seal[seal_type], os.environ)
     result = escrow.run(request, environ, check_mode=task.check_mode)
     task.report(*map(load_remark, result.pop(REMARKS, [])))
@@ -127,39 +135,44 @@ def _open_job(task: LoginTask) -> Job:
     return Job.from_options(task.params, task.session, os.environ)
 
 
-def compare_secrets(job: Job, options: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the result for COMPARE_SPEC. Raises CustodesError."""
-    wish = last_state.Wish(options["paths"], options["since"], options["only_missing"], options["allow_other_cluster"])
-    return last_state.compare(job, Request.parse(options["snapshot"]), wish)
+def compare_secrets(job: Job, comparison: Comparison) -> dict[str, Any]:
+    """Return the differences to the live cluster. Raises CustodesError."""
+    wish = last_state.Wish(comparison.paths, comparison.since, comparison.only_missing, comparison.allow_other_cluster)
+    return last_state.compare(job, Request.parse(comparison.snapshot), wish)
 
 
-def restore_secrets(job: Job, options: Mapping[str, Any], *, check_mode: bool) -> dict[str, Any]:
-    """Return the result for RESTORE_SPEC. Raises CustodesError."""
-    grants, password = options["confirm_grants"], options["copy_password"] or ""
-    return run_restore(job, options["comparison_id"], options["confirm"], grants, password, check_mode=check_mode)
+def restore_secrets(job: Job, restore: Restore, *, check_mode: bool) -> dict[str, Any]:
+    """Write the confirmed objects to the live cluster. Raises CustodesError."""
+    grants, password = restore.confirm_grants, restore.copy_password or ""
+    return run_restore(job, restore.comparison_id, restore.confirm, grants, password, check_mode=check_mode)
 
 
-def build_escrow_request(options: Mapping[str, Any]) -> escrow.Request:
-    """Return the request for ESCROW_SPEC. Raises CustodesError."""
+def build_escrow_request(job: Escrow) -> escrow.Request:
+    """Parse the key shares, and open the stores. Raises CustodesError."""
     return escrow.Request(
-        source=Path(options["snapshot"]),
-        shares=parse_key_shares(options["key_shares"]),
-        seal={options["seal_type"]: {**options["seal_options"], **options["seal_credentials"]}},
-        stores=[open_store(store) for store in options["stores"]],
-        **{name: options[name] for name in ("canaries", "must_not_reach", "timeout", "extra_config", "sha256")},
-        binary=options["vault_binary"],
-        work_directory=Path(options["work_directory"] or tempfile.gettempdir()),
+        source=Path(job.snapshot),
+        shares=parse_key_shares(job.key_shares),
+        seal={job.seal_type: {**job.seal_options, **job.seal_credentials}},
+        stores=[open_store(store) for store in job.stores],
+        canaries=job.canaries,
+        must_not_reach=job.must_not_reach,
+        timeout=job.timeout,
+        extra_config=job.extra_config,
+        sha256=job.sha256,
+        binary=job.vault_binary,
+        work_directory=Path(job.work_directory or tempfile.gettempdir()),
     )
 
 
-def find_diff_sources(options: Mapping[str, Any]) -> list[tuple[list[Any], Request]]:
-    """Return the stores' options and the request of both snapshots of DIFF_SPEC. Raises CustodesError."""
-    (before, old), (after, new) = (find_source(options[name], name, options["stores"]) for name in ("old", "new"))
+def find_diff_sources(request: Diff) -> list[tuple[list[Any], Request]]:
+    """Return the stores' options and the request of both snapshots. Raises CustodesError."""
+    before, old = find_source(request.old, "old", request.stores)
+    after, new = find_source(request.new, "new", request.stores)
     if not before and not after:
         raise StoreError("Cannot compare snapshots: set vault_store (option stores).")
     return [(list(before or after), Request.parse(old)), (list(after or before), Request.parse(new))]
 
 
-def open_diff_sources(options: Mapping[str, Any]) -> list[tuple[list[Store], Request]]:
+def open_diff_sources(request: Diff) -> list[tuple[list[Store], Request]]:
     """Return the result of `find_diff_sources` with open stores. Raises CustodesError."""
-    return [([*map(open_store, stores)], request) for stores, request in find_diff_sources(options)]
+    return [([*map(open_store, stores)], snapshot) for stores, snapshot in find_diff_sources(request)]

@@ -37,8 +37,8 @@ _CAPTURED, _SAVED = "__save_servers_captured", "__vault_saved_server"
 @on_controller
 def capture(task: Task, service: str, port: int, audit_logs: Sequence[str], agent_name: str) -> Result:
     """Return the description of the host's ``server``, or the ``reason`` why it has none."""
-    job = {"service": service, "port": port, "audit_logs": audit_logs, "agent_name": agent_name}
-    result = _call_host(task, "vault.node.server_tasks.capture", {"job": job})
+    arguments = {"service": service, "port": port, "audit_logs": audit_logs, "agent_name": agent_name}
+    result = _call_host(task, "vault.node.server_tasks.capture", arguments)
     if result.get("failed"):
         return {"server": None, "reason": result["msg"], "buckets": ""}
     return {"server": result["server"], "reason": "", "buckets": result["buckets"]}

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from datetime import datetime, timezone
 from functools import cached_property, partial
 from typing import Any, Literal, cast
@@ -22,6 +22,7 @@ from ansible.module_utils.basic import missing_required_lib
 
 from ...module_utils.base.errors import CustodesError, ProtectionError
 from ...module_utils.base.text import escape_line
+from ...module_utils.door import signature
 from ...module_utils.door.marks import on_controller
 from ...module_utils.report.model import Note
 from ...module_utils.settings.declaration import Basis
@@ -117,7 +118,7 @@ class _Installation:
             if problems := self._facts["problems"]:
                 raise ProtectionError(f"Cannot install the snapshot agent: {', '.join(problems)}. Nothing was changed.")
             job = self._renderer.build_job(_PLACEHOLDER, _PLACEHOLDER, checks_login=False, is_requested=False)
-            result = self._call("agent.snapshot_tasks.check", {"snapshot": job})
+            result = self._call("agent.snapshot_tasks.check", Job(snapshot=job))
             if result.get("failed"):
                 return result
             python = self._facts["python"]
@@ -142,7 +143,8 @@ class _Installation:
         plan, secret_id = self._plan, granted.get("secret_id")
         sources = {"wheels": plan.packages.wheels} if plan.packages.wheels else {}
         with uploaded(self._task.connection, self._host, sources) as uploads:
-            result = self._call("agent.snapshot_tasks.install", {**self._build_job(granted), **uploads})
+            job = replace(self._build_job(granted), wheels=uploads.get("wheels", ""))
+            result = self._call("agent.snapshot_tasks.install", job)
         if plan.program_from and not (result.get("failed") or self._task.check_mode):
             server, path = read_pod_server(open_statefulset(plan.program_from)), restore_test.POD_PROGRAM
             if install_program(server, self._task.run_command, self._task.connection, self._host, path):
@@ -164,24 +166,21 @@ class _Installation:
 
     def _build_job(self, granted: Mapping[str, Any]) -> Job:
         plan = self._plan
-        job: Job = {"python": self._package_settings.python, "files": plan.files}
-        if plan.restore_note:
-            job["restore_note"] = plan.restore_note
-        if plan.site_record:
-            job["site_record"] = plan.site_record
+        job = Job(python=self._package_settings.python, files=plan.files)
+        job.restore_note, job.site_record = plan.restore_note or None, plan.site_record or None
         if plan.restore_test:
             docs_url = self._read_own(["custodes_docs_url"]).get("custodes_docs_url", "")
-            job["restore_test"] = build_test_job(plan.restore_test, unit_documentation(docs_url, "backups"))
+            job.restore_test = build_test_job(plan.restore_test, unit_documentation(docs_url, "backups"))
             # protect_vault chooses one prover in the next step.
             if self._role and plan.restore_test.settings.verify:
-                job["runs_test"] = True
+                job.runs_test = True
         if plan.agent:
-            job["updates_kit"] = not self._role
+            job.updates_kit = not self._role
             # All hosts share the AppRole, but only the first one reports a change to it.
             grants = (
                 self._get_result(Registered.GRANT, host) for host in self._task.variables["ansible_play_hosts_all"]
             )
-            job["snapshot"] = self._renderer.build_job(
+            job.snapshot = self._renderer.build_job(
                 granted.get("role_id") or _PLACEHOLDER,
                 granted.get("secret_id") or self._facts["credentials"].get(SECRET_ID) or _PLACEHOLDER,
                 checks_login=not plan.agent.has_own_login and not self._site_state.stopped,
@@ -190,16 +189,16 @@ class _Installation:
         return job
 
     def verify(self) -> Result:
-        plan, runs = self._plan, FirstRuns()
-        if plan.inspects_standby:
-            runs["inspects_standby"] = True
+        plan, runs = self._plan, FirstRuns(self._host, inspects_standby=self._plan.inspects_standby)
         if not self._task.check_mode:
             if plan.agent and plan.agent.settings.verify and self._renderer.has_sites:
-                runs["standby_service"] = f"custodes-standby{self._renderer.suffix}.service"
+                runs.standby_service = f"custodes-standby{self._renderer.suffix}.service"
             if plan.proves_log:
-                runs["log_config"] = f"{self._renderer.directory}/snapshot.json"
-            runs.update(self._plan_proof() if plan.restore_test else {})
-        result: Result = self._call("agent.snapshot_tasks.verify", {**runs, "host": self._host}) if runs else {}
+                runs.log_config = f"{self._renderer.directory}/snapshot.json"
+            if plan.restore_test and self._must_prove():
+                runs.proves, runs.is_forced = True, plan.proof.is_forced
+        has_work = runs != FirstRuns(self._host)
+        result: Result = self._call("agent.snapshot_tasks.verify", runs) if has_work else {}
         if self._task.check_mode or result.get("failed") or not plan.restore_test:
             return result
         if plan.proof.escrow and self._host in self._list_provers()[:1]:
@@ -218,18 +217,18 @@ class _Installation:
         obstacles = {host: self._get_result(Registered.INSTALL, host).get("sandbox_obstacle") for host in proof.provers}
         return list(proof.choose_provers(obstacles))
 
-    def _plan_proof(self) -> FirstRuns:
-        proof, runs, provers = self._plan.proof, FirstRuns(), self._list_provers()
-        if self._host in provers and (proof.is_needed or self._get_result(Registered.INSTALL)["has_changed_test"]):
-            runs["proves"] = True
-            runs["is_forced"] = proof.is_forced
-        return runs
+    def _must_prove(self) -> bool:
+        if self._host not in self._list_provers():
+            return False
+        return self._plan.proof.is_needed or bool(self._get_result(Registered.INSTALL)["has_changed_test"])
 
     def roll_back(self) -> Result:
-        return {} if self._task.check_mode else self._call("agent.snapshot_tasks.roll_back", self._facts["files"])
+        if self._task.check_mode:
+            return {}
+        return self._task.call("agent.snapshot_tasks.roll_back", {"files": self._facts["files"]})
 
-    def _call(self, function: str, job: Mapping[str, Any]) -> Result:
-        return self._task.call(function, {"job": job})
+    def _call(self, function: str, job: Job | FirstRuns) -> Result:
+        return self._task.call(function, {"job": signature.dump(job)})
 
     @contextmanager
     def _log_in(self) -> Iterator[AgentLogin]:

@@ -7,14 +7,15 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from functools import partial
 from typing import Any
 
 from ansible.errors import AnsibleError
 
 from ...module_utils.base.errors import CustodesError, RecoveryError
+from ...module_utils.door import signature
 from ...module_utils.pki.chain import get_alt_names
 from ...module_utils.pki.node_certificates import read_leaf
+from ...module_utils.vault.node.server_jobs import InstallJob, StartJob, SurveyJob
 from ...module_utils.vault.recovery.rebuild.questions import SECRETS, read_typed_secrets
 from ...module_utils.vault.recovery.rebuild.rewrite import HostPlan
 from ...module_utils.vault.recovery.rebuild.rewrite_secrets import fill_secrets
@@ -39,15 +40,19 @@ class RebuildHost:
             "survey": self._survey,
             "install": self._install,
             "start": self._start,
-            "capture": partial(self._call, "vault.node.server_tasks.capture"),
+            "capture": self._capture,
         }
         try:
             return steps[options["step"]](dict(options))
         except CustodesError as error:
             return {"failed": True, "msg": str(error)}
 
-    def _call(self, function: str, job: Mapping[str, Any]) -> Result:
-        return self.task.call(function, {"job": job})
+    def _call(self, function: str, job: SurveyJob | InstallJob | StartJob) -> Result:
+        return self.task.call(function, {"job": signature.dump(job)})
+
+    def _capture(self, options: Result) -> Result:
+        arguments = {name: options[name] for name in ("port", "audit_logs", "service", "agent_name")}
+        return self.task.call("vault.node.server_tasks.capture", arguments)
 
     @property
     def _variables(self) -> Mapping[str, Any]:
@@ -56,7 +61,8 @@ class RebuildHost:
 
     def _survey(self, options: Result) -> Result:
         address = self._read_ssh_address() or self.task.host
-        result = self._call("vault.node.server_tasks.survey", {**options, "address": address})
+        job = SurveyJob(options["footprint"], address, options["names"], options["origin_urls"], options["recovery_id"])
+        result = self._call("vault.node.server_tasks.survey", job)
         if result.get("failed"):
             return result
         survey = result["survey"]
@@ -88,9 +94,18 @@ class RebuildHost:
 
     def _install(self, options: Result) -> Result:
         plan = options["plan"]
-        job = {**plan, **fill_secrets(plan, self._read_secrets(plan), options["secret_files"]), "key": options["key"]}
+        installation = fill_secrets(plan, self._read_secrets(plan), options["secret_files"])
         with uploaded(self.task.connection, self.task.host, options["files"]) as uploads:
-            job |= {**options["lock"], "lock_path": self.lock_path, "uploads": uploads}
+            job = InstallJob(
+                server=plan["server"],
+                installation=installation,
+                uploads=uploads,
+                key=options["key"],
+                lock_path=self.lock_path,
+                holder=options["lock"]["holder"],
+                force_unlock=options["lock"]["force_unlock"],
+                join_ca_file=plan["join_ca_file"],
+            )
             return self._call("vault.node.server_tasks.install", job)
 
     def _start(self, options: Result) -> Result:
@@ -99,6 +114,6 @@ class RebuildHost:
         given = read_operator_certificate(self.task.definition.get_loader(), self._variables, names) if names else None
         key = given.key if given else ""
         # The journal of a server that does not start can quote a secret.
-        secrets = [key, *self._read_secrets(plan).values()]
-        job = {**plan, "chain": chain, "ca": options["ca"], "private_key": key, "secrets": secrets}
+        secrets = [secret for secret in (key, *self._read_secrets(plan).values()) if secret.strip()]
+        job = StartJob(plan["server"], secrets, plan["join_ca_file"], chain, options["ca"], key)
         return self._call("vault.node.server_tasks.start", job)

@@ -5,7 +5,8 @@
 
 Ansible may write a module's options to disk. Key shares therefore take a pipe, and with the seal of a pod, the core
 runs in this process. Each function takes the `options` of its namesake in module_utils/vault/sandbox_operations.py,
-and further ones as `defaults`. They are validated at the place where they are used.
+and further ones as `defaults`. They become its dataclass at the place where they are used, so that a value meets
+the same rules on each way, and a task with no_log does not hide the error.
 """
 
 from __future__ import annotations
@@ -26,6 +27,7 @@ from ...filter.controller_path import controller_path
 from ...module_utils.base.disk.paths import make_directory
 from ...module_utils.base.errors import ConfigError, CustodesError, EscrowError
 from ...module_utils.base.hiding.redaction import is_hidden
+from ...module_utils.door import signature
 from ...module_utils.door.marks import Private, on_controller
 from ...module_utils.module import AUTH_SPEC, CONNECTION_SPEC
 from ...module_utils.report.model import Note, load_remark
@@ -131,7 +133,8 @@ def diff_snapshots(task: Task, options: Private[Options], defaults: Private[Opti
         given = settle_diff(given)
     if not needs_node or given.get("key_shares"):
         return diff.run(given)
-    stores, request = operations.find_diff_sources({"old": PREVIOUS, "new": LATEST, **given})[0]
+    snapshots = operations.Diff(given["stores"], given.get("old", PREVIOUS), given.get("new", LATEST))
+    stores, request = operations.find_diff_sources(snapshots)[0]
     expected = find_expected_shares(stores, request, [*map(locate_escrow, stores)])
     if given.get("restored_role_id") and not expected.is_shamir:
         return diff.run(given)
@@ -287,33 +290,37 @@ class _WithCluster(_Operation):
 
 class _Comparison(_WithCluster):
     FUNCTION = "vault.sandbox_operations.compare_with_cluster"
-    SPEC = operations.COMPARE_SPEC
+    SPEC = signature.read_spec(operations.compare_with_cluster)
 
     def _run_here(self, stack: ExitStack, lender: Lender, options: Options) -> Result:
-        return operations.compare_secrets(self._open_job(stack, lender, options), options)
+        job = self._open_job(stack, lender, options)
+        return operations.compare_secrets(job, signature.load(operations.Comparison, options))
 
 
 class _Restore(_WithCluster):
     FUNCTION = "vault.sandbox_operations.restore_to_cluster"
-    SPEC = operations.RESTORE_SPEC
+    SPEC = signature.read_spec(operations.restore_to_cluster)
 
     def _run_here(self, stack: ExitStack, lender: Lender, options: Options) -> Result:
         job = self._open_job(stack, lender, options)
-        return operations.restore_secrets(job, options, check_mode=self.task.check_mode)
+        return operations.restore_secrets(
+            job, signature.load(operations.Restore, options), check_mode=self.task.check_mode
+        )
 
 
 class _Diff(_Operation):
     FUNCTION = "vault.sandbox_operations.diff_snapshots"
-    SPEC = operations.DIFF_SPEC
+    SPEC = signature.read_spec(operations.diff_snapshots)
 
     def _run_here(self, stack: ExitStack, lender: Lender, options: Options) -> Result:
         node = lender.lend(stack, NodeOptions.from_options(options))
-        return compare_snapshots(operations.open_diff_sources(options), node, Selection(options["paths"]), os.environ)
+        request = signature.load(operations.Diff, options)
+        return compare_snapshots(operations.open_diff_sources(request), node, Selection(request.paths), os.environ)
 
 
 class _Escrow(_Operation):
     FUNCTION = "vault.sandbox_operations.create_escrow"
-    SPEC = operations.ESCROW_SPEC
+    SPEC = signature.read_spec(operations.create_escrow)
 
     def _validate(self, given: Options) -> Options:
         options = super()._validate(given)
@@ -333,7 +340,7 @@ class _Escrow(_Operation):
             "vault_binary": node.vault_binary or options["vault_binary"],
             "extra_config": options["extra_config"] or node.extra_config + lender.loan.audit_config,
         }
-        request = operations.build_escrow_request({**options, **lent})
+        request = operations.build_escrow_request(signature.load(operations.Escrow, {**options, **lent}))
         environ = os.environ if node.environment is None else {**node.environment, "PATH": os.environ["PATH"]}
         return escrow.run(request, environ, self.task.check_mode)
 

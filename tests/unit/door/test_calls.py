@@ -51,6 +51,9 @@ def check_task(options):
     if not given.pop("arguments", None):
         assert {name for name, rules in spec.items() if rules.get("required")} <= set(given), options
     assert set(given) <= set(spec), options
+    if function.__module__.endswith(".sandbox.operations"):
+        namesake = function.__name__.replace("ask_and_compare", "compare_with_cluster")
+        assert set(given["options"]) <= set(signature.read_spec(host.load(f"vault.sandbox_operations.{namesake}")))
     literals = {name: value for name, value in given.items() if "{{" not in str(value)}
     validation = ArgumentSpecValidator({name: spec[name] for name in literals}).validate(literals)
     assert validation.error_messages == [], options
@@ -112,4 +115,4 @@ def test_a_playbook_preloads_only_functions_that_it_calls():
 
 def test_each_function_that_python_names_is_marked():
     names = re.findall(r'\.call\(\s*"(\w+\.[\w.]+)"', "".join(read_plugins().values()))
-    assert {name for name in names if (name, Place.HOST) not in set(list_marked())} == set()
+    assert set(names) <= {name for name, place in list_marked() if place is Place.HOST}

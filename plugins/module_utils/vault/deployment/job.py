@@ -54,43 +54,43 @@ class Deployment:
 
     def check(self, job: Job) -> None:
         """Raise ServiceError if the host cannot run the snapshot agent. This changes nothing."""
-        if "snapshot" in job:
-            SnapshotService(job["snapshot"], self.run, self.root).check()
+        if job.snapshot:
+            SnapshotService(job.snapshot, self.run, self.root).check()
 
     def prepare(self, job: Job) -> None:
         """Install only the packages, and compile the agent. No backup can start yet. Raises ServiceError."""
         os.nice(19)
-        environment.install_wheels(job["wheels"], environment.SYSTEM_PYTHON, self._run_program)
+        environment.install_wheels(job.wheels, environment.SYSTEM_PYTHON, self._run_program)
         self.build_agent(environment.INTERPRETER)
 
     def install(self, job: Job) -> None:
         """Do the job. Raises ServiceError and FileError."""
         self.check(job)
-        if "restore_note" in job and not self.check_mode:
-            write_note(RestoreNote(**job["restore_note"], restored_at=int(time.time())))
-        if "wheels" in job:
-            names = environment.install_wheels(job["wheels"], job["python"], self._run_program)
+        if job.restore_note and not self.check_mode:
+            write_note(RestoreNote(**job.restore_note, restored_at=int(time.time())))
+        if job.wheels:
+            names = environment.install_wheels(job.wheels, job.python, self._run_program)
             self.changes += [f"package {name}" for name in names]
-        self._write_public_files(job.get("files", {}))
-        if "site_record" in job and write_site(job["site_record"], writes=not self.check_mode):
+        self._write_public_files(job.files)
+        if job.site_record and write_site(job.site_record, writes=not self.check_mode):
             self.changes.append("site record")
         # A build takes seconds.
         build_agent = cache(self.build_agent)
-        if "snapshot" in job:
-            snapshot = SnapshotService(job["snapshot"], self.run, self.root, check_mode=self.check_mode)
+        if job.snapshot:
+            snapshot = SnapshotService(job.snapshot, self.run, self.root, check_mode=self.check_mode)
             self._add(snapshot.deploy(build_agent, has_changed=bool(self.changes)))
             self.snapshot = snapshot.stored
-            if job.get("updates_kit"):
+            if job.updates_kit:
                 self.remarks = [remark for remark in self.remarks if OUTDATED not in remark.text]
-        if test := job.get("restore_test"):
+        if test := job.restore_test:
             files = (test["config"], test["credentials"], test["units"])
             desired = DesiredState("restore-test", AGENT, environment.INTERPRETER, *files)
             service = Service(desired, self.run, self.root, check_mode=self.check_mode)
-            self._install_restore_test(service, test, build_agent, verify=job.get("runs_test", False))
+            self._install_restore_test(service, test, build_agent, verify=job.runs_test)
 
     def has_secret_id(self, job: Job) -> bool:
         """Return whether the host holds the secret ID of the job, even if a later step has failed."""
-        snapshot = job.get("snapshot")
+        snapshot = job.snapshot
         if snapshot is None or SECRET_ID not in snapshot["credentials"]:
             return False
         stored = Host(self.root).read(f"{snapshot['directory']}/credentials/{SECRET_ID}")
@@ -121,9 +121,9 @@ class Deployment:
                 self.changes += remove_log_service(config, self.run, host)
         return earlier
 
-    def remove(self, job: Mapping[str, str]) -> None:
-        """Remove the agent with the job's ``name``, which the caller has found. Raises ServiceError and FileError."""
-        self.changes += ["agent removed"] if self.check_mode else remove_agent(job["name"], self.run, self.root)
+    def remove(self, name: str) -> None:
+        """Remove the agent with this name, which the caller has found. Raises ServiceError and FileError."""
+        self.changes += ["agent removed"] if self.check_mode else remove_agent(name, self.run, self.root)
 
     def _run_program(self, command: Sequence[str]) -> tuple[int, str]:
         status, out, error = self.run(command, {})

@@ -21,25 +21,23 @@ from .new_host import blank_host
 from .origin_query import query_nodes
 from .server.install import Installer
 from .server.saved import Account, Entry
+from .server_jobs import InstallJob, StartJob, SurveyJob
 from .tls import files as tls_files
 
 Result = dict[str, Any]
-Job = Private[dict[str, Any]]
-"""An operation of the rebuild with the plan of its host. ``secrets`` lists the values to mask."""
 
 _ORIGIN_SECONDS = 2.0
 _MIN_SECRET_LENGTH = 4
 
 
 @on_host
-def capture(task: HostTask, job: dict[str, Any]) -> Result:
-    """Describe the running server. `job` has ``service``, ``port``, ``audit_logs`` and ``agent_name``."""
+def capture(task: HostTask, port: int, audit_logs: Sequence[str], service: str = "", agent_name: str = "") -> Result:
+    """Describe the running server."""
     from .server.capture import capture as capture_server  # noqa: PLC0415
     from .server.upload import identify_buckets  # noqa: PLC0415
 
-    port = int(job["port"])
-    server = capture_server(task.run_program, job["service"], port, job["audit_logs"], check_mode=task.check_mode)
-    return {"server": server, "buckets": identify_buckets(job["agent_name"])}
+    server = capture_server(task.run_program, service, port, audit_logs, check_mode=task.check_mode)
+    return {"server": server, "buckets": identify_buckets(agent_name)}
 
 
 @on_host
@@ -53,21 +51,20 @@ def upload(task: HostTask, files: dict[str, str], reads_back: bool, agent_name: 
 
 
 @on_host
-def survey(task: HostTask, job: Job) -> Result:
+def survey(job: SurveyJob) -> Result:
     """Report whether the host is blank, and which of the original nodes answer it."""
-    _mask_secrets(task, job)
-    found = blank_host.survey(job["footprint"], job["recovery_id"], job["address"], job["names"])
-    return {"survey": found, "origin_responses": query_nodes(job["origin_urls"], None, _ORIGIN_SECONDS)}
+    found = blank_host.survey(job.footprint, job.recovery_id, job.address, job.names)
+    return {"survey": found, "origin_responses": query_nodes(job.origin_urls, None, _ORIGIN_SECONDS)}
 
 
 @on_host
-def install(task: HostTask, job: Job) -> Result:
+def install(task: HostTask, job: Private[InstallJob]) -> Result:
     """Lock a blank host, and install the server. Check mode only reports a change, because `survey` is the check."""
-    _mask_secrets(task, job)
+    _mask_secrets(task, job.installation["secrets"])
     if task.check_mode:
         return {"changed": True}
-    data_path = Path(job["server"]["data_path"])
-    lock = lock_node(job["lock_path"], job["holder"], job["force_unlock"], data_path, writes=True)
+    data_path = Path(job.server["data_path"])
+    lock = lock_node(job.lock_path, job.holder, job.force_unlock, data_path, writes=True)
     if lock["other_holder"]:
         return {"lock": lock}
     try:
@@ -78,29 +75,29 @@ def install(task: HostTask, job: Job) -> Result:
         raise
 
 
-def _build(task: HostTask, job: Any) -> Result:
+def _build(task: HostTask, job: InstallJob) -> Result:
     installer = Installer(task.run_program, check_mode=False)
-    blank_host.claim(task.run_program, job, job["server"], job["holder"]["id"])
-    blank_host.install(installer, job, job["uploads"])
-    blank_host.keep_checksums(job)
+    blank_host.claim(task.run_program, job.installation, job.server, job.holder["id"])
+    blank_host.install(installer, job.installation, job.uploads)
+    blank_host.keep_checksums(job.installation)
     requests = []
-    if key := job["key"]:
-        files = blank_host.locate_tls(job["server"], job["join_ca_file"])
+    if key := job.key:
+        files = blank_host.locate_tls(job.server, job.join_ca_file)
         tls_files.ensure_key(files, key["type"])
         requests = tls_files.create_requests(files, key["names"], key["optional_names"])
     return {"changed": bool(installer.changes), "changes": installer.changes, "requests": requests}
 
 
 @on_host
-def start(task: HostTask, job: Job) -> Result:
+def start(task: HostTask, job: Private[StartJob]) -> Result:
     """Give the installed server its certificate, and start it. Check mode only reports a change."""
-    _mask_secrets(task, job)
+    _mask_secrets(task, job.secrets)
     if task.check_mode:
         return {"changed": True}
-    server = job["server"]
+    server = job.server
     if server["tls"]:
-        files = blank_host.locate_tls(server, job["join_ca_file"])
-        tls_files.write_certificate(files, job["chain"], job["ca"], job["private_key"])
+        files = blank_host.locate_tls(server, job.join_ca_file)
+        tls_files.write_certificate(files, job.chain, job.ca, job.private_key)
     blank_host.start(task.run_program, server["service"], server["port"])
     return {"changed": True, "python": describe_python(SYSTEM_PYTHON, task.run_program)}
 
@@ -126,7 +123,7 @@ def apply(
     return {"changed": bool(installer.changes), "changes": installer.changes}
 
 
-def _mask_secrets(task: HostTask, job: Mapping[str, Any]) -> None:
+def _mask_secrets(task: HostTask, values: Sequence[str]) -> None:
     """Masking each path, or a very short value, would garble the result."""
-    secrets = [secret.strip() for secret in job.get("secrets", ())]
+    secrets = [secret.strip() for secret in values]
     task.mask_only(secret for secret in secrets if len(secret) >= _MIN_SECRET_LENGTH)

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass, field
 from typing import Any, TypedDict
 
 from ....vault_api.sites.record import SiteRecord
@@ -49,7 +50,8 @@ class RestoreTestJob(TypedDict):
     is_wanted: bool
 
 
-class Job(TypedDict, total=False):
+@dataclass(repr=False)
+class Job:
     """The work on one host.
 
     Attributes:
@@ -62,18 +64,19 @@ class Job(TypedDict, total=False):
         updates_kit: the run goes on to update the recovery kit, so an outdated one needs no note.
     """
 
-    python: str
-    wheels: str
-    files: dict[str, str]
-    site_record: SiteRecord
-    snapshot: SnapshotJob
-    restore_test: RestoreTestJob
-    restore_note: dict[str, Any]
-    runs_test: bool
-    updates_kit: bool
+    python: str = ""
+    wheels: str = ""
+    files: dict[str, str] = field(default_factory=dict)
+    site_record: SiteRecord | None = None
+    snapshot: SnapshotJob | None = None
+    restore_test: RestoreTestJob | None = None
+    restore_note: dict[str, Any] | None = None
+    runs_test: bool = False
+    updates_kit: bool = False
 
 
-class FirstRuns(TypedDict, total=False):
+@dataclass
+class FirstRuns:
     """The work on one host after all agents are installed.
 
     Attributes:
@@ -86,8 +89,8 @@ class FirstRuns(TypedDict, total=False):
     """
 
     host: str
-    standby_service: str
-    inspects_standby: bool
-    proves: bool
-    is_forced: bool
-    log_config: str
+    standby_service: str = ""
+    inspects_standby: bool = False
+    proves: bool = False
+    is_forced: bool = False
+    log_config: str = ""

@@ -20,6 +20,7 @@ from ....base.disk.files import new_file
 from ....base.disk.paths import make_directory, open_for_reading
 from ....base.errors import CustodesError, RestoredNodeError
 from ....base.untrusted import load_json
+from ....door import signature
 from ....settings.declaration import Options
 from ....vault_api.client import VaultClient
 from ....vault_api.connection import Connection
@@ -130,20 +131,22 @@ def _open_secrets_job(host: SandboxHost, options: Options) -> Job:
 
 
 def _compare_secrets(host: SandboxHost, options: Options) -> Options:
-    return operations.compare_secrets(_open_secrets_job(host, options), options)
+    return operations.compare_secrets(_open_secrets_job(host, options), signature.load(operations.Comparison, options))
 
 
 def _restore_secrets(host: SandboxHost, options: Options) -> Options:
-    result = operations.restore_secrets(_open_secrets_job(host, options), options, check_mode=options["check_mode"])
+    restore = signature.load(operations.Restore, options)
+    result = operations.restore_secrets(_open_secrets_job(host, options), restore, check_mode=options["check_mode"])
     result["summary"].append(f"These files are on {host.name}.")
     return result
 
 
 def _compare_snapshots(host: SandboxHost, options: Options) -> Options:
-    given = operations.find_diff_sources(options)
+    request = signature.load(operations.Diff, options)
+    given = operations.find_diff_sources(request)
     sources = [([*map(open_store, host.adapt_stores(stores))], name) for stores, name in given]
     node = host.adapt_node(NodeOptions.from_options(options))
-    return compare_snapshots(sources, node, Selection(options["paths"]), os.environ)
+    return compare_snapshots(sources, node, Selection(request.paths), os.environ)
 
 
 def _make_escrow(host: SandboxHost, options: Options) -> Options:
@@ -161,8 +164,8 @@ def _make_escrow(host: SandboxHost, options: Options) -> Options:
         if "manifest" in options:
             _take_upload(options["manifest"], Path(f"{source}{MANIFEST_SUFFIX}"), 0o600)
         check_resources(directory, verify_file(source).state_size)
-        own.update(snapshot=source, work_directory=directory)
-        request = operations.build_escrow_request({**options, **own})
+        own.update(snapshot=str(source), work_directory=str(directory))
+        request = operations.build_escrow_request(signature.load(operations.Escrow, {**options, **own}))
         request = replace(request, allowed_hosts=node.allowed_hosts, read_only_paths=node.read_only_paths)
         environ = {**(node.environment or os.environ), "PATH": os.environ.get("PATH", os.defpath)}
         return escrow.run(request, environ, options["check_mode"])

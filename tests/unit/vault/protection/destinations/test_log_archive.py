@@ -174,7 +174,7 @@ def test_the_service_and_its_metrics_stay_only_if_a_rollback_returns_to_them(tmp
         commands.append(" ".join(command))
         return 0, "", ""
 
-    getattr(Deployment(run, pytest.fail, root=str(tmp_path)), step)(saved if step == "roll_back" else {"name": ""})
+    getattr(Deployment(run, pytest.fail, root=str(tmp_path)), step)(saved if step == "roll_back" else "")
     assert {name in read_all(tmp_path) for name in service} == {stays}
     assert f"systemctl {'restart' if stays else 'disable --now'} {SERVICE}" in commands
 
