@@ -21,8 +21,9 @@ from lab.recovery import Recovery
 
 SERVERS = {"openbao-static": (OPENBAO_2_7, True), "vault-awskms": (VAULT_2_0, True), "vault-shamir": (VAULT_2_0, False)}
 PREFLIGHT = ["inspect vault-1", "lock", "plan", "check_risks"]
-STOP = ["stop vault-2", "stop_others", "initialize"]
-RESTART = ["stop vault-1", "start vault-1", "start vault-2", "restart", "join"]
+WRITE = ["stop vault-1", "stop_empty", "write_data vault-1", "write"]
+WITHDRAW = ["inspect_data vault-1", "halt", "withdraw_data vault-1", "withdraw", "start_down"]
+START = ["start_written", "await_leader", "join"]
 VERIFY = ["read_canaries", "postcheck", "wait_redundant", "finish"]
 BOOTSTRAPPED, BARRIER, UNSEALED = "entering leader state", "security barrier initialized", "post-unseal setup complete"
 JOINED = "successfully joined the raft cluster"
@@ -33,28 +34,31 @@ def chain(victim, *moments):
 
 
 CASES = {
-    "controller-steps": chain(
-        CONTROLLER, *PREFLIGHT, *STOP, "init sent", "restore", "upload half sent", "upload answered", *RESTART, *VERIFY
-    ),
+    "controller-steps": chain(CONTROLLER, *PREFLIGHT, *WRITE, *START, *VERIFY),
+    "controller-withdrawal": [kill for moment in WITHDRAW for kill in chain(CONTROLLER, "write", moment)],
+    "controller-leads": [Kill(CONTROLLER, "await_leader", UNSEALED)],
+    "first-preflight": chain(FIRST, "plan", "check_risks", "inspect vault-1", "lock"),
+    "first-start": chain(FIRST, *START, "read_canaries"),
+    "first-elected": [Kill(FIRST, "write", BOOTSTRAPPED)],
+    "first-unsealed": [Kill(FIRST, "write", UNSEALED)],
+    "first-joined": [Kill(CONTROLLER, "join"), Kill(FIRST, "lock")],
+    "other-steps": chain(OTHER, "plan", "check_risks", "write", "join", "read_canaries", "inspect vault-1", "lock"),
+    "other-joined": [Kill(OTHER, "await_leader", JOINED)],
+    "first-end": chain(FIRST, *VERIFY[1:]),
+    "other-end": chain(OTHER, *VERIFY[1:]),
+}
+API_CASES = {
+    "controller-steps": chain(CONTROLLER, "initialize", "init sent", "restore", "upload half sent", "upload answered"),
     "controller-init": [
         Kill(CONTROLLER, "init sent", BARRIER),
         *chain(CONTROLLER, "stop vault-1", "set_aside vault-1", "init answered", "set_aside"),
     ],
     "controller-restored": [Kill(CONTROLLER, "upload sent", RESTORED)],
-    "first-preflight": chain(FIRST, "plan", "stop vault-2", "initialize", "check_risks", "inspect vault-1", "lock"),
     "first-init-raft": [Kill(FIRST, "init sent", BOOTSTRAPPED)],
     "first-init-barrier": [Kill(FIRST, "init sent", BARRIER)],
     "first-init-unsealed": [Kill(FIRST, "init sent", UNSEALED)],
     "first-upload": chain(FIRST, "init answered", "restore", "upload half sent", "upload answered"),
     "first-restored": [Kill(FIRST, "upload sent", RESTORED)],
-    "first-restart": chain(FIRST, "start vault-1", "join", "read_canaries"),
-    "first-joined": [Kill(CONTROLLER, "join"), Kill(FIRST, "lock"), Kill(FIRST, "start vault-3")],
-    "other-steps": chain(
-        OTHER, "plan", "check_risks", "start vault-3", "join", "read_canaries", "inspect vault-1", "lock"
-    ),
-    "other-joined": [Kill(OTHER, "join", JOINED)],
-    "first-end": chain(FIRST, *VERIFY[1:]),
-    "other-end": chain(OTHER, *VERIFY[1:]),
 }
 UNSEAL_CASES = {
     "controller": chain(CONTROLLER, "unseal 1", "unseal 2", "unseal 3"),
@@ -137,8 +141,13 @@ def recover_through(origin, kills, prepare):
 
 
 @pytest.mark.parametrize("case", CASES)
-def test_restore_on_one_node(origin, tmp_path, case):
+def test_written_data_directory(origin, tmp_path, case):
     recover_through(origin, CASES[case], lambda: lose_cluster(origin, tmp_path))
+
+
+@pytest.mark.parametrize("case", API_CASES)
+def test_restore_through_the_api(origin, tmp_path, case):
+    recover_through(origin, API_CASES[case], lambda: lose_cluster(origin, tmp_path, method="api"))
 
 
 @pytest.mark.parametrize("case", UNSEAL_CASES)

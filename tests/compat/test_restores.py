@@ -29,10 +29,10 @@ def switch_server(origin: Origin, program: Program) -> None:
         node.command = [str(binary(program)), *node.command[1:]]
 
 
-def recover(origin: Origin, directory: Path) -> Finished:
+def recover(origin: Origin, directory: Path, method: str = "auto") -> Finished:
     origin.cluster.wipe_and_start()
     playbook = origin.playbook(directory, login=origin.seed.recovery, vault_recovery_redundancy_timeout=0)
-    return playbook.run()
+    return playbook.run(vault_recovery_method=method)
 
 
 @pytest.mark.parametrize("target", [VAULT, VAULT_2_0], ids=lambda program: program.name)
@@ -64,7 +64,7 @@ def test_every_node_has_the_snapshot_after_each_recovery(
     expected = [origin.cluster.client().read(path)["data"] for path in paths]
     origin.cluster.configure(disable_standby_reads=None)
     for number in range(ROUNDS):
-        finished = recover(origin, tmp_path / str(number))
+        finished = recover(origin, tmp_path / str(number), "api")
         assert finished.rc == 0, f"round {number}: {finished.output}"
         for node in origin.cluster.nodes:
             assert [node.client(origin.root_token).read(path)["data"] for path in paths] == expected

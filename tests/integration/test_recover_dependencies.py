@@ -22,9 +22,9 @@ from lab.processes import free_port, wait_for
 from lab.recovery import Recovery
 
 
-def recovery_of(origin: Origin, directory: Path) -> Recovery:
+def recovery_of(origin: Origin, directory: Path, method: str = "auto") -> Recovery:
     origin.cluster.client().sys.create_or_update_policy("recovery-verify", documented_recovery_policy())
-    return Recovery.of(origin, directory, snapshot=str(directory / "snapshots"), dynamic_canaries=[])
+    return Recovery.of(origin, directory, snapshot=str(directory / "snapshots"), dynamic_canaries=[], method=method)
 
 
 def test_recovery_handles_a_rekey_a_lost_audit_directory_and_an_interrupted_upload(
@@ -32,7 +32,7 @@ def test_recovery_handles_a_rekey_a_lost_audit_directory_and_an_interrupted_uplo
 ) -> None:
     origin = make_origin(lab, "rekeyed", nodes=1, awskms=False, database=False)
     request.addfinalizer(origin.cluster.stop)
-    cluster, client, recovery = origin.cluster, origin.cluster.client(), recovery_of(origin, tmp_path)
+    cluster, client, recovery = origin.cluster, origin.cluster.client(), recovery_of(origin, tmp_path, "api")
     cluster.configure(unsafe_allow_api_audit_creation=True)
     cluster.stop()
     cluster.start()

@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import base64
 import json
 
 import pytest
@@ -70,7 +69,7 @@ def test_nodes_that_cannot_restart_continue_and_can_be_recovered_again(lose_clus
 @pytest.mark.both_products
 def test_run_that_is_killed_before_it_records_the_id_continues(lose_cluster):
     cluster, name, _token, recovery = lose_cluster(nodes=2, awskms=False)
-    assert recovery.run(before={Step.JOIN: kill}).rc == -9
+    assert recovery.run(before={Step.AWAIT_LEADER: kill}).rc == -9
     wait_for("the nodes have started", lambda: all(node.health() for node in cluster.nodes))
     cluster.unseal_all(recovery.settings.key_shares)
     cluster.wait_ready_all()
@@ -82,7 +81,7 @@ def test_run_that_is_killed_before_it_records_the_id_continues(lose_cluster):
 @pytest.mark.vault
 def test_auto_unseal_continues_with_key_shares_after_a_kill_during_the_restore(lose_cluster):
     cluster, name, token, recovery = lose_cluster(nodes=1, awskms=True)
-    assert recovery.run(before={Step.RESTART: kill}).rc == -9
+    assert recovery.run(method="api", before={Step.RESTART: kill}).rc == -9
     # Simulate a kill between the upload and its journal entry.
     Journal.load(recovery.directory).record_facts(restore="begun", restored_cluster_id=None)
     cluster.restart()
@@ -91,14 +90,14 @@ def test_auto_unseal_continues_with_key_shares_after_a_kill_during_the_restore(l
     assert (read_names(cluster), accessors(cluster, token)) == ([name], tokens)
 
 
-def test_other_cluster_at_the_same_address_is_refused_even_with_a_valid_login(lose_cluster):
+@pytest.mark.parametrize("method", ["auto", pytest.param("api", marks=pytest.mark.extra)])
+def test_other_cluster_at_the_same_address_is_refused_even_with_a_valid_login(lose_cluster, method):
     cluster, _name, _token, recovery = lose_cluster(nodes=1, awskms=False)
-    wrong_shares = [base64.b64encode(letter * 33).decode() for letter in (b"v", b"w")]
-    failed = recovery.run(key_shares=wrong_shares, accept_risks=["key_shares"])
-    assert failed.record["restore"] == "done", failed.output
+    recovery.run(method=method, before={Step.AWAIT_LEADER: kill, Step.JOIN: kill})
+    assert (recovery.journal["restore"], recovery.journal["restored_cluster_id"]) == ("done", None)
     cluster.wipe_and_start()
     cluster.initialize(wait_voters=False)
     seed(cluster, None)
     refused = recovery.run(auth={"token": cluster.root_token})
-    assert refused.failed_step is Step.PLAN, refused.output
+    assert (refused.failed_step, refused.commands) == (Step.PLAN, ()), refused.output
     assert "vault_recovery_confirm" in refused.record["problem"]

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Kill an unmodified ansible-playbook and the restoring node with SIGKILL. compat/test_kills.py has all moments."""
+"""Kill an unmodified ansible-playbook and its node in a restore through the API. compat/test_kills.py has all moments."""
 
 import os
 import signal
@@ -31,7 +31,9 @@ def orphans():
 @pytest.mark.extra
 def test_recovery_finishes_after_lost_keys_an_orphaned_worker_and_a_killed_leader(origin, orphans, tmp_path):
     (node,) = origin.cluster.nodes
-    playbook = origin.playbook(tmp_path, login=origin.seed.recovery, vault_recovery_redundancy_timeout=0)
+    playbook = origin.playbook(
+        tmp_path, login=origin.seed.recovery, vault_recovery_method="api", vault_recovery_redundancy_timeout=0
+    )
 
     # ansible-playbook dies during the initialization. Its worker survives, but is frozen before it gets the keys.
     initializing = watch_logs([node], "creating Raft")

@@ -19,14 +19,14 @@ def test_restore_is_forced_only_if_the_kms_cannot_decrypt_the_checksums(lab, tmp
     origin = make_origin(lab, "kms", nodes=1, database=False)
     request.addfinalizer(origin.cluster.destroy)
     origin.cluster.wipe_and_start()
-    finished = Recovery.of(origin, tmp_path / "same").run()
+    finished = Recovery.of(origin, tmp_path / "same", method="api").run()
     assert (finished.rc, finished.details("forced")) == (0, [False]), finished.output
     origin.cluster.destroy()
 
     with Lab() as other_account:
         cluster = other_account.cluster("other-account", nodes=1)
         target = replace(origin, cluster=cluster, inventory=other_account.inventory(cluster))
-        failed = Recovery.of(target, tmp_path / "other", wait_timeout=3).run()
+        failed = Recovery.of(target, tmp_path / "other", method="api", wait_timeout=3).run()
         # This KMS cannot decrypt the restored keys either.
         assert (failed.rc, cluster.nodes[0].health()) == (2, 503), failed.output
         assert True in failed.details("forced"), failed.output

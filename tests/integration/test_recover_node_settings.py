@@ -75,7 +75,7 @@ def test_nodes_without_retry_join_are_joined(lab, origin, tmp_path, auto_unseal)
     finished = recovery_on(lab, origin, target, tmp_path).run(wait_timeout=40)
 
     assert finished.rc == 0, finished.output
-    assert finished.commands == (("stop", "vault-2"), ("stop", "vault-1"), ("start", "vault-1"), ("start", "vault-2"))
+    assert finished.commands == (("stop", "vault-1"), ("write_data", "vault-1"), ("start", "vault-1"))
     for node in target.nodes:
         assert target.client(node, origin.root_token).read(origin.seed.canary_v1)["data"] == origin.seed.value
     target.stop()

@@ -193,7 +193,7 @@ def test_child_namespaces_are_open_points_unless_the_login_may_check_them(start,
     assert (checked.rc, checked.record["postcheck"]["unchecked"]) == (0, []), checked.output
 
 
-def test_wrong_static_key_is_refused_before_the_restore(start: Callable[..., Origin], tmp_path: Path) -> None:
+def test_wrong_static_key_is_refused_by_the_plan_or_by_the_api(start: Callable[..., Origin], tmp_path: Path) -> None:
     origin = start("static-key", nodes=1, seal={"static": {"current_key_id": "k1", "current_key": "11" * 32}})
     cluster = origin.cluster
     cluster.configure(seal={"static": {"current_key_id": "k2", "current_key": "22" * 32}})
@@ -202,7 +202,7 @@ def test_wrong_static_key_is_refused_before_the_restore(start: Callable[..., Ori
     assert "sealed with the key k1, but vault-1 has the key k2" in plan.flat_output
     cluster.configure(seal={"static": {"current_key_id": "k1", "current_key": "22" * 32}})
     cluster.wipe_and_start()
-    failed = Recovery.of(origin, tmp_path).run()
+    failed = Recovery.of(origin, tmp_path, method="api").run()
     assert "Seal: static, key ID k1" in failed.record["plan"]
     assert (failed.code, failed.record["restore"]) == (Code.OTHER_SEAL_KEY, None), failed.output
     assert cluster.nodes[0].health() == 200

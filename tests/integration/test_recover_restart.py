@@ -61,7 +61,7 @@ def test_node_joins_a_recovered_single_node(start, tmp_path):
     origin.cluster.wipe_and_start()
     new = origin.cluster.nodes[1]
     new.stop()
-    recovery = Recovery.of(origin, tmp_path)
+    recovery = Recovery.of(origin, tmp_path, method="api")
     hosts = recovery.settings.hosts[:1]
     recovery.settings = replace(recovery.settings, hosts=hosts, production=hosts)
     finished = recovery.run()

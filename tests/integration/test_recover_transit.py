@@ -52,7 +52,7 @@ def test_transit_cluster_must_be_available_before_the_recovery(ansible: Ansible,
 
         origin.cluster.destroy()
         transit.client().sys.seal()
-        recovery = Recovery.of(origin, tmp_path)
+        recovery = Recovery.of(origin, tmp_path, method="api")
         recovery.settings.hosts[0] = recovery.settings.hosts[0]._replace(transit_url=options["address"])
         assert transit.addresses[0] in recovery.run().record["problem"]
         assert "If that cluster is lost too, recover it first" in recovery.run(transit_url="").flat_output

@@ -19,10 +19,8 @@ import hvac
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.recovery_kit import write_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.origin_query import query_nodes
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.progress import Restart
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.steps import Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
-from integration.run_ansible import Ansible
 from lab import Lab
 from lab.playbook import Finished, Origin, Playbook, accessors, make_origin
 from lab.processes import wait_for
@@ -31,12 +29,10 @@ from lab.recovery import Recovery
 STEPS = [
     "Choose the snapshot",
     "Preflight",
-    "Stop the other nodes",
-    "Begin to initialize",
-    "Initialize a temporary cluster",
+    "Stop the empty nodes",
     "Begin the restore",
-    "Restore the snapshot",
-    f"Restart every node: {Restart.ONE_NODE.value}",
+    "Write the data directories",
+    "Start the servers on the written data",
     "Wait for every node",
     "Read the canaries on every node",
     "Issue the dynamic canaries",
@@ -111,7 +107,7 @@ class TotalLossRecovery:
     checked_health: list[int | None]
     checked_left: bool
     finished: Finished
-    temporary: dict[str, Any]
+    temporary_secrets: list[str]
     database_passwords: list[str]
     left_open: str
     journal: str
@@ -124,13 +120,18 @@ def total(
     lab: Lab, origin: Origin, store: dict[str, Any], tmp_path_factory: pytest.TempPathFactory
 ) -> TotalLossRecovery:
     """Run the playbook in check mode, and then recover."""
-    directory = tmp_path_factory.mktemp("total")
+    return recover_total_loss(lab, origin, tmp_path_factory.mktemp("total"), store)
+
+
+def recover_total_loss(
+    lab: Lab, origin: Origin, directory: Path, store: dict[str, Any], **variables: str
+) -> TotalLossRecovery:
     if origin.seed.dynamic_canaries:
         lab.postgres.query("ALTER SYSTEM SET log_statement = 'ddl'")
         lab.postgres.query("SELECT pg_reload_conf()")
     origin.cluster.wipe_and_start()
     playbook = origin.playbook(
-        directory, login=origin.seed.recovery, vault_recovery_snapshot="latest", vault_recovery_store=store
+        directory, login=origin.seed.recovery, vault_recovery_snapshot="latest", vault_recovery_store=store, **variables
     )
     risks = ["ignored:vault_recover_snapshot", f"older_state:{origin.snapshot.name}"]
     playbook.variables = {**playbook.variables, "vault_recover_snapshot": "previous", "custodes_accept_risks": risks}
@@ -140,23 +141,18 @@ def total(
     playbook.env = {"ANSIBLE_LOG_PATH": str(directory / "ansible.log")}
     run = playbook.start("-vvv")
     init_file, journal_file = playbook.directory / "init.json", playbook.directory / "journal.json"
-    wait_for(
-        "the temporary keys",
-        lambda: "PLAY RECAP" in run.output or (init_file.exists() and init_file.read_text().strip()),
-        300,
-    )
-    assert init_file.exists(), run.output
-    temporary = json.loads(init_file.read_text())
-    modes = {file.name: oct(file.stat().st_mode & 0o777) for file in (init_file, journal_file)}
-    assert set(modes.values()) == {"0o600"}, modes
-    journals = set()
+    contents = {init_file: set(), journal_file: set()}
 
-    def read_journal_until_the_end():
-        with suppress(FileNotFoundError):
-            journals.add(journal_file.read_text())
-        return "PLAY RECAP" in run.output
+    def read_files_until_the_end():
+        for file, texts in contents.items():
+            with suppress(FileNotFoundError):
+                assert file.stat().st_mode & 0o777 == 0o600, file
+                texts.add(file.read_text().strip())
+        return run.has_ended
 
-    wait_for("the playbook ends", read_journal_until_the_end, 300)
+    wait_for("the playbook ends", read_files_until_the_end, 600)
+    assert contents[journal_file], run.output
+    answers = [json.loads(text) for text in contents[init_file] if text]
     finished = run.finish()
     home = playbook.directory.with_name("recovery-home")
     logged = lab.postgres.log_file.read_text() if origin.seed.dynamic_canaries else ""
@@ -166,14 +162,14 @@ def total(
         checked_health=checked_health,
         checked_left=checked_left,
         finished=finished,
-        temporary=temporary,
+        temporary_secrets=[secret for one in answers for secret in (one["root_token"], *one["recovery_keys_b64"])],
         database_passwords=re.findall(r"CREATE ROLE .*? PASSWORD '([^']+)'", logged),
         left_open="".join(
             file.read_text(errors="replace")
             for file in home.rglob("*")
             if file.is_file() and file.name != "variables.json"
         ),
-        journal="".join(journals),
+        journal="".join(contents[journal_file]),
         log=(directory / "ansible.log").read_text(),
         others={
             file.name: file.read_text(errors="replace")
@@ -185,7 +181,8 @@ def total(
 
 def test_check_mode_reports_the_plan_and_changes_nothing(total: TotalLossRecovery) -> None:
     assert total.checked.rc == 0, total.checked.output
-    assert "initialize a temporary cluster on the fresh nodes" in total.checked.flat_output
+    assert f"Method write the data directory of {total.origin.cluster.addresses[0]}" in total.checked.flat_output
+    assert "temporary cluster" not in total.checked.flat_output
     # Check mode cannot detect that the newest snapshot is damaged.
     assert (
         f"Snapshot: s3://{BUCKET}/prod/{damaged_snapshot_name(total.origin)} (cluster prod)"
@@ -283,17 +280,15 @@ def test_record_is_private_and_has_a_markdown_version(total: TotalLossRecovery) 
     assert str(page.with_suffix("")) in total.finished.flat_output
 
 
-def test_removes_keys_and_token_of_the_temporary_cluster(total: TotalLossRecovery) -> None:
+def test_leaves_only_the_snapshot_and_the_record(total: TotalLossRecovery) -> None:
     remaining_files = {file.name for file in total.finished.directory.rglob("*")}
     record, snapshot = total.finished.record_file, total.origin.snapshot.name
     records = {file.name for file in total.finished.directory.glob(f"{record.stem}.*")}
     assert remaining_files == {"recovery.lock", "downloads", snapshot, f"{snapshot}.json"} | records
-    with pytest.raises(hvac.exceptions.Forbidden):
-        total.origin.cluster.client(token=total.temporary["root_token"]).read("auth/token/lookup-self")
 
 
 def test_output_logs_and_files_contain_no_secrets(total: TotalLossRecovery) -> None:
-    origin, temporary = total.origin, total.temporary
+    origin = total.origin
     assert bool(total.database_passwords) is bool(origin.seed.dynamic_canaries), (
         "the log of the database has no passwords to search for"
     )
@@ -303,8 +298,7 @@ def test_output_logs_and_files_contain_no_secrets(total: TotalLossRecovery) -> N
         *origin.keys,
         origin.seed.recovery.secret_id,
         *origin.seed.value.values(),
-        temporary["root_token"],
-        *temporary["recovery_keys_b64"],
+        *total.temporary_secrets,
         *total.database_passwords,
     ]
     sources = {
@@ -325,15 +319,29 @@ def test_output_logs_and_files_contain_no_secrets(total: TotalLossRecovery) -> N
 
 @pytest.mark.extra
 @pytest.mark.vault
-def test_total_loss_on_vault(total: TotalLossRecovery, ansible: Ansible) -> None:
+def test_total_loss_on_vault(total: TotalLossRecovery) -> None:
     """Repeat the checks that can depend on the product. In `make test-rest`, Molecule runs this playbook on Vault."""
     test_check_mode_reports_the_plan_and_changes_nothing(total)
     test_recovers_all_secrets_of_a_lost_cluster(total)
-    test_every_node_reports_the_cluster_id_of_the_manifest(total, ansible)
+    test_every_node_reports_the_cluster_id_of_the_manifest(total)
     test_record_has_all_steps_and_checks(total)
     test_record_has_every_canary(total)
-    test_removes_keys_and_token_of_the_temporary_cluster(total)
+    test_leaves_only_the_snapshot_and_the_record(total)
     test_output_logs_and_files_contain_no_secrets(total)
+
+
+@pytest.mark.extra
+def test_the_api_hides_and_removes_the_keys_of_its_temporary_cluster(
+    lab: Lab, origin: Origin, store: dict[str, Any], total: TotalLossRecovery, tmp_path: Path
+) -> None:
+    assert total.temporary_secrets == []
+    by_api = recover_total_loss(lab, origin, tmp_path, store, vault_recovery_method="api")
+    assert "Method the server's API, because vault_recovery_method is api" in by_api.checked.flat_output
+    test_recovers_all_secrets_of_a_lost_cluster(by_api)
+    test_leaves_only_the_snapshot_and_the_record(by_api)
+    test_output_logs_and_files_contain_no_secrets(by_api)
+    with pytest.raises(hvac.exceptions.Forbidden):
+        origin.cluster.client(token=by_api.temporary_secrets[0]).read("auth/token/lookup-self")
 
 
 # ---- a target with data

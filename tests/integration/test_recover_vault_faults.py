@@ -17,7 +17,7 @@ import pytest
 import requests
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import Code, VaultMissedRestoreError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import upload
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import host_steps as hosts
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import write_steps
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.steps import Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
@@ -91,10 +91,9 @@ def test_wrong_login_is_corrected_without_a_second_restore(single, tmp_path, req
 
     finished = recovery.run()
     assert (finished.rc, finished.action, finished.record["runs"]) == (0, "verify", 2), finished.output
-    assert finished.details("forced") == [False]
+    assert [name for name, _host in failed.commands + finished.commands] == ["stop", "write_data", "start"]
     assert_recovered(single)
     assert not lock.exists()
-    assert not (recovery.directory / "init.json").exists()
 
 
 @pytest.mark.extra
@@ -275,7 +274,7 @@ def test_node_that_missed_the_key_change_is_reported_and_restarted(lost, tmp_pat
 @pytest.mark.extra
 @pytest.mark.both_products
 def test_node_that_stays_down_is_excluded_and_joins_later(lost, tmp_path):
-    """The temporary cluster has all nodes, so none of them is empty, and none is stopped before the restore."""
+    """A run without hosts has left a temporary cluster of all nodes, so the next run continues through the API."""
     first, second, dead = lost.cluster.nodes
     start_with_one_voter(lost.cluster)
     assert Recovery.of(lost, tmp_path, hosts=False).run(before={Step.RESTORE: kill}).rc == -9
@@ -300,20 +299,20 @@ def test_node_that_stays_down_is_excluded_and_joins_later(lost, tmp_path):
 
 @pytest.mark.both_products(extra_on_vault=True)
 def test_stop_command_that_stops_nothing(lost, tmp_path, monkeypatch):
-    """OpenBao's standbys need a restart, so its recovery is refused. Vault's restores on all nodes."""
-    monkeypatch.setattr(hosts, "STOP_SECONDS", 0.5)
+    """OpenBao's standbys need a restart, so its recovery is refused. Vault's uses the API instead."""
+    monkeypatch.setattr(write_steps, "STOP_SECONDS", 0.5)
     lost.cluster.start()
     recovery = Recovery.of(lost, tmp_path)
     recovery.set_commands(stop="true")
     finished = recovery.run()
-    assert finished.commands[:2] == (("stop", "vault-2"), ("stop", "vault-3"))
+    assert finished.commands == (("stop", "vault-1"),)
     if lost.cluster.server.product == "OpenBao":
-        assert finished.failed_step is Step.STOP_OTHERS, finished.output
+        assert finished.failed_step is Step.STOP_EMPTY, finished.output
         assert [node.health() for node in lost.cluster.nodes] == [501] * 3
         assert not any(Path(host["vault_recovery_lock_path"]).exists() for host in recovery.variables.values())
     else:
         # In a restore on all nodes, a standby can miss the keys. Only a restart repairs it.
-        assert (finished.rc == 0 or finished.code is Code.MISSED_KEYS, len(finished.commands)) == (True, 2)
+        assert finished.rc == 0 or finished.code is Code.MISSED_KEYS, finished.output
         assert finished.record["restore"] == "done"
         assert serves_origin_data(lost, lost.cluster.leader())
 

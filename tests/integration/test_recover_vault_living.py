@@ -59,7 +59,12 @@ def recovery(lab, origin, target, tmp_path, monkeypatch):
     return Recovery.of(shared, tmp_path, nodes=target.addresses)
 
 
-def test_node_that_joins_the_live_cluster_after_the_preflight_is_not_restored(origin, target, recovery):
+@pytest.mark.parametrize(
+    ("method", "step"),
+    [("auto", Step.WRITE), pytest.param("api", Step.INITIALIZE, marks=pytest.mark.extra)],
+    ids=["written", "api"],
+)
+def test_node_that_joins_the_live_cluster_after_the_preflight_is_not_restored(origin, target, recovery, method, step):
     (node,) = target.nodes
     storage = json.loads(node.config_file.read_text())["storage"]
     storage["raft"]["retry_join"] = [
@@ -75,11 +80,15 @@ def test_node_that_joins_the_live_cluster_after_the_preflight_is_not_restored(or
         origin.cluster.wait_ready_all()
         wait_for("the node has joined the live cluster", lambda: node.health() == 429)
 
-    failed = recovery.run(before={Step.INITIALIZE: heal_the_network})
-    assert (failed.failed_step, failed.record["restore"]) == (Step.INITIALIZE, None), failed.output
+    failed = recovery.run(method=method, after={Step.CHECK_RISKS: heal_the_network})
+    assert (failed.failed_step, failed.record["restore"]) == (step, None), failed.output
+    assert not list(node.data.glob("*/vault.db"))
+    wait_for("the node serves the live cluster again", lambda: node.health() == 429 and node.forwards())
     assert all(has_newer_secret(origin, member) for member in (*origin.cluster.nodes, node))
     assert not (failed.directory / "init.json").exists()
     assert not Path(recovery.variables["target"]["vault_recovery_lock_path"]).exists()
+    # Two such voters would cost the live cluster its quorum when they end.
+    origin.cluster.client().sys.remove_raft_node(node.name)
 
 
 def test_snapshot_is_not_restored_while_its_origin_is_live(origin, target, recovery):

@@ -191,7 +191,7 @@ def test_an_escrow_snapshot_of_1_0_in_its_own_store_opens_a_directory_and_the_ru
 
     plan = recovery.run(check=True)
     assert (plan.rc, plan.action, recovery.directory.exists()) == (0, "initialize", False), plan.output
-    assert recovery.run(after={Step.RESTORE: kill}).rc == -9
+    assert recovery.run(after={Step.AWAIT_LEADER: kill}).rc == -9
     finished = recovery.run()
 
     assert (finished.rc, finished.action) == (0, "verify"), finished.output

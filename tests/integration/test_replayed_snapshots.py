@@ -82,11 +82,11 @@ def test_the_seal_checks_the_base_and_a_resumed_run_keeps_its_choice(world, tmp_
     recovery = Recovery.of(world.origin, tmp_path, snapshot="latest", store=world.store)
     moment = found.replay["recovered_to"]
     assert f"Log: replayed until {moment}" in recovery.run(check=True).output
-    assert recovery.run(after={Step.RESTORE: kill}).rc == -9
+    assert recovery.run(after={Step.AWAIT_LEADER: kill}).rc == -9
     chain.append(late, time.time())
     outcome = recovery.run()
     assert (outcome.rc, outcome.action, read(world)) == (0, "verify", "first"), outcome.output
-    assert (outcome.record["snapshot"]["replay"]["recovered_to"], outcome.details("forced")) == (moment, [False])
+    assert outcome.record["snapshot"]["replay"]["recovered_to"] == moment
     assert f"Recovered to: {moment}" in " ".join(outcome.output.split())
 
 

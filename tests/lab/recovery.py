@@ -21,15 +21,18 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.ra
     back_up_data,
     wait_until_closed,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery import procedures
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery import data_tasks, procedures
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import opening
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Host, Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.step import BaseStep
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.node_tasks import Peer
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.steps import Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.server_log import search_log
 
 from .playbook import Finished, Origin
 from .recovery_settings import change_settings, make_terminal
+
+_CHANGES = ("stop", "start", "set_aside", "write_data", "withdraw_data")
 
 
 class Killed(BaseException):
@@ -161,7 +164,7 @@ class Recovery:
         result = self._call(context)
         while not result["ended"]:
             request = result["request"]
-            changes = [one for one in request["operations"] if one["name"] in ("stop", "start", "set_aside")]
+            changes = [one for one in request["operations"] if one["name"] in _CHANGES]
             self._commands += [(one["name"], one["host"]) for one in changes]
             answers = [{"item": one, **self.answer(one, terminal, check)} for one in request["operations"]]
             context = opening.resume(replace(settings, typed=context.settings.typed), terminal, result)
@@ -186,6 +189,13 @@ class Recovery:
                 return {"responses": query_nodes(options["urls"], options["ca_certificates"], 3.0)}
             if name == "read_log":
                 return search_log(host["vault_recovery_log_command"])
+            if name == "write_data":
+                return data_tasks.write(**{**options, "peers": [Peer(**peer) for peer in options["peers"]]})
+            if name == "inspect_data":
+                return data_tasks.inspect(**options)
+            if name == "withdraw_data":
+                return data_tasks.withdraw(**options)
+            assert name == "set_aside", f"the lab cannot perform {name}"
             wait_until_closed(Path(options["path"]), 60)
             return {"backup_path": str(back_up_data(Path(options["path"]), options["timestamp"], move=True)[1])}
         except CustodesError as error:

@@ -46,6 +46,15 @@ class Connection:
         with suppress(AnsibleConnectionFailure):
             self.ask(command="true")
 
+    def exec_command(self, command, **_options):
+        answer = self.ask(command=command)
+        return answer["rc"], answer["stdout"].encode(), answer["stderr"].encode()
+
+    def put_file(self, source, destination):
+        content = base64.b64encode(Path(source).read_bytes()).decode()
+        answer = self.ask(command=f"base64 --decode > {shlex.quote(destination)}", stdin=content)
+        assert answer["rc"] == 0, answer["stderr"]
+
     def fetch_file(self, source, destination):
         content = self.ask(command=shlex.join(["base64", source]))["stdout"]
         Path(destination).write_bytes(base64.b64decode(content))

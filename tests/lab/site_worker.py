@@ -37,8 +37,8 @@ def run_function(name, options):
         return json.loads(result) if result else {"failed": True, "module_stderr": errors.read()}
 
 
-def run_command(command):
-    result = subprocess.run(["sh", "-c", command], input="", capture_output=True, text=True, check=False)
+def run_command(command, stdin=""):
+    result = subprocess.run(["sh", "-c", command], input=stdin, capture_output=True, text=True, check=False)
     return {"rc": result.returncode, "stdout": result.stdout, "stderr": result.stderr}
 
 

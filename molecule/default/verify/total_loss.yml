@@ -108,11 +108,11 @@
       failed_when: canary.json.data.data.value | default('') != lab_kms_key_id
 
     # The playbook records these steps only if its commands have worked over SSH, with systemd.
-    - name: Verify that the playbook restored on one node
+    - name: Verify that the playbook wrote the data directory and needed no restart
       ansible.builtin.assert:
         that:
-          - "'Stop the other nodes' in steps"
-          - steps | select('match', 'Restart every node') | list | length == 1
+          - "'Write the data directories' in steps"
+          - steps | select('match', 'Restart every node') | list | length == 0
       vars:
         record: "{{ q('ansible.builtin.fileglob', lab_directory ~ '/recovery/recovery-*.json') | sort | last }}"
         steps: "{{ (lookup('ansible.builtin.file', record) | from_json).steps | map(attribute='name') | list }}"
