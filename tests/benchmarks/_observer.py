@@ -16,7 +16,7 @@ INTERVAL = 0.2
 
 @dataclass(frozen=True)
 class Moments:
-    """Seconds until one node has returned a secret, until each node has, and until all of them vote."""
+    """Seconds until one node has accepted a login and returned a secret, until each node has, and until all of them vote."""
 
     first_secret: float
     all_nodes: float
@@ -34,23 +34,27 @@ def observe(origin, recover, timeout):
     nodes, start = origin.cluster.nodes, time.monotonic()
     deadline = start + timeout
 
-    def await_answer(node, path, is_good):
+    def await_answer(node, path, is_good=bool, body=None):
         with requests.Session() as session:
             session.trust_env = False
             session.headers["X-Vault-Token"] = origin.root_token
             while time.monotonic() < deadline:
                 with suppress(requests.RequestException):
-                    response = session.get(f"{node.address}/v1/{path}", verify=str(node.ca_file), timeout=2)
-                    if response.ok and is_good(response.json()["data"]):
+                    url, method = f"{node.address}/v1/{path}", "POST" if body else "GET"
+                    response = session.request(method, url, json=body, verify=str(node.ca_file), timeout=2)
+                    if response.ok and is_good(response.json()):
                         return time.monotonic() - start
                 time.sleep(INTERVAL)
         raise BenchmarkError(f"{node.name} has not returned the expected {path} in {timeout:g} s.")
 
     def await_secret(node):
-        return await_answer(node, origin.seed.canary_v1, bool)
+        # A standby of OpenBao answers reads before the first election. A login needs a leader.
+        role = origin.seed.recovery
+        await_answer(node, "auth/approle/login", body={"role_id": role.role_id, "secret_id": role.secret_id})
+        return await_answer(node, origin.seed.canary_v1)
 
-    def do_all_vote(data):
-        return sum(server["voter"] for server in data["config"]["servers"]) == len(nodes)
+    def do_all_vote(answer):
+        return sum(server["voter"] for server in answer["data"]["config"]["servers"]) == len(nodes)
 
     def watch():
         seconds = list(pool.map(await_secret, nodes))
