@@ -5,14 +5,12 @@
 
 from __future__ import annotations
 
-import shutil
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
-from ...base.disk.files import new_file
-from ...base.disk.paths import make_directory, open_for_reading
+from ...base.disk.paths import make_directory
 from ...vault_api.client import VaultClient
 from ...vault_api.connection import Connection
 from ...vault_api.login.history import LoginHistory
@@ -91,10 +89,7 @@ class Bench:
         directory = self.directory / "node"
         make_directory(directory)
         try:
-            # A node deletes the file that it has restored.
-            with open_for_reading(subject.snapshot.path) as source, new_file(directory / "copy", sync=False) as copy:
-                shutil.copyfileobj(source, copy)
-            with restored_node(options, replace(subject.snapshot, path=directory / "copy"), self.environ) as node:
+            with restored_node(options, subject.snapshot, self.environ, directory) as node:
                 yield node
         finally:
             remove_directory(directory)

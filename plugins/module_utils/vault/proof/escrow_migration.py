@@ -36,8 +36,9 @@ from ..backup.download import take_snapshot
 from ..backup.upload import restore
 from ..sandbox.bubblewrap import Sandbox
 from ..sandbox.certificate import LOOPBACK
-from ..sandbox.node import EphemeralNode
-from ..snapshot.archive import SnapshotInfo
+from ..sandbox.node import SEAL_FAILURE, EphemeralNode
+from ..sandbox.written_data import accepts_written_data, write_data
+from ..snapshot.archive import SnapshotInfo, verify_file
 from ..snapshot.manifest import Manifest
 
 TOKEN_TTL = "1h"  # noqa: S105
@@ -46,6 +47,7 @@ TOKEN_TTL = "1h"  # noqa: S105
 _PR_SET_PDEATHSIG = 1
 """From linux/prctl.h: send this process a signal when its parent thread ends."""
 
+_NODE_ID = "escrow"
 _FATAL = ("error", "bwrap:", "nsenter:")
 
 Stanza = Mapping[str, Mapping[str, Any]]
@@ -100,7 +102,7 @@ class EscrowNode(EphemeralNode):
     def start(self, seal: Stanza) -> None:
         """Start Vault with this seal stanza (none if empty) and wait for its API. Raise EscrowError if it fails."""
         listener = {"tls_disable": True, "http_read_timeout": f"{self.timeout:.0f}s"}
-        configs = {"vault.json": self._build_config("escrow", self._sandbox.home, listener, seal)}
+        configs = {"vault.json": self._build_config(_NODE_ID, self._sandbox.home, listener, seal)}
         if self._extra_config:
             configs["extra.hcl"] = self._extra_config.encode()
         parent = os.getpid()
@@ -111,20 +113,50 @@ class EscrowNode(EphemeralNode):
                 os._exit(1)
 
         try:
-            command, handles = self._build_command(configs)
+            command, handles = self._sandbox.build_command(self._find_binary(), configs)
             self._launch(command, env=self._environ, cwd=self.directory, preexec_fn=die_with_parent, pass_fds=handles)
         except OSError as error:
-            raise EscrowError(
-                f"Cannot run {self._binary}: {explain(error)}. Install Vault on this host, or set vault_binary to "
-                "the path of the binary (playbook variable vault_escrow_binary)."
-            ) from error
+            raise self._make_binary_error(explain(error)) from error
         self._wait("respond", lambda: self._read_health().reachable)
 
-    def _build_command(self, configs: Mapping[str, bytes]) -> tuple[list[str], list[int]]:
-        """Return the command and the descriptors that it needs. Raises OSError."""
+    def load(self, snapshot: Path, sha256: str, seal: Stanza, timeout: float) -> None:
+        """Give the new node the data of a verified snapshot, and leave the node stopped. `timeout` is for an upload."""
+        if accepts_written_data(self._sandbox, self._find_binary()):
+            write_data(self._sandbox, snapshot, sha256, self.as_member(_NODE_ID))
+            if seal:
+                self._check_seal(seal)
+        else:
+            self._upload(snapshot, sha256, seal, timeout)
+        self.stop()
+
+    def _check_seal(self, seal: Stanza) -> None:
+        """Start with the KMS, because a migration would report its failure as a wrong key share."""
+        self.start(seal)
+        self._wait("unseal", lambda: not self._read_health().sealed or SEAL_FAILURE in self._read_log())
+        if self._read_health().sealed:
+            raise self._error("cannot decrypt the snapshot with its seal")
+        self.wait_active()
+
+    def _upload(self, snapshot: Path, sha256: str, seal: Stanza, timeout: float) -> None:
+        self.start(seal)
+        keys = operator.initialize(self.client(), 1, 1)
+        if not seal:
+            operator.unseal(self.client(), keys["unseal_keys_b64"])
+        self.wait_active()
+        restore(self.client(str(keys["root_token"])), snapshot, True, timeout, timeout, sha256=sha256)
+        if seal:
+            self.wait_active()
+
+    def _find_binary(self) -> str:
         if not (path := find_installed(self._binary, path=self._environ.get("PATH"))):
-            raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT))
-        return self._sandbox.build_command(os.path.realpath(path), configs)
+            raise self._make_binary_error(os.strerror(errno.ENOENT))
+        return os.path.realpath(path)
+
+    def _make_binary_error(self, reason: str) -> EscrowError:
+        return EscrowError(
+            f"Cannot run {self._binary}: {reason}. Install Vault on this host, or set vault_binary to the path of the "
+            "binary (playbook variable vault_escrow_binary)."
+        )
 
     def wait_active(self) -> None:
         """Wait until the node is active, and until its audit devices can log."""
@@ -171,7 +203,7 @@ def migrate(
     dest: Path,
     timeout: float,
     steps: Steps,
-    sha256: str | None = None,
+    sha256: str,
 ) -> tuple[SnapshotInfo, Manifest]:
     """Restore `source` on the node, migrate the seal to Shamir, and write a new snapshot to `dest`.
 
@@ -183,7 +215,7 @@ def migrate(
         dest: File for the new snapshot.
         timeout: Timeout for a restore or a snapshot, in seconds.
         steps: Completed steps. This function appends the steps that it runs.
-        sha256: Expected checksum of `source`.
+        sha256: Checksum of the verified `source`.
 
     Returns:
         The metadata of the new snapshot, and its manifest.
@@ -192,12 +224,7 @@ def migrate(
         EscrowError, VaultError, SnapshotError, FileError: A step has failed.
     """
     with steps.step("Restore the snapshot on an ephemeral node"):
-        node.start(seal)
-        token = str(operator.initialize(node.client(), 1, 1)["root_token"])
-        node.wait_active()
-        restore(node.client(token), source, True, timeout, timeout, sha256=sha256)
-        node.wait_active()
-        node.stop()
+        node.load(source, sha256, seal, timeout)
     with steps.step("Migrate the seal to Shamir"):
         node.start({name: {**stanza, "disabled": "true"} for name, stanza in seal.items()})
         _unseal(node, shares, migrate_seal=True)
@@ -242,13 +269,7 @@ def verify_escrow(
         VaultError, SnapshotError: The restore has failed.
     """
     with steps.step("Restore the escrow snapshot on a second node without the KMS"):
-        node.start({})
-        init = operator.initialize(node.client(), 1, 1)
-        operator.unseal(node.client(), init["unseal_keys_b64"])
-        node.wait_active()
-        restore(node.client(str(init["root_token"])), snapshot, True, timeout, timeout)
-        # Restart the node, so that it has only the data from the snapshot, as it would after a recovery.
-        node.stop()
+        node.load(snapshot, verify_file(snapshot).sha256, {}, timeout)
         node.start({})
         _unseal(node, shares, migrate_seal=False)
     with steps.step("Read the canaries of the escrow snapshot"):

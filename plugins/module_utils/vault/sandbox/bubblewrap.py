@@ -117,6 +117,7 @@ class Sandbox:
 
     Attributes:
         home: the directory for the server's data, as the server sees it.
+        data_directory: the same directory, as the host sees it.
         needs_restart: whether an audit target has been added that only the next start of the server gets.
 
     Raises:
@@ -146,6 +147,7 @@ class Sandbox:
         for address in allowed:
             self._network.allow(address, get_proxy(*address))
         root = directory / "root"
+        self.data_directory = Path(f"{root}{self.home}")
         for path in (self.home, "/dev/shm"):  # noqa: S108 - inside the sandbox
             make_directory(f"{root}{path}")
         self._listen(root / "dev/log", socket.SOCK_DGRAM)
@@ -299,8 +301,10 @@ class Sandbox:
                 "remove that path."
             ) from error
 
-    def build_command(self, binary: str, configs: Mapping[str, bytes]) -> tuple[list[str], list[int]]:
-        """Return the command that starts the server, and the descriptors that it needs, for one start."""
+    def build_command(
+        self, binary: str, configs: Mapping[str, bytes], subcommand: str = "server"
+    ) -> tuple[list[str], list[int]]:
+        """Return the command that starts the program, and the descriptors that it needs, for one start."""
         self.needs_restart = False
         copies = self._provide_copies(binary)
         files = {f"/.config/{name}": text for name, text in configs.items()}
@@ -313,5 +317,5 @@ class Sandbox:
             # The configuration can contain the seal key, so it is only in memory.
             *("--tmpfs", "/.config", "--ro-bind", binary, "/.server", *copies.mounts),
             *(word for path, handle in handles.items() for word in ("--ro-bind-data", str(handle), path)),
-            *("/.server", "server", *(f"-config=/.config/{name}" for name in configs)),
+            *("/.server", subcommand, *(f"-config=/.config/{name}" for name in configs)),
         ], [*handles.values(), *copies.handles]

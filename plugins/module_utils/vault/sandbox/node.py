@@ -24,7 +24,7 @@ from pathlib import Path
 from typing import Any, NamedTuple, Optional
 
 from ...base.disk.files import explain
-from ...base.disk.paths import open_file, open_for_reading, remove_file
+from ...base.disk.paths import make_directory, open_file, open_for_reading, remove_file
 from ...base.errors import (
     Code,
     ContentError,
@@ -56,26 +56,31 @@ from ..catalog.retrieval import choose_in_stores
 from ..catalog.roll_forward import Goal, roll_forward
 from ..snapshot.archive import SnapshotInfo
 from ..snapshot.chosen import Replay
+from ..snapshot.database import Member
 from ..snapshot.manifest import Manifest, known_dependencies, known_product
 from ..snapshot.passport import Passport
 from ..stores.base import Store
 from .audit_targets import find_failed_targets
 from .bubblewrap import Sandbox, list_needed_paths
 from .node_options import SEAL_TYPES, NodeOptions
-from .workspace import check_resources
+from .workspace import check_resources, remove_directory
+from .written_data import accepts_written_data, write_data
 
 CLIENT_ADDRESS = "192.0.2.1"
 """The address from which the node sees all requests. No real client has it (RFC 5737), so a login that is bound to
 this address works on a restored node, but not on the origin."""
 STOP_GRACE_SECONDS = 30.0
 """Seconds to wait for Vault to stop after SIGTERM."""
+SEAL_FAILURE = "failed to unseal core"
+"""A server logs this each time its auto-unseal fails. That includes the time before its initialization."""
 
+_NODE_ID = "restored"
 _NEW_TARGET_SECONDS = 15.0
 """Time for the server to use a new audit target. Go reads /etc/hosts again after five seconds."""
 _DAMAGED_TABLE = (
     r"\[ERROR\] core: .*failed to (?:read|load|decompress).{0,40}(?:mount|auth|audit) table.*decryption failed"
 )
-_HOPELESS = rf"{_DAMAGED_TABLE}|failed to unseal core|post-unseal setup failed"
+_HOPELESS = rf"{_DAMAGED_TABLE}|{SEAL_FAILURE}|post-unseal setup failed"
 
 
 class Restored(NamedTuple):
@@ -113,6 +118,10 @@ class EphemeralNode:
             for probe in (api, cluster):
                 probe.bind(("127.0.0.1", 0))
             self._port, self._cluster_port = api.getsockname()[1], cluster.getsockname()[1]
+
+    def as_member(self, node_id: str) -> Member:
+        """Return the node's entry in the list of Raft members."""
+        return Member(node_id, f"127.0.0.1:{self._cluster_port}")
 
     def wait_active(self) -> None:
         """Wait until the node is active."""
@@ -246,14 +255,21 @@ def download_stored(
 
 
 @contextmanager
-def restored_node(options: NodeOptions, snapshot: FetchResult, environ: Mapping[str, str]) -> Iterator[Restored]:
-    """Run a node during the block. `snapshot` comes from `download` into a `workspace`, which holds the node's files.
+def restored_node(
+    options: NodeOptions, snapshot: FetchResult, environ: Mapping[str, str], directory: Path | None = None
+) -> Iterator[Restored]:
+    """Run a node during the block. `snapshot` comes from `download` into a `workspace`.
+
+    Args:
+        directory: an existing directory for the node's files. The default is that of the snapshot.
 
     Raises:
         ContentError: the snapshot cannot be restored anywhere.
+        NodeStartError: even an empty node does not start.
         RestoredNodeError: any other cause. The message ends with the errors in the server's log.
     """
-    info, manifest, directory = snapshot.info, snapshot.manifest or {}, snapshot.path.parent
+    info, manifest = snapshot.info, snapshot.manifest or {}
+    directory = directory or snapshot.path.parent
     if info is None:
         raise RestoredNodeError(f"{snapshot.path} was not verified.")
     seal_type = _check_seal(info, options, snapshot.copy.entry.name)
@@ -266,21 +282,35 @@ def restored_node(options: NodeOptions, snapshot: FetchResult, environ: Mapping[
         devices = known_dependencies(manifest)["audit_devices"] or []
         sandbox.discard_audit_logs([*Configuration.parse(options.extra_config).audit_devices.values(), *devices])
         node = _RestoredNode(sandbox, directory, options)
+        stack.callback(node.kill)
         seconds: dict[str, float] = {}
-        steps: dict[str, Callable[[], None]] = {
-            "start": lambda: node.start(stack, binary, seal, info.passport),
-            "restore": lambda: node.restore(snapshot.path, info.index),
-            "unseal": lambda: node.unseal(seal_type),
-            "log in": node.log_in,
-        }
-        for step, run in steps.items():
+
+        def run(step: str, action: Callable[[], None]) -> None:
             started = time.monotonic()
             try:
-                node.run_step(run, seal, binary)
+                node.run_step(action, seal, binary)
             except CustodesError as error:
                 failure = node.explain(f"Cannot use {snapshot.title}: the step '{step}' failed: {error}")
                 raise (NodeStartError(str(failure)) if step == "start" else failure) from error
             seconds[step] = round(time.monotonic() - started, 1)
+
+        start_empty = partial(node.start_empty, binary, seal, info.passport)
+        if accepts_written_data(sandbox, binary):
+            run("restore", lambda: write_data(sandbox, snapshot.path, info.sha256, node.as_member(_NODE_ID)))
+            try:
+                run("unseal", lambda: node.start_on_data(binary, seal))
+            except ContentError:
+                raise
+            except RestoredNodeError:
+                # If an empty node fails too, the cause is the program or its access to the KMS, not the snapshot.
+                node.discard_data()
+                run("start", start_empty)
+                raise
+        else:
+            run("start", start_empty)
+            run("restore", lambda: node.upload(snapshot.path, info.index))
+            run("unseal", lambda: node.unseal(seal_type))
+        run("log in", node.log_in)
         # The copy would enforce the rate limits of its origin. The login may lack the permission to remove them.
         for quota in info.passport["quotas"]:
             with suppress(VaultError):
@@ -324,7 +354,7 @@ def _check_seal(info: SnapshotInfo, options: NodeOptions, name: str) -> str:
 
 class _RestoredNode(EphemeralNode):
     _log_bytes = 2**20
-    _is_restarted = False
+    _started_on_data = False
 
     def __init__(self, sandbox: Sandbox, directory: Path, options: NodeOptions) -> None:
         super().__init__(directory, options.restore_timeout, sandbox.create_socket)
@@ -352,7 +382,7 @@ class _RestoredNode(EphemeralNode):
             "http_read_timeout": timeout,
             "max_request_duration": timeout,
         }
-        configs = {"node.json": self._build_config("restored", home, listener, seal.stanza)}
+        configs = {"node.json": self._build_config(_NODE_ID, home, listener, seal.stanza)}
         configs.update({"raw.json": b'{"raw_storage_endpoint": true}'} if options.opens_storage else {})
         configs.update({"extra.hcl": options.extra_config.encode()} if options.extra_config else {})
         command, handles = self._sandbox.build_command(binary, configs)
@@ -367,12 +397,9 @@ class _RestoredNode(EphemeralNode):
         # In a sandbox, SIGTERM reaches only bubblewrap. Raft survives a kill.
         self.kill()
         remove_file(self._log)
-        self.timeout, self._is_restarted = timeout, True
+        self.timeout = timeout
         try:
-            self._run(find_program(program), seal)
-            if seal.type != "shamir":
-                self.wait_active()
-            self.unseal(seal.type)
+            self.start_on_data(find_program(program), seal)
         except CustodesError as error:
             raise self.explain(str(error)) from error
 
@@ -386,8 +413,21 @@ class _RestoredNode(EphemeralNode):
                 raise
             self.restart(seal, binary, self.timeout)
 
-    def start(self, stack: ExitStack, binary: str, seal: Seal, passport: Passport) -> None:
-        stack.callback(self.kill)
+    def start_on_data(self, binary: str, seal: Seal) -> None:
+        self._started_on_data = True
+        self._run(binary, seal)
+        if seal.type != "shamir":
+            self.wait_active()
+        self.unseal(seal.type)
+
+    def discard_data(self) -> None:
+        self.kill()
+        remove_file(self._log)
+        remove_directory(self._sandbox.data_directory)
+        make_directory(self._sandbox.data_directory)
+
+    def start_empty(self, binary: str, seal: Seal, passport: Passport) -> None:
+        self._started_on_data = False
         self._run(binary, seal)
         # After the restore, the server still expects the number of key shares with which it was initialized.
         keys = operator.initialize(self._admin, passport["shares"] or 1, passport["threshold"] or 1)
@@ -396,12 +436,11 @@ class _RestoredNode(EphemeralNode):
         self._admin.token = keys["root_token"]
         self.wait_active()
 
-    def restore(self, path: Path, index: int) -> None:
+    def upload(self, path: Path, index: int) -> None:
         before = self._read_health()
         with open_for_reading(path, own=True) as file:
             self._admin.upload(f"{SNAPSHOT_API}-force", file, self._options.restore_timeout)
         self._admin.token = None
-        remove_file(path)
 
         def has_loaded() -> bool:
             # The request returns before the node loads the snapshot, which gets a Raft index above all others.
@@ -451,6 +490,8 @@ class _RestoredNode(EphemeralNode):
 
     def _error(self, problem: str) -> CustodesError:
         message = f"The node {problem}."
+        if SEAL_FAILURE in self._read_log_of_data():
+            message += " Check that the seal has the right key, and may decrypt with it."
         if targets := ", ".join(map(str, find_failed_targets(self._read_log()))):
             message += (
                 f" An audit device of the snapshot could not log to {targets:.400}. Give the cluster an audit device "
@@ -460,13 +501,18 @@ class _RestoredNode(EphemeralNode):
 
     def _is_hopeless(self) -> bool:
         # The server would repeat such a failed attempt forever.
+        return bool(re.search(_HOPELESS, self._read_log_of_data()))
+
+    def _read_log_of_data(self) -> str:
+        """Return the log since the node has the data of the snapshot."""
         log = self._read_log()
-        return bool(re.search(_HOPELESS, log if self._is_restarted else log.partition("applying snapshot")[2]))
+        return log if self._started_on_data else log.partition("applying snapshot")[2]
 
     def explain(self, message: str) -> RestoredNodeError:
         """Return the error for a failed step, with the end of the log, which is removed with the node."""
         log = self._read_log()
         lines = [line for line in log.splitlines() if re.search(r"\[ERROR\]|^[Ee]rror|^(?:bwrap|nsenter):", line)]
+        lines += [line for line in self._read_log_of_data().splitlines() if SEAL_FAILURE in line][-1:]
         tail = " / ".join(hide_in_server_error(line)[:400] for line in lines[-3:])
         kind = ContentError if re.search(_DAMAGED_TABLE, log) else RestoredNodeError
         return kind(f"{message} The live cluster was not changed.{tail and f' The node logged: {tail}'}")
