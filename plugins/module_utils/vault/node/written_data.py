@@ -50,7 +50,7 @@ def inspect(path: Path) -> Written | None:
 
 
 def withdraw(path: Path, timestamp: str | None) -> Path | None:
-    """Remove a written database that no server has used. Any other data stays. Raises FileError.
+    """Remove a written database that no server has used. Any other data stays. Raises CustodesError.
 
     Args:
         timestamp: names a subdirectory that gets the files. Without it, they are deleted.
@@ -63,6 +63,8 @@ def withdraw(path: Path, timestamp: str | None) -> Path | None:
         origin = _read_origin(directory)
         if origin is None or not origin.is_unused:
             return None
+        if is_in_use(path / DATABASE):
+            raise RecoveryError(f"Cannot remove {path / DATABASE}: a server has the file open. Stop that server.")
         # The database goes last, so that a killed run leaves no log without it.
         names = [name for name in (_LOG_DIRECTORY, DATABASE) if directory.contains(name)]
         if timestamp is None:

@@ -26,11 +26,16 @@ def write(
 
 
 @on_host
-def inspect(path: FilePath, wait_timeout: Seconds = 60.0) -> dict[str, Any]:
-    """Wait until the server has closed its database, then return whether it has used data that a recovery wrote."""
-    raft_data.wait_until_closed(Path(path), wait_timeout)
+def inspect(path: FilePath, wait_timeout: Seconds = 60.0, is_running: bool = False) -> dict[str, Any]:
+    """Wait until the server has closed its database, then return whether it has used data that a recovery wrote.
+
+    Args:
+        is_running: the server is unsealed and was not stopped. It can use its data at any moment.
+    """
+    if not is_running:
+        raft_data.wait_until_closed(Path(path), wait_timeout)
     origin = written_data.inspect(Path(path))
-    return {"is_used": origin is not None and not origin.is_unused}
+    return {"is_used": origin is not None and (is_running or not origin.is_unused)}
 
 
 @on_host

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Test that the preflight compares the audit stanzas of nodes that the restore stops."""
+"""Test that the preflight compares the audit stanzas of the nodes."""
 
 import json
 

@@ -3,6 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Test the order of the steps of a recovery."""
 
+from unittest.mock import Mock
+
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common.failure_steps import (
     decide_after_failure,
@@ -12,12 +14,15 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     DrillOptions,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.run import Failure
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.decide import decide
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.failover import decide as failover
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.decide import (
+    decide,
+    decide_after_failed_restore,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.nodes import (
     can_rejoin,
     may_be_hung,
     nodes_to_start,
-    nodes_to_stop,
     restart_reason,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.progress import (
@@ -38,6 +43,9 @@ SHAMIR = {"seal_type": "shamir"}
 IN_PLACE = {"action": "replace", "replaced_cluster_id": "old"}
 GENERATED_NAME = {"temporary_cluster_name": "vault-cluster-0a1b2c3d"}
 MISSED_KEYS = NeedsRestart("MISSED_KEYS")
+WRITES = {"written_nodes": [{"url": "a", "id": "a", "address": "a:8201"}]}
+WRITE = "stop_empty write start_written await_leader"
+WRITTEN = {"written": ["a"], "restore": "done", "restarted": True}
 NO_HOSTS = {"controls": False}
 PODS = {**NO_HOSTS, "kubernetes": {"statefulset": "vault"}}
 
@@ -58,8 +66,10 @@ def walk(changes, cluster, faults=()):
     while step := decide(journal, settings, lambda: cluster):
         steps.append(step.code)
         finish(journal, step)
-        if step is Step.STOP_OTHERS:
-            journal.state["stopped"] = nodes_to_stop(journal, cluster)
+        if step is Step.WITHDRAW:
+            journal.state.update(restore=None)
+        if step is Step.START_WRITTEN:
+            journal.state["restarted"] = True
         if step in (Step.GATHER_PODS, Step.JOIN_PODS):
             journal.state.update(absent_pods=[], unchecked_pods=[])
         if step in (Step.RESTART, Step.REPAIR, Step.REJOIN) or step in faults:
@@ -70,14 +80,23 @@ def walk(changes, cluster, faults=()):
 @pytest.mark.parametrize(
     ("changes", "nodes", "expected"),
     [
-        ({}, [EMPTY] * 3, f"{PREFLIGHT} stop_others initialize restore restart {VERIFY}"),
+        (WRITES, [EMPTY] * 3, f"{PREFLIGHT} {WRITE} {VERIFY}"),
+        ({**WRITES, "standby_reads": True}, [EMPTY] * 3, f"{PREFLIGHT} {WRITE} {VERIFY}"),
+        (
+            {**WRITES, **WRITTEN, "may_withdraw": True},
+            [DOWN, EMPTY, EMPTY],
+            f"choose inspect lock halt withdraw start_down inspect_again plan check_risks {WRITE} {VERIFY}",
+        ),
+        (
+            {**WRITTEN, "action": "verify"},
+            [DOWN, EMPTY, EMPTY],
+            f"choose inspect lock halt start_down inspect_again plan check_risks await_leader {VERIFY}",
+        ),
+        ({**WRITTEN, "action": "verify", "restored_cluster_id": "id"}, [JOINED] * 3, f"{PREFLIGHT} {VERIFY}"),
+        ({**WRITES, **WRITTEN, "check_mode": True}, [DOWN, EMPTY, EMPTY], f"{PREFLIGHT} discard"),
+        ({}, [EMPTY] * 3, f"{PREFLIGHT} initialize restore {RESTART} {VERIFY}"),
         (NO_HOSTS, [], f"{PREFLIGHT} initialize restore {VERIFY}"),
         ({"action": "continue"}, [JOINED] * 3, f"{PREFLIGHT} initialize restore {RESTART} {VERIFY}"),
-        (
-            {"action": "continue", "stopped": ["b", "c"]},
-            [JOINED, DOWN, DOWN],
-            f"{PREFLIGHT} initialize restore restart {VERIFY}",
-        ),
         ({"action": "replace"}, [JOINED, EMPTY, EMPTY], f"{PREFLIGHT} safety_snapshot restore {RESTART} {VERIFY}"),
         ({"action": "verify", "restore": "done"}, [JOINED, EMPTY, EMPTY], f"{PREFLIGHT} {RESTART} {VERIFY}"),
         (
@@ -143,7 +162,7 @@ def test_steps_for_pods_that_start_in_order(changes, expected):
 )
 def test_each_fault_is_repaired_once(faults, expected):
     steps = walk({}, dict.fromkeys("abc", EMPTY), faults)
-    assert steps.endswith(f"restore restart {expected} postcheck check_backups wait_redundant finish")
+    assert steps.endswith(f"restore {RESTART} {expected} postcheck check_backups wait_redundant finish")
 
 
 @pytest.mark.parametrize(("needs_logs", "expected"), [(False, ["fail"]), (True, ["read_logs", "fail"])])
@@ -155,18 +174,21 @@ def test_only_the_report_follows_a_failure(needs_logs, expected):
 
 
 @pytest.mark.parametrize(
-    ("changes", "others", "expected"),
+    ("changes", "done", "failed", "expected"),
     [
-        ({}, [EMPTY, EMPTY], ["b", "c"]),
-        ({}, [EMPTY, JOINED], []),
-        ({}, [EMPTY, DOWN], []),
-        (NO_HOSTS, [EMPTY, EMPTY], []),
-        ({"stopped": ["b", "c"]}, [DOWN, EMPTY], ["c"]),
-        ({"stopped": ["b", "c"]}, [DOWN, JOINED], []),
+        (WRITTEN, ["stop_empty"], "await_leader", "halt_after_failure empty_after_failure start_after_failure"),
+        ({"written": ["a"]}, [], "stop_empty", "halt_after_failure empty_after_failure start_after_failure"),
+        ({**WRITTEN, "restored_cluster_id": "id"}, ["stop_empty"], "join", ""),
+        (WRITTEN, ["halt"], "start_down", ""),
+        ({}, ["stop_empty"], "initialize", ""),
     ],
+    ids=["no leader", "no stop", "has served", "refused start", "API instead"],
 )
-def test_only_verified_empty_nodes_are_stopped(changes, others, expected):
-    assert nodes_to_stop(make_state(changes), dict(zip("abc", [EMPTY, *others], strict=True))) == expected
+def test_only_the_run_that_wrote_rolls_back_and_it_reads_the_logs_first(changes, done, failed, expected):
+    journal = make_state({**changes, "done": list(done)})
+    while step := decide_after_failed_restore(journal, Failure(failed, "", "", None, "", needs_logs=True)):
+        finish(journal, step)
+    assert journal.run.done[len(done) :] == ["read_logs", *expected.split(), "fail"]
 
 
 @pytest.mark.parametrize(
@@ -174,7 +196,7 @@ def test_only_verified_empty_nodes_are_stopped(changes, others, expected):
     [
         ({}, []),
         ({"initializing": True}, ["a", "b"]),
-        ({"stopped": ["b"]}, ["a"]),
+        ({"written": ["a"]}, ["a", "b"]),
         ({"seen_empty": ["b", "c"]}, ["b"]),
         ({"initializing": True, "reports": {"a": {"stop_problem": "no root"}, "b": {}}}, ["b"]),
     ],
@@ -195,9 +217,7 @@ def test_only_an_interrupted_recovery_starts_nodes(changes, expected):
         ({**SHAMIR, **IN_PLACE}, Restart.RAFT_KEYS),
         ({**SHAMIR, **IN_PLACE, **PODS}, Restart.RAFT_KEYS),
         ({**SHAMIR, **IN_PLACE, "has_sealed": True}, None),
-        ({"one_node": True}, Restart.ONE_NODE),
-        ({"one_node": True, "restarted": True, "standby_reads": True}, None),
-        ({"stopped": ["b"], "restarted": True}, Restart.ONE_NODE),
+        ({**WRITTEN, "standby_reads": True}, None),
         ({"standby_reads": True}, Restart.STANDBY_READS),
         ({**NO_HOSTS, "standby_reads": True}, None),
         ({**NO_HOSTS, "standby_reads": True, "kubernetes": {"statefulset": "vault"}}, Restart.STANDBY_READS),
@@ -221,16 +241,38 @@ def test_a_half_initialized_node_is_emptied_before_the_plan(changes, expected):
     assert ("set_aside_first plan" in walk(changes, dict.fromkeys("abc", EMPTY))) is expected
 
 
-@pytest.mark.parametrize(("url", "one_node", "expected"), [("b", True, True), ("a", True, False), ("b", False, False)])
-def test_only_a_node_that_joins_the_restored_node_is_stopped_if_it_hangs(url, one_node, expected):
-    state = make_state({"one_node": one_node, "restore": "done"})
+@pytest.mark.parametrize(("url", "written", "expected"), [("b", ["a"], True), ("a", ["a"], False), ("b", [], False)])
+def test_only_a_node_that_joins_the_written_node_is_stopped_if_it_hangs(url, written, expected):
+    state = make_state({"written": written, "restore": "done"})
     assert may_be_hung(state.state, url) is expected
 
 
 @pytest.mark.parametrize(
     ("changes", "expected"),
-    [({}, True), ({"temporary_cluster_id": None}, False), ({"replaced_cluster_id": "live"}, False), (NO_HOSTS, False)],
+    [
+        ({}, True),
+        ({"temporary_cluster_id": None}, False),
+        ({"temporary_cluster_id": None, **WRITTEN}, True),
+        ({"replaced_cluster_id": "live"}, False),
+        (NO_HOSTS, False),
+    ],
 )
 def test_only_nodes_that_were_empty_are_emptied_again(changes, expected):
     state = make_state({"temporary_cluster_id": "temporary", "data_directories": {"b": "/data"}, **changes})
     assert can_rejoin(state, ["b"]) is expected
+
+
+@pytest.mark.parametrize(
+    ("is_stopping", "expected"),
+    [(False, "roll_back fail"), (True, "halt_after_failure empty_after_failure start_after_failure fail")],
+)
+def test_a_failover_has_one_rollback(monkeypatch, is_stopping, expected):
+    """Before the old site stops, the target must stay stopped, even if that rollback could not forget its nodes."""
+    monkeypatch.setattr(failover, "takes_last_snapshot", lambda _case: True)
+    journal, settings = make_run({"written": ["a"], "failover": {"stopping": is_stopping}})
+    monkeypatch.setattr(journal, "get", lambda _kind, run=journal.run: run if _kind is type(run) else Mock())
+    journal.run.done = ["confirm_sites", "stop_empty"]
+    journal.run.failure = Failure("write", "", "", None, "")
+    while step := failover.decide(journal, settings, dict):
+        finish(journal, step)
+    assert journal.run.done[2:] == expected.split()

@@ -120,7 +120,7 @@ def test_only_a_restore_of_inventory_hosts_asks_those_without_an_address(setting
 def interrupted(settings, start):
     found = discovery.complete_hosts(settings, [answer("https://api-1:8300")], HOSTVARS)
     context = start(nodes=[], hosts=found.hosts)
-    context.save({"stopped": context.nodes})
+    context.save({"written": context.nodes})
     return context
 
 

@@ -8,7 +8,6 @@ from unittest.mock import Mock
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common import end_steps as end
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.context import Node
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.quorum import vote_steps
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.quorum.plan import Plan
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.quorum.progress import QuorumRun
@@ -47,17 +46,6 @@ def test_record_names_every_host_of_an_incomplete_lock(start):
     prepare.lock(context)
     reason = context.state["steps"][-1]["detail"]["reason"]
     assert [reason.count(text) for text in ("vault-0", "vault-1", "vault-2", "no SSH", "full")] == [1] * 5
-
-
-def test_record_has_the_stop_command_that_failed(start, monkeypatch):
-    context = start(nodes=[URL, "https://b"])
-    context.state["stopped"] = ["https://b"]
-    context.journal.put(progress := RestoreRun(controls=True))
-    context.answers = [{"item": {"host": "b", "name": "stop"}, "error": "no such unit"}]
-    monkeypatch.setattr(context, "observe", lambda: {"https://b": Node(up=True)})
-    hosts.note_stop(context)
-    assert (progress.controls, context.state["stopped"]) == (False, [])
-    assert "no such unit" in context.state["steps"][-1]["detail"]["problem"]
 
 
 def test_terminal_has_the_result_without_the_steps(start, monkeypatch, capsys):

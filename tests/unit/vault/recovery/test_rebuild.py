@@ -148,7 +148,7 @@ def test_a_server_that_an_unfinished_recovery_has_emptied_is_not_replaced(start)
     unused = answer(state="unused")
     context = start(unused)
     assert survey.finds_blank_host(context.settings, [unused])
-    context.journal.record_facts(stopped=["a"])
+    context.journal.record_facts(written=["a"])
     assert not survey.finds_blank_host(context.settings, [unused])
 
 

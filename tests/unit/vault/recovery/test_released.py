@@ -26,7 +26,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbook
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window import job as lost_window
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import lock as node_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.new_host import blank_host
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.context import Node
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.journal import Journal
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.run import Run
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.quorum import plan as quorum
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.builder import RunResult
@@ -35,7 +37,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import (
     preflight_steps as prepare,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.nodes import restart_reason
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.nodes import (
+    nodes_to_start,
+    restart_reason,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.observation import (
     plan_recovery,
 )
@@ -104,7 +109,9 @@ def plan_with_a_host(start, source, directory, snapshot, **changes):
     old = copy(source, directory / "journal.json", nodes=[fake.URL], last_at=now, **changes)
     context = start(hosts=[Host("one", fake.URL)], auth={"token": "hvs.t"}, target_token="hvs.t")
     assert (context.run.resumed, context.state["steps"]) == (True, old["steps"])
-    context.journal.put(RestoreRun(controls=True, reports={"one": {"data_directory": None, "stop_problem": ""}}))
+    context.journal.put(
+        RestoreRun(controls=True, reports={"one": {"data_directory": None, "membership": None, "stop_problem": ""}})
+    )
     context.save({"chosen": snapshot})
     prepare.plan(context)
     return context.run.action, restart_reason(context.journal)
@@ -179,7 +186,8 @@ def test_recovery_resumes_before_and_after_its_restart(
 def test_a_recovery_with_a_replayed_log_resumes(start, vault, tmp_path, monkeypatch, commit, kind, steps, action):
     source = RELEASED / commit / f"{kind}_journal/{steps}.json"
     old = copy(source, tmp_path / "journal.json")
-    assert Journal.load(tmp_path).data == old
+    kept = {name: value for name, value in old.items() if name not in ("format", "stopped", "one_node")}
+    assert kept.items() <= Journal.load(tmp_path).data.items()
     shutil.copy(RELEASED / commit / "kit/vault-ca.pem.txt", tmp_path / "nodes-ca.pem")
     snapshot = old["chosen"]
     if action == "initialize":
@@ -190,6 +198,26 @@ def test_a_recovery_with_a_replayed_log_resumes(start, vault, tmp_path, monkeypa
         fake.node(vault, fake.URL, 200, version="2.7.2")
     assert plan_with_a_host(start, source, tmp_path, snapshot) == (action, None)
     assert Journal.load(tmp_path).state.get("rebuild") == old.get("rebuild")
+
+
+@pytest.mark.parametrize("changes", [{}, {"format": 1}, {"initializing": True}])
+def test_the_nodes_that_a_released_recovery_has_stopped_are_started(tmp_path, changes):
+    old = copy(RELEASED / "a6cb43ae/recovery_journal/3.json", tmp_path / "journal.json", **changes)
+    journal = Journal.load(tmp_path)
+    assert (journal.data["format"], {"stopped", "one_node"} & journal.data.keys()) == (3, set())
+    first, *others = nodes = old["nodes"]
+    journal.put(Run(nodes, {url: url for url in nodes}, holder={}))
+    journal.put(RestoreRun(reports={url: {} for url in nodes}))
+    cluster = {url: Node(up=url == first) for url in nodes}
+    assert nodes_to_start(journal, cluster) == others == old["stopped"]
+    assert journal.may_have_changed_nodes()
+    assert bool(journal.state.get("written")) is not bool(journal.state.get("initializing"))
+
+
+@pytest.mark.parametrize("is_restarted", [True, False])
+def test_a_journal_of_format_2_keeps_its_own_fact_about_the_restart(tmp_path, is_restarted):
+    copy(RELEASED / "a6cb43ae/recovery_journal/8.json", tmp_path / "journal.json", restarted=is_restarted)
+    assert Journal.load(tmp_path).state["restarted"] is is_restarted
 
 
 def test_a_rebuilt_host_belongs_to_its_recovery(tmp_path, monkeypatch):
@@ -300,7 +328,7 @@ def test_rejected_snapshots_may_have_only_a_path(tmp_path):
     )
 
 
-@pytest.mark.parametrize(("content", "reason"), [('{"format": 3}', "format 3"), ("{}", "has no format")])
+@pytest.mark.parametrize(("content", "reason"), [('{"format": 4}', "format 4"), ("{}", "has no format")])
 def test_an_unknown_journal_is_refused_and_kept(tmp_path, content, reason):
     (tmp_path / "journal.json").write_text(content)
     with pytest.raises(FileError, match=reason):

@@ -161,6 +161,14 @@ def test_journal_records_whether_the_restore_keeps_the_keys(replacing, safety, e
     assert restore.upload.restore.call_args.kwargs["sha256"] == CHOSEN["sha256"]
 
 
+def test_an_upload_onto_written_nodes_must_prove_that_it_has_replaced_their_data(replacing, monkeypatch):
+    monkeypatch.setattr(verify, "check_marker", Mock(return_value="denied"))
+    replacing.save({"written": [URL], "restore": "done"})
+    assert verify._check_marker(replacing) == ""
+    restore.restore(replacing)
+    assert verify._check_marker(replacing) == "denied"
+
+
 def refusal(code, unchanged=True):
     return mark_unchanged(VaultApiError("refused", 400, ["refused"]).with_code(code), unchanged)
 

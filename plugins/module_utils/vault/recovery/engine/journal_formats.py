@@ -44,8 +44,10 @@ def read_journal(path: Path) -> dict[str, Any]:
         prefixes = ("Begin the restore", "Restart ")
         last = next((step["name"] for step in reversed(journal["steps"]) if step["name"].startswith(prefixes)), "")
         journal["restarted"] = last.startswith("Restart ") and journal.get("restore") == "done"
-    if stopped := journal.pop("stopped", None):
-        # A run starts the empty nodes that are down.
-        journal["seen_empty"] = sorted({*journal.get("seen_empty", ()), *stopped})
+    journal.pop("one_node", None)
+    stopped = journal.pop("stopped", None)
+    if stopped and not any(journal.get(fact) for fact in ("initializing", "temporary_cluster_id", "restore")):
+        # Without a restore, this fact only says that the recovery has stopped these nodes. A later fact implies that.
+        journal["written"] = stopped
     journal["format"] = JOURNAL_FORMAT
     return journal

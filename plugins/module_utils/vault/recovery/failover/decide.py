@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from ....base.errors import CustodesError
-from ..common.failure_steps import FailureStep, describe_failure
+from ..common.failure_steps import FailureStep, decide_after_failure, describe_failure
 from ..common.prompts import lacks_key_shares
 from ..engine.context import Context, Observe
 from ..engine.journal import Journal
@@ -34,6 +34,9 @@ _MOVE_CLIENTS = (Step.RUN_COMMAND, Step.MARK_SITES)
 def decide(journal: Journal, settings: Settings, observe: Observe) -> BaseStep | None:
     """Return the first step that is needed and that this run has not done, or None if the run is complete."""
     run = journal.run
+    if run.failure and Step.ROLL_BACK.code in run.done:
+        # The target site must stay stopped.
+        return decide_after_failure(run, run.failure)
     if run.failure:
         return Step.ROLL_BACK if _can_roll_back(journal) else restore.decide_after_failed_restore(journal, run.failure)
     for step in _change_site(journal, settings, observe):
@@ -160,7 +163,7 @@ def _is_old_site_stopping(journal: Journal) -> bool:
 def _can_roll_back(journal: Journal) -> bool:
     """Return whether a failed handover can be undone. Until the old site stops, it has all the data, and can go on."""
     done = journal.run.done
-    if Step.CONFIRM_SITES.code not in done or Step.ROLL_BACK.code in done:
+    if Step.CONFIRM_SITES.code not in done:
         return False
     return takes_last_snapshot(journal.get(SitePlan).case) and not _is_old_site_stopping(journal)
 

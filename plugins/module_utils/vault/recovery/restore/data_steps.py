@@ -159,6 +159,7 @@ def restore(context: Context) -> None:
                 "replaced_cluster_id": progress.plan.cluster_id,
                 "restored_cluster_id": None,
                 "restore_keeps_keys": generation is not None and generation == get_passport(chosen)["key_generation"],
+                "written": [],
                 "restarted": False,
             },
             **({"forced": True} if context.run.is_shamir else {}),

@@ -231,11 +231,19 @@ def _note_absent_nodes(context: Context) -> None:
         context.save({"absent_pods": find_absent(context)})
 
 
+def forget_emptied_nodes(context: Context) -> None:
+    """Forget the nodes that an earlier run has stopped, if they run again and have none of its data."""
+    if context.state.get("written") and not context.state.get("restore"):
+        cluster = context.observe()
+        context.save({"written": [url for url in context.state["written"] if url in cluster and not cluster[url].up]})
+
+
 def plan(context: Context) -> None:
     """Check every node, and show the plan."""
     run = context.run
     progress = context.journal.get(RestoreRun)
     _note_absent_nodes(context)
+    forget_emptied_nodes(context)
     _check_transit(context)
     check_addresses(context, context.running)
     _identify(context)
@@ -367,9 +375,15 @@ def request_origin(context: Context) -> list[Operation]:
     return on_nodes(context, context.run.hosts, "query", urls=urls, ca_certificates=ca_certificates)
 
 
+def has_leader(context: Context) -> bool:
+    """Return whether one of the nodes is active now."""
+    return any(node.http_status == 200 for node in read_cluster(context.pollers(context.nodes)).nodes)
+
+
 def guard_start(context: Context) -> None:
     """Stop before a node with written data starts beside the source cluster. The plan comes only after that start."""
-    if context.state.get("written"):
+    # Once the restored cluster serves, it is the one that answers behind the source's load balancer.
+    if context.state.get("written") and context.state.get("restore") and not has_leader(context):
         reports = context.journal.get(RestoreRun).reports
         _check_origin_again(context, [{"item": host, **report} for host, report in reports.items()])
 

@@ -78,6 +78,7 @@ class RestoreRun(Stored):
         has_sealed: this run has seen that the restore sealed the cluster.
         halted_nodes: the written nodes that this run has stopped, to see whether a server has used their data.
         may_withdraw: no server has used that data.
+        halt_problem: why that is unknown, or "".
         awaits_start: the stop command of a restart has run on every node.
         stop_problem: why that command has not stopped every node, or "".
         fault: what is wrong with a node after the restore, until a step has repaired it.
@@ -102,6 +103,7 @@ class RestoreRun(Stored):
     has_sealed: bool = False
     halted_nodes: list[str] = field(default_factory=list)
     may_withdraw: bool = False
+    halt_problem: str = ""
     awaits_start: bool = False
     stop_problem: str = ""
     fault: NeedsRestart | HungNodes | LockedOutNodes | None = None

@@ -51,7 +51,7 @@ class Step(BaseStep):
         OnHosts("Lock and inspect the nodes", host_steps.request_inspection, host_steps.note_empty_nodes),
     )
     LOCK = Work(2, preflight_steps.lock)
-    HALT = Work(2, write_steps.note_halt, _HALT)
+    HALT = Work(2, write_steps.note_halt_before_plan, _HALT)
     WITHDRAW = Work(
         2,
         write_steps.note_withdrawal,
@@ -145,4 +145,7 @@ class RollbackStep(BaseStep):
     HALT_AFTER_FAILURE = Work(0, write_steps.note_halt, _HALT)
     EMPTY_AFTER_FAILURE = Work(
         0, write_steps.note_roll_back, OnHosts("Move the unused data aside", write_steps.request_roll_back)
+    )
+    START_AFTER_FAILURE = Work(
+        0, write_steps.note_start_halted, OnHosts("Start the stopped nodes again", write_steps.request_start_halted)
     )
