@@ -24,6 +24,9 @@ _OPENED = ("master session id", ": open confirm ")
 """Only the debug log tells that the channel is open. The first text is that of a shared connection."""
 _NOT_OPENED = ("stdio forwarding failed", "Stdio forwarding request failed")
 _SSH_FAILED = 255
+_GREETED = "Remote protocol version"
+_ABSENT = re.compile(r"Could not resolve hostname|connect to host .*: |open failed: connect failed|timed out")
+"""The errors of ssh if no server was found, directly or behind a jump host."""
 
 
 class SshError(CustodesError):
@@ -71,6 +74,21 @@ class Ssh:
         """Return the IP addresses that a name has on the host. Raises SshError."""
         output = self._run("getent", "ahosts", "--", name).stdout
         return sorted(set(re.findall(r"^([0-9a-f.:]+)\S* +STREAM", output, re.MULTILINE)))
+
+    def may_be_up(self, seconds: float) -> bool:
+        """Return False if no SSH server greets within that time. A refused login is a sign of life."""
+        command = [*self._build("-o", "LogLevel=DEBUG1", "-o", "ControlMaster=no"), "true"]
+        outcomes: SimpleQueue[bool] = SimpleQueue()
+        try:
+            process = _start(command, subprocess.DEVNULL, subprocess.DEVNULL)
+        except SshError:
+            return True
+        start_in_thread(_await_greeting, process, outcomes)
+        try:
+            return outcomes.get(timeout=seconds)
+        except Empty:
+            process.terminate()
+            return False
 
     def _forward(self, address: Address) -> socket.socket:
         command = self._build("-o", "LogLevel=DEBUG2", "-W", format_host_port(*address))
@@ -144,6 +162,18 @@ def _follow(process: subprocess.Popen[str], outcomes: SimpleQueue[SshError | Non
                 outcomes.put(None)
     is_rejected = any(text in messages for text in _NOT_OPENED)
     outcomes.put((ForwardingError if is_rejected else SshError)(f"ssh failed ({_quote(messages)})"))
+
+
+def _await_greeting(process: subprocess.Popen[str], outcomes: SimpleQueue[bool]) -> None:
+    """Report True when the server greets. When ssh ends, report whether the server may exist."""
+    messages = ""
+    with process:
+        for line in process.stderr or ():
+            if _GREETED in line:
+                outcomes.put(True)
+            elif not line.startswith("debug"):
+                messages += line
+    outcomes.put(process.returncode != _SSH_FAILED or not _ABSENT.search(messages))
 
 
 def _quote(messages: str) -> str:

@@ -38,6 +38,10 @@ class Detour:
         """Return whether a connection can go through this host of the inventory."""
         return False
 
+    def may_be_up(self, host: str, seconds: float) -> bool:
+        """Return False if it is known that this host of the inventory gives no answer within that time."""
+        return True
+
     def assign(self, url: str, host: str) -> None:
         """Reach this address through no other host."""
 

@@ -27,6 +27,8 @@ from .route import Detour, get_address
 
 _TUNNEL_ADVICE = "open a tunnel to each node, and set vault_recovery_resolve to {'NODE:8200': '127.0.0.1:PORT'}"
 _PROBE_SECONDS = 2.0
+_DEFAULT_LOGIN_SECONDS = 10
+"""The default of Ansible's option ``timeout``."""
 _SILENCE_SECONDS = 60.0
 """For this long, no request waits again for a host that has never answered."""
 
@@ -67,6 +69,13 @@ class SshDetour(Detour):
 
     def has_host(self, host: str) -> bool:
         return self._get_ssh(host) is not None
+
+    def may_be_up(self, host: str, seconds: float) -> bool:
+        ssh = self._get_ssh(host)
+        if ssh is None:
+            return True
+        # An operator who has raised the timeout knows that the way to the host is slow.
+        return ssh.may_be_up(ssh.timeout if ssh.timeout > _DEFAULT_LOGIN_SECONDS else seconds)
 
     def resolve(self, host: str, name: str) -> list[str]:
         ssh = self._get_ssh(host)

@@ -22,7 +22,7 @@ from .engine.context import Context
 from .engine.procedure_options import ReplaceOptions
 from .engine.run import Operation
 from .engine.step import BaseStep, OnHosts, Work, skip_passed
-from .rebuild import namespace_steps, survey
+from .rebuild import namespace_steps, old_machines, survey
 from .rebuild.progress import KitRun, NamespaceRun, RebuildRun
 from .replace import survey as replace_survey
 from .replace.progress import ReplaceRun
@@ -54,6 +54,7 @@ def _check_inventory(context: Context) -> None:
             f"Cannot start the recovery: Ansible reads the kit's variables only for an inventory file in {kit}. "
             "Nothing was changed. Copy your inventory there, and name that copy with -i."
         )
+    old_machines.check(settings, context.inventory.kit)
 
 
 def _read_servers(context: Context) -> RebuildRun:
