@@ -202,6 +202,7 @@ playbooks:
       vault_server_ca_cert: File with the root of the new certificates, if the kit does not trust it yet.
       vault_recovery_pki_token: "Token with which the cluster's own PKI signs, for a run without a terminal. Default: VAULT_TOKEN or ~/.vault-token."
       vault_recovery_pki_path: "MOUNT/sign/ROLE. Default: the roles that protect_vault has found."
+    also: [vault_key_shares]
   list_vault_snapshots:
     only_reads: true
     also: [vault_store, vault_recovery_snapshot, vault_recovery_store]

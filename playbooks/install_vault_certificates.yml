@@ -34,7 +34,7 @@
   tasks:
     - name: Prompt for a token that may sign
       custodes.security_dr.secret_prompt:
-        prompt: Enter a token with which the cluster's PKI signs, or nothing to use VAULT_TOKEN or ~/.vault-token
+        prompt: Enter a token with which the cluster's PKI signs, or nothing to use VAULT_TOKEN, ~/.vault-token or key shares
       run_once: true # noqa: run-once[task]
       register: __vault_certificates_answer
       no_log: true
@@ -42,18 +42,43 @@
         - vault_server_tls_cert | default('') is falsy
         - vault_recovery_pki_token | default('') is falsy
 
-    - name: Get and check the new certificate
+    - name: Create a token from key shares, unless the operator's token may sign
       custodes.security_dr._call:
-        on_controller: server.certificates.check
+        on_controller: server.certificates.log_in
+        key_shares: "{{ vault_key_shares | default([]) | custodes.security_dr._call('inputs.logins.key_shares', 'vault_key_shares') }}"
       become: true
-      register: __vault_certificates_checked
-      when: inventory_hostname in groups['vault']
+      run_once: true # noqa: run-once[task]
+      register: __vault_certificates_login
+      no_log: true
 
-    - name: Replace the certificate, and reload the server
-      custodes.security_dr._call:
-        on_controller: server.certificates.install
-      become: true
-      when: inventory_hostname in groups['vault']
+    - name: Fail if there is no token that may sign
+      ansible.builtin.fail:
+        msg: "{{ __vault_certificates_login.problem }}"
+      run_once: true # noqa: run-once[task]
+      when: __vault_certificates_login.problem is defined
+
+    - name: Sign and install the certificates
+      block:
+        - name: Get and check the new certificate
+          custodes.security_dr._call:
+            on_controller: server.certificates.check
+          become: true
+          register: __vault_certificates_checked
+          when: inventory_hostname in groups['vault']
+
+        - name: Replace the certificate, and reload the server
+          custodes.security_dr._call:
+            on_controller: server.certificates.install
+          become: true
+          when: inventory_hostname in groups['vault']
+
+      always:
+        - name: Revoke the token from the key shares
+          custodes.security_dr._call:
+            on_controller: server.certificates.log_out
+          become: true
+          run_once: true # noqa: run-once[task]
+          when: __vault_certificates_login.token is defined
 
     - name: Collect the CAs for the agents and the kit
       custodes.security_dr._call:

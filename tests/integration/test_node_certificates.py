@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import pytest
@@ -173,6 +174,28 @@ def test_the_playbook_lets_the_own_pki_sign(world, rehearsal, path):
     assert token not in run.output
     world.trust_only(world.root)
     assert world.is_serving()
+
+
+@pytest.mark.both_products
+def test_without_a_valid_token_the_playbook_uses_key_shares_or_shows_the_login(world, rehearsal):
+    cluster = world.cluster
+    before = list_accessors(world)
+    run = rehearsal.run("-vvv", vault_recovery_pki_token="hvs.lost", vault_key_shares=cluster.keys)
+    assert [key for key in cluster.keys if key in run.output] == []
+    if cluster.server.product == "OpenBao":
+        assert (run.rc, f"bao login -address={world.node.address} -ca-cert=" in run.flat_output) == (2, True), (
+            run.output
+        )
+        return
+    assert run.rc == 0, run.output
+    assert not re.search(r"hvs\.[\w-]{20}", run.output)
+    world.trust_only(world.root)
+    assert world.is_serving()
+    assert list_accessors(world) == before
+
+
+def list_accessors(world):
+    return sorted(world.client().request("LIST", "auth/token/accessors")["data"]["keys"])
 
 
 @pytest.mark.extra

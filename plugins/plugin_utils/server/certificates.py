@@ -1,13 +1,15 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The steps of install_vault_certificates, which read the playbook's variables. No result has a secret."""
+"""The steps of install_vault_certificates, which read the playbook's variables. Only `log_in` returns a secret."""
 
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Mapping
+import shlex
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
@@ -17,29 +19,119 @@ from ansible import constants
 from ansible.errors import AnsibleError
 from ansible.utils.display import Display
 
+from ...filter.controller_path import controller_path
 from ...module_utils.base.disk.files import new_file
-from ...module_utils.base.errors import CustodesError, TlsError
-from ...module_utils.door.marks import on_controller
+from ...module_utils.base.errors import Code, CustodesError, TlsError, VaultConfigError
+from ...module_utils.door.marks import Secret, on_controller
 from ...module_utils.net.addresses import normalize_address
 from ...module_utils.pki import own_pki
 from ...module_utils.pki.chain import get_alt_names, matches_host
 from ...module_utils.pki.node_certificates import NodeCertificate, read_leaf
+from ...module_utils.report.model import OpenPoint
 from ...module_utils.vault.kit.location import find_kit
 from ...module_utils.vault.kit.servers import read_servers
+from ...module_utils.vault.recovery.restore.new_login import LIFETIME, create_login
 from ...module_utils.vault_api.client import VaultClient
 from ...module_utils.vault_api.connection import Connection
 from ...module_utils.vault_api.login.auth import find_token
+from ...module_utils.vault_api.login.generate_root import is_allowed
+from ...module_utils.vault_api.login.key_shares import collect_shares, parse_key_shares
+from ...module_utils.vault_api.nodes.health import read_health
+from ...module_utils.vault_api.nodes.operator import revoke, seal_status
+from ...module_utils.vault_api.products import name_product
 from ...module_utils.vault_api.route import Route
+from .. import run_state
 from ..ansible_core import Result, to_plain
 from ..door.task import Task
 from ..inputs.ssh_hosts import allow_ssh
 from ..recovery.requests import explain
+from ..terminal.prompts import ask
 from .node_certificates import read_ca_files, read_operator_certificate, read_trusted
 
 _CHECKED, _ANSWER = "__vault_certificates_checked", "__vault_certificates_answer"
+_LOGIN = "__vault_certificates_login"
 """The variables that the playbook registers."""
 _ALTERNATIVE = "To install your own files, set vault_server_tls_cert and vault_server_tls_key."
 _RUN_AGAIN = "Run the playbook again to finish all nodes."
+_LEADER_SECONDS = 30
+
+
+@on_controller
+def log_in(task: Task, key_shares: Secret[Sequence[str]] = ()) -> Result:
+    """Create a ``token`` from key shares, if the cluster's PKI must sign and the operator has no token that may.
+
+    The task hides its result, so an error is returned as ``problem``. Check mode creates no token.
+    """
+    hosts = task.variables["hostvars"]
+    if all(hosts[name].get("vault_server_tls_cert") for name in task.variables["groups"]["vault"]):
+        return {}
+    try:
+        pki, client = _read_pki(task), _connect_to_leader(task)
+        client.token = _find_operator_token(task, client)
+        refusal = own_pki.check_permission(client, pki) if client.token else own_pki.Refusal("No token is set.")
+        if refusal is None:
+            return {}
+        anonymous = VaultClient(client.connection)
+        if is_allowed(anonymous) is False:
+            raise TlsError(_describe_other_logins(task, client, refusal))
+        if task.check_mode:
+            return {"needs_key_shares": True}
+        return {"changed": True, "token": _create_token(anonymous, key_shares, refusal)}
+    except (CustodesError, AnsibleError) as error:
+        return {"problem": f"{error} No node was changed."}
+
+
+@on_controller
+def log_out(task: Task) -> Result:
+    """Revoke the token of `log_in`."""
+    try:
+        client = _connect_to_leader(task)
+        revoke(VaultClient(client.connection, _get(task, _LOGIN)["token"]))
+    except (CustodesError, AnsibleError) as error:
+        text = f"Cannot revoke the root token of this run, which is not stored and expires after {LIFETIME}. {error}"
+        run_state.report(OpenPoint(text))
+        return {}
+    return {"changed": True}
+
+
+def _create_token(client: VaultClient, given: Sequence[str], refusal: own_pki.Refusal) -> str:
+    tokens: list[str] = []
+
+    def create(shares: Sequence[str]) -> None:
+        login = create_login(VaultClient(client.connection), shares, None, ["root"], cancel_existing=False)
+        tokens.append(login["token"])
+
+    def are_right(shares: Sequence[str]) -> bool:
+        try:
+            create(shares)
+        except VaultConfigError as error:
+            if error.cause is not Code.KEY_SHARE_REFUSED:
+                raise
+        return bool(tokens)
+
+    if given:
+        create(parse_key_shares(given))
+    else:
+        purpose = f"{refusal.reason} Key shares can take the place of a token."
+        collect_shares(partial(ask, is_secret=True), purpose, seal_status(client).get("t"), are_right)
+    if not tokens:
+        raise TlsError(
+            f"Cannot get a certificate. {refusal.reason} Enter enough key shares, or set vault_key_shares or "
+            f"vault_recovery_pki_token. {_ALTERNATIVE}"
+        )
+    return tokens[0]
+
+
+def _describe_other_logins(task: Task, client: VaultClient, refusal: own_pki.Refusal) -> str:
+    """The operator's own client rejects the node too, so the command names the CA that the recovery has saved."""
+    ca_file = controller_path(_get(task, "vault_recovery_ca_cert") or "") or "CA_FILE"
+    login = shlex.join(["vault", "login", f"-address={client.connection.url}", f"-ca-cert={ca_file}", "-method=METHOD"])
+    login = name_product(login, read_health(client, use_token=False).product)
+    return (
+        f"Cannot get a certificate. {refusal.reason} The server also refuses to generate a token from key shares. Log "
+        f"in with `{login}`, and run this again. Without any login, see the runbook vault-login-lost.md. "
+        f"{_ALTERNATIVE}"
+    )
 
 
 @on_controller
@@ -51,7 +143,7 @@ def check(task: Task) -> Result:
         certificate = _read_given_certificate(task, names) or _sign(task, node, names)
         result = {"url": node["url"], "service": _get(task, "vault_recovery_service"), "names": names}
     if certificate is None:
-        Display().display(f"{node['url']}: the token may request a certificate for {', '.join(names)}.")
+        Display().display(f"{node['url']}: the playbook can request a certificate for {', '.join(names)}.")
         return result
     covered = ", ".join(get_alt_names(read_leaf(certificate.chain)))
     Display().display(f"{node['url']}: the new certificate is valid for {covered} until {certificate.expires_at}.")
@@ -109,6 +201,10 @@ def _sign(task: Task, node: Result, names: list[str]) -> NodeCertificate | None:
     pki, trusted = _read_pki(task), read_trusted(_get_host(task))
     # The node's chain came through SSH. It has the temporary CA, which the kit lacks after a rehearsal.
     client = _connect(task, node["url"], trusted + node["chain"])
+    login = _get(task, _LOGIN) or {}
+    if login.get("needs_key_shares"):
+        return None
+    client.token = login.get("token") or _find_operator_token(task, client)
     requests = _call_node(task, names=names, optional_names=get_alt_names(read_leaf(node["chain"])))["requests"]
     if task.check_mode:
         result: NodeCertificate | own_pki.Refusal | None = own_pki.check_permission(client, pki)
@@ -139,12 +235,21 @@ def _connect(task: Task, url: str, trusted: str) -> VaultClient:
     options = {name: _get(task, f"vault_recovery_{name}") for name in ("tls_server_name", "resolve")}
     allow_ssh(task.variables)
     Route.detour.assign(url, task.variables["inventory_hostname"])
-    client = VaultClient(Connection.from_options({**options, "ca_cert": _save(trusted)}, url))
+    return VaultClient(Connection.from_options({**options, "ca_cert": _save(trusted)}, url))
+
+
+def _connect_to_leader(task: Task) -> VaultClient:
+    node, hosts = _call_node(task), task.variables["hostvars"]
+    roots = "".join((hosts[name].get(_CHECKED) or {}).get("ca", "") for name in task.variables["groups"]["vault"])
+    client = _connect(task, node["url"], read_trusted(_get_host(task)) + roots + node["chain"])
+    others = filter(None, (hosts[name].get("vault_api_addr") for name in task.variables["groups"]["vault"]))
+    urls = dict.fromkeys([node["url"], *(normalize_address(str(url)) for url in others)])
+    return client.for_listed_leader(list(urls), _LEADER_SECONDS) if len(urls) > 1 else client
+
+
+def _find_operator_token(task: Task, client: VaultClient) -> str | None:
     given = _get(task, "vault_recovery_pki_token") or (_get(task, _ANSWER) or {}).get("user_input")
-    client.token = find_token({"token": given or None}, os.environ, client)
-    if not client.token:
-        raise TlsError(f"Cannot get a certificate without a token. Set vault_recovery_pki_token. {_ALTERNATIVE}")
-    return client
+    return find_token({"token": given or None}, os.environ, client)
 
 
 def _call_node(task: Task, **options: Any) -> Result:

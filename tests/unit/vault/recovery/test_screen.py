@@ -53,6 +53,16 @@ def test_a_good_headline_says_what_was_observed(start):
     assert report.summary == "Vault has served secrets since 03:00:14 UTC, with 3 voters. Backups run."
 
 
+@pytest.mark.parametrize(("objective", "met", "verdict"), [(900, None, "not met yet"), (15, False, "MISSED")])
+def test_the_time_objective_is_not_met_behind_temporary_certificates(start, objective, met, verdict):
+    found = record(start(), objective, rebuild={"temporary_ca": "PEM", "actions": ["Replace them."]})
+    assert found["rto_seconds"] < objective
+    assert found["rto_met"] is met
+    report = build_report(found)
+    assert report.headline.level is not Level.GOOD
+    assert f"{verdict}: clients reject" in " ".join(render(report))
+
+
 @pytest.mark.parametrize(
     ("changes", "caveat"),
     [

@@ -127,11 +127,14 @@ def note_replacement(context: Context) -> None:
 def _require_action(context: Context, problem: str) -> None:
     inventory = () if context.takes_over else context.settings.inventories
     command = format_playbook("install_vault_certificates", inventory, is_in_kit=True)
-    files = "" if context.journal.get(RebuildRun).own_pki else f" {_OWN_FILES}"
+    has_own_pki = bool(context.journal.get(RebuildRun).own_pki)
+    files = "" if has_own_pki else f" {_OWN_FILES}"
     sentences = [
         f"Clients reject the nodes, whose certificates are from the temporary CA in {context.directory / _CA_FILE}.",
         context.hide(problem),
-        "To install real ones, run in the kit:",
+        "To install real ones with a token or with key shares, run in the kit:"
+        if has_own_pki
+        else "To install real ones, run in the kit:",
     ]
     context.state["rebuild"]["actions"] = [" ".join(filter(None, sentences))]
     context.state["rebuild"]["command"] = command + files

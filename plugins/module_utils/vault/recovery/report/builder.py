@@ -148,6 +148,8 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> Reco
         record["failover"]["set_aside"] = [f"{host}:{path}" for host, path in data.get("outdated_data", {}).items()]
     if data.get("rebuild", {}).get("temporary_ca"):
         record["has_temporary_certificates"] = True
+        # The outage lasts for the clients, so the objective can only be missed or still open.
+        record["rto_met"] = False if late else None
     record["next_steps"] = plan_steps(record, run_result.situation, list(iter_repairs(data)), list(iter_duties(data)))
     record["required_actions"] = list(map(str, read_steps(record, REPAIR, HANDOVER)))
     remarks = dict.fromkeys([*derive_remarks(record), *run_result.remarks])

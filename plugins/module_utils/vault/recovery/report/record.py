@@ -166,7 +166,7 @@ class RecoveryRecord(TypedDict, total=False):
     includes the outage.
     """
     rto_met: bool | None
-    """``true`` if ``rto_seconds`` meets its objective."""
+    """``true`` if ``rto_seconds`` meets its objective. Never ``true`` while the nodes have temporary certificates."""
     redundant: bool | None
     """``true`` if the cluster tolerates the loss of a node."""
     backups: Backups

@@ -79,7 +79,7 @@ def _describe_success(record: RecoveryRecord) -> tuple[Verdict, str]:
     sentences = [f"{service}.", *(f"The {name} was MISSED." for name in missed)]
     if "backups" in record:
         sentences.append(_BACKUPS[record["backups"]["running"]])
-    level = Level.NEUTRAL if caveat or missed or readable_at is None else Level.GOOD
+    level = Level.NEUTRAL if caveat or missed or is_temporary or readable_at is None else Level.GOOD
     return Verdict(f"{status}{caveat}.", level), " ".join(sentences)
 
 

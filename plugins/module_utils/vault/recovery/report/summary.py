@@ -80,6 +80,8 @@ def get_objective(record: RecoveryRecord, name: str) -> tuple[float | None, floa
 def verdict(record: RecoveryRecord, name: str) -> str:
     """Return text that says whether an objective (``rto`` or ``rpo``) was met. All report formats use this text."""
     measured, _limit, met = get_objective(record, name)
+    if name == "rto" and awaits_certificates(record):
+        return f"{'missed' if met is False else 'not met yet'}: clients reject the certificates"
     if met and name == "rpo" and lacks_newer_data(record):
         return "within it, but not the newest data"
     if met is not None:
@@ -94,6 +96,11 @@ def verdict(record: RecoveryRecord, name: str) -> str:
     if "replay" in snapshot and record["restore"] == "done":
         return "not known: the time includes the outage"
     return "not restored"
+
+
+def awaits_certificates(record: RecoveryRecord) -> bool:
+    """Return whether the cluster is recovered, but its clients cannot connect."""
+    return record["status"] == RECOVERED and bool(record.get("has_temporary_certificates"))
 
 
 def lacks_newer_data(record: RecoveryRecord) -> bool:
