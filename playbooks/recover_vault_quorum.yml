@@ -1,11 +1,12 @@
 ---
 # Recover a Vault cluster that has permanently lost a majority of its nodes. At least one node must still have its data.
+# It also repairs the member list if the nodes elect no leader because they have new addresses or IDs.
 # Runbook: docs/runbooks/disasters/vault-quorum-lost.md
 #
 #   ansible-playbook -i inventory custodes.security_dr.recover_vault_quorum -e '{"vault_quorum_lost": ["vault-2", "vault-3"]}'
 #
-# The inventory group `vault` must contain every node of the cluster, with its vault_api_addr. If vault_quorum_lost is
-# not set, the playbook changes nothing and lists the nodes that do not respond. The recovery makes the data of the
+# The inventory group `vault` must contain every node of the cluster, with its vault_api_addr. Unless vault_quorum_lost
+# names the nodes that do not respond, the playbook changes nothing and lists them. The recovery makes the data of the
 # survivors authoritative and discards writes that were not replicated to them. The lost nodes must never start again
 # with their old data. If the playbook is interrupted, run it again to resume. The options are in
 # roles/vault_quorum/meta/argument_specs.yml. The options for the key shares, the login and the canaries are the same as

@@ -22,8 +22,8 @@ argument_specs:
         elements: str
         default: []
       vault_quorum_node_id:
-        description: Vault's C(node_id) on this host. Set it only if the node ID differs from the inventory hostname and
-          the node cannot be identified by its address.
+        description: The ID of this host's node in the stored Raft configuration. Set it only if the playbook cannot match
+          the host by its server's settings, its name or its address.
         type: str
         default: ""
       vault_quorum_data_path:

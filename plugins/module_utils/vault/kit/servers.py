@@ -157,7 +157,7 @@ def _check_type(value: Any, hint: Any, path: str) -> None:
     elif hasattr(hint, "__total__"):
         check_types(value, dict, path)
         for name, child in get_type_hints(hint).items():
-            if hint.__total__ or name in value:
+            if name in hint.__required_keys__ or name in value:
                 _check_type(value.get(name), child, f"{path}.{name}")
     else:
         check_types(value, str if hint == Kind else hint, path)

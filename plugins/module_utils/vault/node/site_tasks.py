@@ -163,7 +163,7 @@ class SiteNode:
             "data_path": str(self.data_path) if self.data_path.is_dir() else "",
             "running": server is not None,
             "held": self._hold_file.exists(),
-            "node_id": self._read_node_id(server),
+            **self._read_place(server),
             "peers": peers,
             "has_nft": bool(firewall.find_nft()),
             "blocks_clients": firewall.has_table(self.run, firewall.CLIENTS),
@@ -193,15 +193,18 @@ class SiteNode:
     def _read_peers(self) -> list[dict[str, Any]]:
         return read_peers(self.data_path / DATABASE)[1] if (self.data_path / DATABASE).exists() else []
 
-    def _read_node_id(self, server: ServerProcess | None) -> str:
+    def _read_place(self, server: ServerProcess | None) -> dict[str, str]:
+        """Return ``node_id`` and ``cluster_address``. An unknown value is ""."""
         if server is None:
-            return read_generated_id(str(self.data_path))
+            return {"node_id": read_generated_id(str(self.data_path)), "cluster_address": ""}
         config = Configuration([])
         try:
             config = read_configuration(server)
         except VaultConfigError as error:
             self.report(Note(f"{error} The setting node_id is unknown."))
-        return read_identity(server, config).node_id or read_generated_id(str(self.data_path))
+        identity = read_identity(server, config)
+        node_id = identity.node_id or read_generated_id(str(self.data_path))
+        return {"node_id": node_id, "cluster_address": identity.cluster_address}
 
     def record(self) -> bool:
         """Update the record of the active site."""
@@ -225,7 +228,7 @@ class SiteNode:
         return changed
 
     def start(self) -> bool:
-        """Undo `stop`, and report the node ID."""
+        """Undo `stop`, and report the node ID and the cluster address."""
         is_free = not self._hold_file.exists() and self._show(self.service, "UnitFileState") != "disabled"
         changed = not is_free or self._show(self.service, "ActiveState") != "active"
         if self.writes and changed:
@@ -233,7 +236,7 @@ class SiteNode:
             self._lift_start_limit()
             require(self.run, "systemctl", "enable", "--now", "--", self.service)
             poll(lambda: is_in_use(self.data_path / DATABASE), _OPEN_SECONDS, 0.05)
-        self.result["node_id"] = self._read_node_id(self._find_server())
+        self.result |= self._read_place(self._find_server())
         return changed
 
     def _lift_start_limit(self) -> None:

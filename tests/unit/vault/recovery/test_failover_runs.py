@@ -67,6 +67,12 @@ def test_the_fence_is_recorded_with_its_time(openbao):
     assert state["failover"]["fenced_at"] >= state["steps"][-2]["started_at"]
 
 
+def test_a_promoted_node_is_stored_with_its_present_address(openbao):
+    result, _state = openbao.kill(A).report(B, cluster_address="moved.test:8201").run("promote_copy", lost=A)
+    [promotion] = result["request"]["operations"]
+    assert [peer["address"] for peer in promotion["options"]["peers"]] == ["moved.test:8201"]
+
+
 def test_the_loss_counts_up_to_the_fence():
     record = make_record(failover={**FACTS, "fenced_at": "2026-11-24T03:00:34.000+00:00"})
     assert record["rpo_seconds"] == 3634

@@ -152,6 +152,18 @@ def test_the_lost_peer_stays_until_the_new_node_votes(cluster):
     assert "hush" not in journal.read_text()
 
 
+@pytest.mark.parametrize("version", ["saved", "changed"])
+def test_the_next_steps_name_the_log_shipper_of_the_kit_and_the_scanner_of_the_leader(cluster, version):
+    cluster.saved = {**SERVER, "companions": ["fluent-bit.service"]}
+    cluster.today = {**SERVER, "companions": ["custodes-detection.timer"]}
+    if version == "changed":
+        cluster.today["entries"] = [*SERVER["entries"], {"kind": "file", "path": "/new", "content": "new"}]
+    assert cluster.run(typed="yes") == ""
+    steps = " ".join(cluster.shown).partition("Still to do")[2]
+    assert ("deploy_log_pipeline" in steps, "deploy_host_detection" in steps) == (True, True)
+    assert "If the previous nodes" not in steps
+
+
 @pytest.mark.parametrize(("name", "address"), [("c", "c:8201"), ("new", f"{IP}:8201")])
 def test_an_empty_node_never_starts_with_the_id_or_the_address_of_a_voter(cluster, name, address):
     cluster.new, cluster.peers["c"] = name, address

@@ -141,7 +141,7 @@ def install(installer: Installer, job: Installation, uploads: Mapping[str, str])
     """Install a server on a claimed host, or complete the one that this recovery has begun. Raises CustodesError."""
     installer.add_account(job["account"])
     installer.add_entries(job["entries"], uploads)
-    installer.allow_programs(job["entries"])
+    installer.allow_programs(job["entries"], job["account"]["name"], job["server"]["program"])
 
 
 def keep_checksums(job: Installation) -> None:

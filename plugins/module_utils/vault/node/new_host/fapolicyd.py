@@ -6,13 +6,18 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 
 from ....base.disk import service_paths
 from ....base.disk.owned_files import Content
+from ....base.errors import ServiceError
+from ....base.waiting import attempts
 from ..server.saved import Entry, select
 
+Run = Callable[[Sequence[str]], tuple[int, str]]
+
 TRUST_FILE = "/etc/fapolicyd/trust.d/custodes-server"
+RELOAD_SECONDS = 120
 _PIPE = "/run/fapolicyd/fapolicyd.fifo"
 
 
@@ -23,7 +28,44 @@ def is_running() -> bool:
 
 def trust(entries: Iterable[Entry], require: Callable[..., None]) -> None:
     """Trust exactly the saved content of each program. `require` runs a program. Raises FileError and ServiceError."""
-    programs = [entry for entry in select(entries, "large") if entry["machine"]]
-    lines = [f"{os.path.realpath(one['path'])} {one['size']} {one['sha256']}\n" for one in programs]
+    lines = [f"{os.path.realpath(one['path'])} {one['size']} {one['sha256']}\n" for one in _list_programs(entries)]
     service_paths.put(TRUST_FILE, Content("".join(lines).encode(), 0o644))
     require("fapolicyd-cli", "--update")
+
+
+def await_trust(run: Run, entries: Iterable[Entry], user: str, program: str) -> None:
+    """Wait until the server's user may run its programs. Raises ServiceError.
+
+    ``fapolicyd-cli --update`` only notifies the daemon, which then reloads (src/cli/fapolicyd-cli.c).
+    """
+    others = [entry for entry in _list_programs(entries) if entry["path"] != program]
+    for _attempt in attempts(RELOAD_SECONDS, 0.5):
+        is_denied = _is_denied(run, user, program)
+        if not is_denied and _are_loaded(run, others):
+            return
+    # A rule can allow the other programs although the daemon does not list them.
+    if is_denied:
+        raise ServiceError(
+            f"Cannot run {program} as {user}: fapolicyd still denies it, {RELOAD_SECONDS} s after it was told to load "
+            f"{TRUST_FILE}. The server is installed and stopped. Check that 'trust' in /etc/fapolicyd/fapolicyd.conf "
+            "includes 'file', and that no rule denies the program. Then run this again."
+        )
+
+
+def _list_programs(entries: Iterable[Entry]) -> list[Entry]:
+    return [entry for entry in select(entries, "large") if entry["machine"]]
+
+
+def _is_denied(run: Run, user: str, program: str) -> bool:
+    """A denial is EPERM. The start of the server reports any other problem, with its journal."""
+    variables = ["LC_ALL=C", f"DBUS_SESSION_BUS_ADDRESS={os.devnull}"]
+    status, output = run(["runuser", "-u", user, "--", "env", *variables, program, "version"])
+    return status != 0 and "Operation not permitted" in output
+
+
+def _are_loaded(run: Run, programs: Sequence[Entry]) -> bool:
+    """A plugin or a library has no harmless command, so this asks the daemon's database."""
+    if not programs:
+        return True
+    listed = run(["fapolicyd-cli", "--dump-db"])[1]
+    return all(entry["sha256"] in listed for entry in programs)

@@ -62,17 +62,25 @@ def add(entries: list[Entry], require: Callable[..., None], *, check_mode: bool)
     if check_mode or not missing:
         return [entry["path"] for entry in missing]
     store = find_system_store(_find_program, ROOT)
-    directory = Path(store.anchors) if store else _locate(DIRECTORIES[0])
-    if not directory.is_dir():
-        service_paths.ensure_directory(str(directory), service_paths.Permissions(0o755))
+    directory = Path(store.anchors) if store else _find_loose_directory()
     paths = [_write(directory, entry) for entry in missing]
     if store:
         require(_find_program(store.update[0]), *store.update[1:])
+        # The command succeeds even if it leaves a certificate out of the bundle. The server also reads loose files.
+        trusted = _read_trusted()
+        left_out = [entry for entry in missing if entry["content"] not in trusted]
+        paths += [_write(_find_loose_directory(), entry) for entry in left_out]
     return paths
+
+
+def _find_loose_directory() -> Path:
+    return _locate(DIRECTORIES[0]).resolve()
 
 
 def _write(directory: Path, entry: Entry) -> str:
     """The file keeps its name if it can, because the role trust_store removes a CA by that name."""
+    if not directory.is_dir():
+        service_paths.ensure_directory(str(directory), service_paths.Permissions(0o755))
     data = entry["content"].encode()
     path = directory / f"{Path(entry['path']).stem}.crt"
     if path.exists() and entry["content"] not in _read([path]):

@@ -195,6 +195,7 @@ class Capture:
             "needs": list(self._ledger.needs.values()),
             "gaps": self._ledger.gaps,
             "rotated_logs": sorted(filter(server_surroundings.is_rotated, self._ledger.outputs)),
+            "companions": server_surroundings.list_companions(),
         }
 
     def _locate(self, path: str) -> str:

@@ -91,10 +91,11 @@ class Installer:
                     f"Cannot install {entry['path']}: {explain(error)}. Fix the cause, and run this again."
                 ) from error
 
-    def allow_programs(self, entries: Iterable[Entry]) -> None:
+    def allow_programs(self, entries: Sequence[Entry], user: str, program: str) -> None:
         """Let the server's user run the installed programs, as their package would."""
         if fapolicyd.is_running() and not self._check_mode:
             fapolicyd.trust(entries, partial(require, self._run))
+            fapolicyd.await_trust(self._run, entries, user, program)
 
     def _add(self, entry: Entry, uploads: Mapping[str, str]) -> bool:
         kind, path, user = entry["kind"], entry["path"], find_user(entry["owner"])

@@ -81,7 +81,13 @@ class ListenerTls(TypedDict):
     client_ca_file: str
 
 
-class SavedServer(TypedDict):
+class _LaterFields(TypedDict, total=False):
+    """The fields that a kit from before 2.0.0 lacks."""
+
+    companions: list[str]
+
+
+class SavedServer(_LaterFields):
     """A server without its secrets.
 
     Attributes:
@@ -93,6 +99,7 @@ class SavedServer(TypedDict):
         entries: in the order of their installation. The configuration files are in the order of loading.
         seal_variables: the variables that only the seal uses.
         rotated_logs: the logs that another program rotates.
+        companions: the enabled units of its host that ship logs or scan for intruders.
     """
 
     product: str
@@ -133,6 +140,7 @@ class Footprint(TypedDict):
 class Installation(TypedDict):
     """The job of the step ``install``. `secrets` has the values that no message may show."""
 
+    server: SavedServer
     account: Account
     entries: list[Entry]
     footprint: Footprint

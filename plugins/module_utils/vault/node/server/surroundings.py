@@ -21,6 +21,9 @@ _LOCAL_UNITS = "/etc/systemd/system"
 _SYSTEM_LIBRARY = re.compile(r"(?:/usr)?/lib(?:64)?(?:/\w+-linux-\w+)?/(?:[^/]+|(?:gconv|locale)/.+)")
 _SYSTEM_UNITS = ("systemd-", "custodes-", "dbus", "network", "NetworkManager")
 
+OWN_SHIPPER, SCANNER = "fluent-bit.service", "custodes-detection.timer"
+_OTHER_SHIPPERS = ("alloy", "filebeat", "fluentd", "promtail", "td-agent", "vector")
+
 
 def iter_held_files(pid: int) -> Iterator[Reference]:
     """Yield the files that a process has open or mapped. Raises OSError."""
@@ -51,6 +54,12 @@ def list_other_units(properties: Mapping[str, Sequence[str]]) -> list[str]:
             units.add(unit)
     working = [unit for unit in units if unit.endswith((".service", ".socket", ".path", ".timer"))]
     return sorted(unit for unit in working if not unit.startswith(_SYSTEM_UNITS))
+
+
+def list_companions() -> list[str]:
+    """Return the enabled units that ship the logs of this host, or scan it. A new host has none of them."""
+    units = [OWN_SHIPPER, *(f"{name}.service" for name in _OTHER_SHIPPERS), SCANNER]
+    return [unit for unit in units if glob.glob(f"{_LOCAL_UNITS}/*.wants/{unit}")]
 
 
 def is_rotated(log: str) -> bool:

@@ -45,8 +45,8 @@ def require(goal: str) -> Callable[[Context], None]:
     def check(context: Context) -> None:
         # A node that was started empty may have created a new ID.
         for answer in context.answers:
-            if answer.get("node_id"):
-                get_progress(context).reports[get_host(answer)]["node_id"] = answer["node_id"]
+            for name in filter(answer.get, ("node_id", "cluster_address")):
+                get_progress(context).reports[get_host(answer)][name] = answer[name]
         if problems := list_problems(context.answers):
             raise RecoveryError(f"Cannot {goal}. {problems} No data was deleted.")
         moved = format_backups(find_backups(context.answers))

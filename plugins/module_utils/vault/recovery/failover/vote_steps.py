@@ -81,6 +81,9 @@ def request_promotion(context: Context) -> list[Operation]:
     peers = [{**peer, "non_voter": False} for peer in _get_peers(context, host) if peer["id"] == node_id]
     if not peers:
         raise RecoveryError(f"Cannot promote {host}: its node ID '{node_id}' is not in its Raft configuration.")
+    # With the stored address of a node that has moved since, no later leader would reach it.
+    if address := get_progress(context).reports[host].get("cluster_address"):
+        peers = [{**peer, "address": address} for peer in peers]
     return [on_host(context, host, ["promote"], peers=peers)]
 
 

@@ -80,6 +80,11 @@ def start_survivors(context: Context) -> list[Operation]:
 def note_survivors(context: Context) -> None:
     """Record that the survivors have started with their peers.json."""
     require("start the survivors")(context)
+    if _get_plan(context).moves:
+        context.note(
+            "The members have new IDs or addresses. Check retry_join, your clients and the monitoring, and run "
+            "protect_vault with this inventory to update the backup agents and the kit."
+        )
     context.record("Create a cluster of the survivors", backup=context.journal.get(QuorumRun).backup)
 
 

@@ -31,6 +31,7 @@ def fill_secrets(plan: HostPlan, secrets: Mapping[str, str], present_files: Coll
     absent = {need["name"] for need in server["needs"] if need["is_file"]} - {*given, *present_files}
     filler = _Filler(plan, given, absent)
     return {
+        "server": server,
         "account": server["account"],
         "entries": [filler.fill(entry) for entry in server["entries"] if entry["path"] not in absent],
         "footprint": describe_footprint([server]),

@@ -19,6 +19,7 @@ from ..engine.operations import list_problems, on_hosts, on_nodes, read_ca
 from ..engine.run import Operation
 from ..rebuild import plan_steps
 from ..rebuild.progress import RebuildRun
+from ..rebuild.rewrite_todo import list_companions
 from ..rebuild.survey import plan_servers
 from . import key_shares, lost_peers, membership, questions
 from .progress import ReplaceRun
@@ -70,6 +71,8 @@ def _follow_leader(context: Context, capture: Mapping[str, Any]) -> None:
     if problem := list_problems([capture]):
         context.note(f"It is not known whether the kit's servers are current. {problem}")
         return
+    # Only the kit knows the lost node, and only the leader knows what was installed after the kit was written.
+    companions = list_companions([*rebuild.servers.values(), capture["server"]])
     saved = rebuild.servers.get(leader)
     if not saved or _list_contents(saved) != _list_contents(capture["server"]):
         text = f"The kit does not have today's server of {leader}, so the new host gets a copy of that server."
@@ -79,6 +82,7 @@ def _follow_leader(context: Context, capture: Mapping[str, Any]) -> None:
             # Only the kit knows the receivers of the audit devices.
             current["gaps"] += [gap for gap in saved["gaps"] if gap not in current["gaps"]]
         rebuild.servers = {leader: current}
+    rebuild.servers = {name: {**server, "companions": companions} for name, server in rebuild.servers.items()}
 
 
 def _list_contents(server: SavedServer) -> dict[str, str]:

@@ -17,6 +17,7 @@ import subprocess
 from pathlib import Path
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ServiceError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.servers import (
     collect_servers,
     format_servers,
@@ -284,6 +285,13 @@ def test_a_saved_ca_goes_through_the_update_command_until_it_is_trusted(host):
     assert commands == ["update-ca-certificates"]
 
 
+def test_a_saved_ca_that_the_update_command_leaves_out_is_trusted_as_a_loose_file(host):
+    host.write({"sbin/update-ca-certificates": "", "etc/ssl/certs/ca-certificates.crt": PUBLIC_CA}, 0o755)
+    entries = [{**make_root_entry("system_ca", "/old/own.pem", "0644"), "content": CA}]
+    Installer(lambda _command: (0, "")).add_entries(entries, {})
+    assert host.read("etc/ssl/certs/own.crt") == CA
+
+
 @pytest.mark.parametrize("mode", [0o755, 0o640])
 def test_only_programs_and_official_files_of_the_plugin_directory_are_uploaded(host, mode):
     script = '#!/bin/sh\r\n# a comment\nPASSWORD="hush"\nVAULT_API_ADDR=http://192.0.2.1:8200\n\n'
@@ -372,12 +380,56 @@ def test_a_server_of_version_1_also_survives_a_reboot(host):
     assert "/run/not-saved" in plan(saved)["todo"][0]
 
 
-def test_a_simulated_fapolicyd_gets_the_programs_only_while_it_runs(host, monkeypatch):
+class SlowFapolicyd:
+    """Simulates a daemon that has loaded its trust file only after a number of further commands."""
+
+    def __init__(self, host, commands, *, owns_program=False):
+        self.host, self.remaining, self.owns_program, self.loaded = host, commands, owns_program, ""
+
+    def run(self, command):
+        if "--update" in command:
+            self.pending = self.host.read("trust")
+            return 0, ""
+        self.remaining -= 1
+        if self.remaining < 0:
+            self.loaded = self.pending
+        if "--dump-db" in command:
+            return 0, self.loaded
+        assert command[:3] == ["runuser", "-u", "vault"]
+        return (0, "Vault v2") if self.loaded or self.owns_program else (126, "env: Operation not permitted")
+
+
+@pytest.fixture
+def allow_programs(host, monkeypatch):
     monkeypatch.setattr(fapolicyd, "_PIPE", f"{host.root}/pipe")
     monkeypatch.setattr(fapolicyd, "TRUST_FILE", f"{host.root}/trust")
-    entries = [{"kind": "large", "path": f"{host.root}/vault", "size": 7, "sha256": "abc", "machine": "x86_64"}]
-    Installer(pytest.fail).allow_programs(entries)
+    monkeypatch.setattr(fapolicyd, "attempts", lambda *_limits: range(10))
+    large = {"kind": "large", "size": 7, "machine": "x86_64"}
+    entries = [{**large, "path": f"{host.root}/{name}", "sha256": f"{name}-sum"} for name in ("vault", "plugin")]
+    return lambda run: Installer(run).allow_programs(entries, "vault", f"{host.root}/vault")
+
+
+@pytest.mark.parametrize("owns_program", [False, True])
+def test_the_installation_waits_until_a_simulated_fapolicyd_has_reloaded(host, allow_programs, owns_program):
+    allow_programs(pytest.fail)
     host.write({"pipe": ""})
-    loaded = []
-    Installer(lambda _command: loaded.append(host.read("trust")) or (0, "")).allow_programs(entries)
-    assert loaded == ["ROOT/vault 7 abc\n"]
+    daemon = SlowFapolicyd(host, 5, owns_program=owns_program)
+    allow_programs(daemon.run)
+    assert daemon.loaded == "ROOT/vault 7 vault-sum\nROOT/plugin 7 plugin-sum\n"
+
+
+def test_a_program_that_a_simulated_fapolicyd_keeps_denying_is_an_error(host, allow_programs):
+    host.write({"pipe": ""})
+    with pytest.raises(ServiceError, match="fapolicyd still denies"):
+        allow_programs(SlowFapolicyd(host, 100).run)
+
+
+def test_the_next_steps_name_the_log_shipper_and_the_scanner_of_the_previous_host(host):
+    assert not [step for step in plan(host.save())["todo"] if "deploy_" in step]
+    host.write({"multi-user.target.wants/fluent-bit.service": "", "timers.target.wants/custodes-detection.timer": ""})
+    host.write({"servers.json": format_servers(collect_servers({"old": {"server": host.save()}}))})
+    saved = read_servers(host.root).servers["old"]
+    logs, scanner = plan(saved)["todo"][-2:]
+    assert ("deploy_log_pipeline" in logs, "deploy_host_detection" in scanner) == (True, True)
+    del saved["companions"]
+    assert plan(saved)["todo"][-1].startswith("If the previous nodes shipped logs or had a scanner")
