@@ -337,7 +337,7 @@ playbooks:
       dr_drill_schedule_on_calendar: "Schedule. Default: Mon *-*-* 06:00."
       dr_drill_schedule_user: "User that runs the command. Default: root."
   snapshot_vault:
-    also: [vault_kubernetes, vault_recovery_kubernetes, vault_recovery_tls_server_name, vault_recovery_resolve]
+    also: [vault_store, vault_recovery_store, vault_kubernetes, vault_recovery_kubernetes, vault_recovery_tls_server_name, vault_recovery_resolve]
     variables:
       vault_snapshot_nodes: >-
         API addresses of the nodes. Default: vault_api_addr of the hosts in the inventory group `vault`, or in the active site. Without an inventory:

@@ -68,8 +68,15 @@ options:
         type: str
       log_key:
         description:
-          - Key that authenticates the archive of the Raft log, as 64 hexadecimal digits. The recovery kit has it.
+          - Key that authenticates the snapshots and the archive of the Raft log, as 64 hexadecimal digits. The recovery
+            kit has it.
         type: str
+      authenticated_since:
+        description:
+          - Time from which the backup authenticates its snapshots in this store, such as V(2026-11-24T05:30:00Z). The
+            recovery kit has it. It shows that a store without any authentic snapshot was tampered with.
+        type: str
+        version_added: 2.0.0
       service_account_key:
         description:
           - JSON key of a service account, for V(gcs). By default, Application Default Credentials are used.

@@ -63,6 +63,11 @@ options:
     type: bool
     default: false
     version_added: 2.0.0
+  log_key:
+    description:
+      - Key that authenticates the snapshot, as 64 hexadecimal digits. It is the C(log_key) of the recovery kit's store.
+    type: str
+    version_added: 2.0.0
 """
 
 EXAMPLES = r"""
@@ -161,6 +166,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.
     prepare_dest,
     take_snapshot,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.authentication import Keyring
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.names import is_snapshot_name
 
 
@@ -187,10 +193,12 @@ def main() -> None:
             "max_age": {"type": WHOLE_SECONDS, "default": 0},
             "first_byte_timeout": {"type": SECONDS, "default": float(FIRST_BYTE_TIMEOUT)},
             "accept_flagged": {"type": "bool", "default": False},
+            "log_key": {"type": "str", "no_log": True},
         }
     )
 
     def action() -> dict[str, object]:
+        keyring = Keyring.parse(module.params["log_key"])
         dest = prepare_dest(module.params["dest"], module.check_mode)
         if not (module.params["dest"].endswith("/") or dest.is_dir() or is_snapshot_name(dest.name)):
             text = (
@@ -207,7 +215,7 @@ def main() -> None:
             if module.check_mode:
                 client.for_leader()
                 return {"changed": True, "path": str(dest)}
-            take = partial(take_snapshot, client, dest, module.params["first_byte_timeout"])
+            take = partial(take_snapshot, client, dest, module.params["first_byte_timeout"], keyring=keyring)
             flag = partial(describe_loss, report=module.report)
             snapshot = take() if module.params["accept_flagged"] else take(flag=flag)
         if reason := snapshot.manifest.get("flagged"):

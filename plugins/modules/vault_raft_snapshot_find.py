@@ -55,6 +55,12 @@ path:
   returned: success
   type: str
   sample: /var/backups/vault/prod-20261123T020000Z.snap
+vouched_by:
+  description: Always V(store), because this module has no key to authenticate a snapshot.
+  returned: success
+  type: str
+  version_added: 2.0.0
+  sample: store
 verified:
   description: Always V(true).
   returned: success

@@ -28,7 +28,7 @@ attributes:
     support: full
     details:
       - Chooses the snapshot by its manifest. Check mode downloads nothing, so it cannot detect an invalid copy.
-      - In a store with a C(log_key), it verifies the snapshot, and replays the Raft log in a temporary directory.
+      - In a store with a Raft log and its key, it verifies the snapshot, and replays the log in a temporary directory.
   diff_mode:
     support: none
   idempotent:
@@ -113,6 +113,17 @@ taken_at:
   returned: success
   type: str
   sample: "2026-11-23T02:00:00+00:00"
+vouched_by:
+  description: V(key) if the C(log_key) authenticates the state, otherwise V(store).
+  returned: success
+  type: str
+  version_added: 2.0.0
+  sample: key
+unauthentic:
+  description: Reason why the snapshot may be forged. The module chooses such a snapshot only if no other one is usable.
+  returned: when the snapshot should be authentic, but is not
+  type: str
+  version_added: 2.0.0
 verified:
   description: Whether the file was verified. V(false) in check mode, unless the module had to read the snapshot.
   returned: success

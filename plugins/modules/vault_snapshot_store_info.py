@@ -58,8 +58,9 @@ latest:
   type: dict
   sample: {name: prod-20261124T020000Z.snap, store: /var/backups/vault, verified: true, flagged: null}
 snapshots:
-  description: Newest snapshot copies. Valid copies come first, then flagged copies, then copies that were not verified
-    after the upload.
+  description: Newest snapshot copies. Valid copies come first, then flagged copies, then copies that should be
+    authentic but are not, then copies that were not verified after the upload. C(authentic) is V(null) if the store has
+    no C(log_key), or the snapshot is from before that key.
   returned: success
   type: list
   elements: dict
@@ -69,6 +70,7 @@ snapshots:
       taken_at: "2026-11-24T02:00:00+00:00"
       size: 48211
       verified: true
+      authentic: true
       flagged: null
       problem: null
       manifest: {index: 4211, cluster_name: prod}

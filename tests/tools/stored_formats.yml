@@ -8,6 +8,9 @@
 - data: "[snapshot manifest](snapshot-manifest.md), configuration snapshot"
   file: "`NAME.snap.json`"
   constant: vault.snapshot.manifest.FORMAT
+- data: "[authentication of a manifest](snapshot-stores.md#authentic-snapshots)"
+  file: "`authentication` in `NAME.snap.json`"
+  constant: vault.snapshot.authentication.FORMAT
 - data: "[archived Raft log](snapshot-stores.md#the-archived-log)"
   file: "each object in `log/`"
   constant: vault.raft_log.segments.FORMAT

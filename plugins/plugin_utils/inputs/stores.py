@@ -13,7 +13,8 @@ from ...filter.controller_path import controller_path
 from ...module_utils.door.marks import as_filter
 from ...module_utils.report.model import Note
 from ...module_utils.vault.catalog.sources import find_source
-from ...module_utils.vault.stores.options import parse_stores
+from ...module_utils.vault.snapshot.authentication import KEY_OPTION
+from ...module_utils.vault.stores.options import lend_key, parse_stores
 from ...module_utils.vault.stores.prefixes import describe_stray_character
 from .. import run_state
 
@@ -26,6 +27,13 @@ def stores(value: object, name: str = "stores", controller: bool = False) -> lis
         if problem := describe_stray_character(store, name):
             run_state.report(Note(problem))
     return found
+
+
+@as_filter
+def log_key(values: Sequence[object]) -> str:
+    """Return the first log_key in the values of some store variables, or ""."""
+    known = [store for value in values for store in parse_stores(value, "vault_store")]
+    return str(lend_key(known).get(KEY_OPTION, ""))
 
 
 @as_filter

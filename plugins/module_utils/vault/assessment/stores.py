@@ -206,7 +206,7 @@ def _describe(found: FetchResult) -> Snapshot | Unknown:
         manifest,
         was_read=found.info is not None,
         newer=found.newer_foreign[0]["name"] if found.newer_foreign else "",
-        tampering=found.tampering,
+        tampering=found.tampering or found.unauthentic,
         growth=observe_growth(found),
     )
     if FIELD in manifest:

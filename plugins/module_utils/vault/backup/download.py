@@ -25,6 +25,7 @@ from ...vault_api.products import detect_product, has_declarative_audit
 from ...vault_api.survey import Survey
 from ..catalog.fetch import find
 from ..snapshot.archive import SnapshotInfo, SnapshotReader
+from ..snapshot.authentication import NO_KEYS, Keyring
 from ..snapshot.manifest import Manifest, Origin, remove_stale_manifest, write_manifest
 from ..snapshot.names import format_cluster
 from ..stores.base import is_valid_name
@@ -177,6 +178,7 @@ def take_snapshot(
     now: Callable[[], datetime] = lambda: datetime.now(timezone.utc),
     monotonic: Callable[[], float] = time.monotonic,
     flag: Callable[[Path, SnapshotInfo, Origin], str | None] = lambda _path, _info, _origin: None,
+    keyring: Keyring = NO_KEYS,
 ) -> SnapshotFile:
     """Download a snapshot from the leader to `dest`. The file is moved into place only after verification.
 
@@ -185,6 +187,7 @@ def take_snapshot(
         dest: file to replace, or a directory for a new file.
         first_byte_timeout: seconds to wait for the first byte. The server reads its whole database first.
         flag: returns the reason to flag the new snapshot, before that replaces a file.
+        keyring: authenticates the manifest.
 
     Raises:
         VaultError: there is no leader, or the download failed.
@@ -201,7 +204,7 @@ def take_snapshot(
             remove_stale_manifest(path, file)
     origin = replace(source.complete_origin(), dependencies=read_dependencies(Survey(source.leader), info.passport))
     try:
-        manifest = write_manifest(path, info, origin, taken_at, flagged)
+        manifest = write_manifest(path, info, origin, taken_at, flagged, keyring.authenticate)
     except FileError as error:
         raise FileError(f"{path} was written and verified, but its manifest could not be written: {error}") from error
     return SnapshotFile(path, info, manifest, taken_at, monotonic() - started, False)

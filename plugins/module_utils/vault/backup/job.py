@@ -477,6 +477,7 @@ class _Run:
         origin = replace(origin, dependencies=dependencies, site=self.claim[0], site_generation=self.claim[1])
         manifest = build_manifest(name, info, origin, taken_at)
         manifest["state_size"] = info.state_size
+        manifest["archives_log"] = any(destination.log_days for destination in self.settings.destinations)
         self.line = self._trace(identify(manifest))
         self._record_line(manifest)
         manifest["flagged"] = self._get_flag_reason(info, origin)

@@ -9,6 +9,7 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import suppress
 from datetime import datetime, timedelta
 from functools import lru_cache
+from itertools import islice
 from types import SimpleNamespace
 from typing import cast
 
@@ -16,6 +17,7 @@ from ...base.errors import FileError, NewerFormatError
 from ..catalog.copies import MAX_UNREADABLE_MANIFESTS, Copy, affects_one_item, get_time, may_affect_one_item
 from ..catalog.generations import read_generations
 from ..catalog.lineage import Line, Relation, identify
+from ..snapshot.authentication import Keyring
 from ..snapshot.manifest import Manifest
 from ..snapshot.names import UNKNOWN_TIME, cluster_in_name
 from ..stores.base import MAX_NAME_BYTES, Store, StoredSnapshot, get_restore_test_name
@@ -51,7 +53,8 @@ def select_expired(
 
     Anyone who can write to the store can add files that look like valid snapshots. The rules are therefore applied
     twice: first counting all valid snapshots, then counting only those that this host took. A snapshot is deleted only
-    if both passes select it.
+    if both passes select it. A host may know none of the snapshots, so an authentic one also stays for as long as the
+    rules count a newer one that is not authentic.
 
     The number of requests depends on the rules and on the limits above. What a run does not examine stays.
 
@@ -64,12 +67,14 @@ def select_expired(
     Raises:
         FileError: the store cannot be read.
     """
+    keyring = Keyring.of([store])
     # A snapshot is compared with its predecessors, which would be read many times.
     store = cast("Store", SimpleNamespace(label=store.label, read_manifest=lru_cache(64)(store.read_manifest)))
     entries = [entry for entry in entries if not line.is_named_like_copy(entry.name)]
     protected = {entry for entry in entries if rule.keep_key_generations and entry.name in newest}
     failures: set[StoredSnapshot] = set()
     uncounted: list[StoredSnapshot] = []
+    unauthentic_times: list[datetime] = []
     own_clusters = {None, *map(cluster_in_name, own_names)}
     other_clusters: set[str | None] = set()
 
@@ -95,12 +100,14 @@ def select_expired(
             return False
         copy = Copy(store, entry, entries)
         try:
-            manifest = copy.compared_manifest()
+            manifest = copy.compared_manifest(keyring)
         except FileError as error:
             skip(copy, error)
         else:
             failures.clear()
             if manifest is not None and not manifest.get("flagged") and is_own(entry, manifest):
+                if not keyring.authenticates(manifest):
+                    unauthentic_times.append(entry.taken_at)
                 return True
             if cluster not in own_clusters and line.relate(identify(manifest or {})) is Relation.OTHER:
                 other_clusters.add(cluster)
@@ -117,6 +124,9 @@ def select_expired(
             skip(copy, error)
             return False
         failures.clear()
+        may_be_displaced = any(time >= entry.taken_at for time in unauthentic_times)
+        if may_be_displaced and keyring.authenticates(manifest):
+            return False
         # A name that an operator chose may claim an earlier time than the manifest.
         return is_own(entry, manifest) and (now - get_time(manifest)) / timedelta(days=1) > rule.max_age_days
 
@@ -127,7 +137,7 @@ def select_expired(
     candidates = [entry for entry in expired if entry in confirmed and entry not in protected]
     deletable = _examine(candidates, own_names, now, may_delete)
     if rule.keep_key_generations and deletable:
-        deletable -= _find_last_of_generations(store, entries, deletable, own_names, line)
+        deletable -= _find_last_of_generations(store, entries, deletable, own_names, line, keyring)
     return [entry for entry in candidates if entry in deletable]
 
 
@@ -156,6 +166,7 @@ def _find_last_of_generations(
     deletable: set[StoredSnapshot],
     own_names: Collection[str],
     line: Line,
+    keyring: Keyring,
 ) -> set[StoredSnapshot]:
     """Return the snapshots for which no newer one of the same key generation is found, in the store or of this host.
 
@@ -169,10 +180,18 @@ def _find_last_of_generations(
     protected = set(generations.pop(None, ()))
     for snapshots in generations.values():
         protected.update([snapshots[0], *[entry for entry in snapshots if entry.name in own_names][:1]])
+        authentic = (entry for entry in snapshots if _is_authentic(Copy(store, entry), keyring))
+        protected.update(islice(authentic, 1))
     # A forged manifest can cause a healthy snapshot of this host to be flagged.
     flagged = sample.difference(*generations.values())
     own_flagged = (copy for copy in copies if copy.entry in flagged and copy.entry.name in own_names)
     return protected | {snapshots[0] for snapshots in read_generations(own_flagged, with_flagged=True).values()}
+
+
+def _is_authentic(copy: Copy, keyring: Keyring) -> bool:
+    with suppress(FileError):
+        return bool(keyring.keys) and keyring.authenticates(copy.manifest())
+    return False
 
 
 def delete_snapshots(store: Store, entries: Sequence[StoredSnapshot]) -> Iterator[str]:

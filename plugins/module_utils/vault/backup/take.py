@@ -32,6 +32,7 @@ from ..catalog.copies import Copy, find_future_dated, isolate_store, iter_valid_
 from ..catalog.generations import describe_previous, estimate_generations
 from ..catalog.lineage import Line, Relation, identify
 from ..snapshot.archive import SnapshotInfo, SnapshotReader
+from ..snapshot.authentication import Keyring
 from ..snapshot.manifest import Manifest
 from ..snapshot.names import cluster_in_name
 from ..snapshot.passport import get_passport
@@ -471,8 +472,10 @@ def store_snapshot(
             info = download.verify(partial(_distribute, running))
         manifest = describe(name, info, taken_at)
         manifest["answered_at"] = format_exact_time(answered_at)
+        stores = [upload.store for upload in uploads]
         for upload in running:
-            upload.commit(manifest)
+            # A destination without a key of its own, such as a directory of the nodes, gets an authentic copy too.
+            upload.commit(Keyring.of([upload.store, *stores]).authenticate(manifest))
         for upload in running:
             upload.finish()
     except BaseException:

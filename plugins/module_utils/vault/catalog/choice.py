@@ -36,6 +36,10 @@ class Reason(Enum):
     """The backup began before the requested time, but the snapshot may have later writes."""
     DAMAGED = "damaged"
     """The snapshot or its manifest is invalid or unreadable, or a restore test has found damage."""
+    UNAUTHENTIC = "unauthentic"
+    """The ``log_key`` should authenticate the snapshot, but does not. See
+    docs/reference/snapshot-stores.md#authentic-snapshots.
+    """
     ENCRYPTED = "encrypted"
     """The run lacks the private age key of the snapshot."""
     NO_MANIFEST = "no_manifest"

@@ -5,7 +5,9 @@
 
 from __future__ import annotations
 
+import math
 import re
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
@@ -14,13 +16,15 @@ from itertools import islice
 
 from ...base.errors import CustodesError, FileError, InvalidResponseError, ManifestError, RefusedError, StoreError
 from ...base.text import escape_line
-from ...base.times import CLOCK_TOLERANCE, parse_timestamp
+from ...base.times import CLOCK_TOLERANCE, format_time, parse_timestamp
 from ...base.untrusted import DataError, sanitize
 from ..snapshot.archive import SnapshotReader
+from ..snapshot.authentication import Keyring
 from ..snapshot.manifest import Manifest, is_manifest
 from ..snapshot.names import UNKNOWN_TIME, is_snapshot_name, time_in_name
 from ..stores.base import MAX_NAME_BYTES, Listing, Store, StoredSnapshot, check_name
 
+_UNAUTHENTIC = "the log_key does not authenticate it"
 _NO_TIME = datetime.min.replace(tzinfo=timezone.utc)
 
 
@@ -35,6 +39,9 @@ MAX_NAME_DELAY = timedelta(minutes=5)
 
 MAX_COMPARED = 20
 """Maximum number of manifests or tar headers to read in each search for an older or a newer snapshot."""
+
+MAX_UNAUTHENTIC = 100
+"""Maximum number of manifests to read in the search for an authentic snapshot before one that is not."""
 
 _MAX_REASON_LENGTH = 1000
 """Maximum number of characters to keep from the ``flagged`` field of a manifest."""
@@ -87,14 +94,16 @@ class Copy:
         with isolate_store(self.store):
             return flag_if_misdated(self.entry, self.store.read_manifest(self.entry.name))
 
-    def compared_manifest(self) -> Manifest | None:
+    def compared_manifest(self, keyring: Keyring | None = None) -> Manifest | None:
         """Return the result of `manifest`, and also flag this snapshot if it duplicates an outdated one.
 
         The original is outdated if a snapshot dated between the two has a higher Raft index. This check needs extra
-        requests, but it detects a duplicate even if its manifest was edited to match the new name. Raises FileError.
+        requests, but it detects a duplicate even if its manifest was edited to match the new name. An authentic
+        manifest was not edited, and forged neighbors must not get it flagged. Raises FileError.
         """
         manifest = self.manifest()
-        if manifest is None or manifest.get("flagged"):
+        keyring = keyring or Keyring.of([self.store])
+        if manifest is None or manifest.get("flagged") or keyring.authenticates(manifest):
             return manifest
         reason = self.describe_repetition(manifest.get("sha256"), manifest.get("index") or 0)
         return {**manifest, "flagged": reason} if reason else manifest
@@ -137,6 +146,57 @@ class Copy:
                 return
             if manifest is not None and not manifest.get("flagged"):
                 yield entry, manifest
+
+
+class Authenticity:
+    """Tells a snapshot that may be forged from one that was taken before the agents had the key.
+
+    A writer of the store can make any manifest look like that of an earlier release. So the other snapshots and the
+    kit decide whether a snapshot must be authentic, and never its own manifest.
+
+    Args:
+        copies: all copies, newest first.
+    """
+
+    def __init__(self, copies: Sequence[Copy], keyring: Keyring) -> None:
+        self.keyring = keyring
+        self._copies = [copy for copy in copies if copy.entry.has_manifest]
+        self._is_authentic: dict[Copy, bool] = {}
+
+    def find_objection(self, copy: Copy, manifest: Manifest | None, wanted_time: float = 0) -> str:
+        """Return why a snapshot must not be trusted, or "". `wanted_time` is the Unix time that it would stand for."""
+        if not self.keyring.keys or self.keyring.authenticates(manifest):
+            return ""
+        self._is_authentic[copy] = False
+        since, taken_at = self.keyring.since, copy.entry.taken_at
+        if since < math.inf and max(taken_at.timestamp(), wanted_time) >= since:
+            return f"{_UNAUTHENTIC}, although the backup has used that key since {format_time(since)}"
+        older = (other for other in self._copies if other.entry.taken_at <= taken_at or taken_at == UNKNOWN_TIME)
+        if authentic := self._find_authentic(islice(older, MAX_UNAUTHENTIC)):
+            return f"{_UNAUTHENTIC}, unlike the earlier {authentic.entry.name}"
+        return ""
+
+    def find_objection_by_name(self, copy: Copy, manifest: Manifest | None) -> str:
+        """The operator may name any snapshot, but means its authentic copy if there is one."""
+        if not self.keyring.keys or self.keyring.authenticates(manifest):
+            return ""
+        namesakes = (other for other in self._copies if other.entry.name == copy.entry.name and other != copy)
+        authentic = self._find_authentic(namesakes)
+        return f"{_UNAUTHENTIC}, unlike its copy in {authentic.store.label}" if authentic else ""
+
+    def _find_authentic(self, copies: Iterable[Copy]) -> Copy | None:
+        failures: Counter[str] = Counter()
+        for copy in copies:
+            if copy not in self._is_authentic:
+                self._is_authentic[copy] = False
+                try:
+                    if failures[copy.store.label] < MAX_UNREADABLE_MANIFESTS:
+                        self._is_authentic[copy] = self.keyring.authenticates(copy.manifest())
+                except FileError as error:
+                    failures[copy.store.label] += not affects_one_item(error)
+            if self._is_authentic[copy]:
+                return copy
+        return None
 
 
 def flag_if_misdated(entry: StoredSnapshot, manifest: Manifest | None) -> Manifest | None:
@@ -316,20 +376,28 @@ def sort_newest_first(copies: Iterable[Copy], now: datetime, *, verified_only: b
 
 
 def iter_valid_copies(
-    copies: Iterable[Copy], now: datetime, on_skip: Callable[[Copy, object], None] = lambda _copy, _reason: None
+    copies: Iterable[Copy],
+    now: datetime,
+    on_skip: Callable[[Copy, object], None] = lambda _copy, _reason: None,
+    keyring: Keyring | None = None,
 ) -> Iterator[tuple[Copy, Manifest]]:
-    """Yield the valid snapshots (verified and not flagged) with their manifests, newest first. Reads manifests lazily.
+    """Yield the valid snapshots with their manifests, newest first. Reads manifests lazily.
+
+    A valid snapshot is verified, is not flagged, and meets no objection of `Authenticity`.
 
     Args:
-        on_skip: function that receives each flagged or unreadable copy, and the reason or the error.
+        on_skip: function that receives each other copy, and the reason or the error.
+        keyring: the keys, in place of those of the copies' stores.
 
     Raises:
         FileError: the store fails for MAX_UNREADABLE_MANIFESTS manifests in a row. Damaged manifests do not count.
     """
     failure_count = 0
-    for copy in sort_newest_first(copies, now):
+    ordered = sort_newest_first(copies, now)
+    authenticity = Authenticity(ordered, keyring or Keyring.of({copy.store for copy in ordered}))
+    for copy in ordered:
         try:
-            manifest = copy.compared_manifest()
+            manifest = copy.compared_manifest(authenticity.keyring)
         except FileError as error:
             failure_count += not affects_one_item(error)
             if failure_count >= MAX_UNREADABLE_MANIFESTS:
@@ -339,6 +407,8 @@ def iter_valid_copies(
         failure_count = 0
         if manifest is not None and manifest.get("flagged"):
             on_skip(copy, f"It is flagged: {manifest['flagged']}.")
+        elif manifest is not None and (objection := authenticity.find_objection(copy, manifest)):
+            on_skip(copy, f"It may be forged: {objection}.")
         elif manifest is not None:
             yield copy, manifest
 

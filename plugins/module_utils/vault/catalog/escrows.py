@@ -17,6 +17,7 @@ from itertools import islice
 from typing import Any, NamedTuple
 
 from ...base.untrusted import sanitize
+from ..snapshot.authentication import NO_KEYS
 from ..snapshot.manifest import Manifest
 from ..snapshot.names import ESCROW_FOLDER
 from ..snapshot.passport import Passport, get_passport
@@ -79,7 +80,8 @@ def locate_folder(options: Mapping[str, Any], folder: str) -> dict[str, Any]:
 def list_escrows(store: Store, now: datetime) -> list[Escrow]:
     """Return the newest snapshots of a store that are not flagged, those with a manifest first. Raises FileError."""
     inventory = take_inventory([store])
-    own = islice(iter_valid_copies(inventory.own, now), MAX_COMPARED)
+    # An operator can make an escrow snapshot without the kit, and so without the key.
+    own = islice(iter_valid_copies(inventory.own, now, keyring=NO_KEYS), MAX_COMPARED)
     return [*(Escrow(copy, manifest) for copy, manifest in own), *(Escrow(copy, {}) for copy in inventory.foreign)]
 
 

@@ -19,11 +19,20 @@ from ...base.errors import Code, FileError, SnapshotError, StoreError
 from ...base.times import parse_datetime, parse_time
 from ...report.model import Note, Remark
 from ..snapshot.archive import SnapshotInfo, SnapshotReader, verify_file
+from ..snapshot.authentication import NO_KEYS, Keyring, Voucher
 from ..snapshot.chosen import ChosenSnapshot, Replay, RestoreTest, describe_content
 from ..snapshot.compression import unwrap
 from ..snapshot.keys import Keys
 from ..snapshot.manifest import Manifest, check_fields, manifest_path, read_manifest, remove_stale_manifest, verify
-from ..snapshot.names import SUFFIX, UNKNOWN_TIME, format_taken_at, get_local_name, is_snapshot_name, taken_at
+from ..snapshot.names import (
+    LOG_FOLDER,
+    SUFFIX,
+    UNKNOWN_TIME,
+    format_taken_at,
+    get_local_name,
+    is_snapshot_name,
+    taken_at,
+)
 from ..stores.base import Store, StoredSnapshot, limit_size
 from ..stores.filesystem import FilesystemStore
 from . import passed_over
@@ -130,11 +139,13 @@ class FetchResult:
         alternatives: the copies that could have been chosen in its place, newest first. Empty for a request by name.
         seal_type: the seal type that was requested. `alternatives` can have other types.
         tampering: note that the copy is an earlier version of a deleted or overwritten snapshot.
+        keyring, vouched_by: the keys of the run, and whether one of them authenticates the state.
+        unauthentic: note that the copy may be forged. Only the lack of any other usable copy leads to that choice.
         replay, base: set if `path`, `manifest` and `info` describe the copy together with its archived Raft log.
         log_notes: the items of `doubts` that are about that log.
         keys: the keys after a replay in check mode, which keeps no file.
         request, timeline, horizon: the arguments of `choice.choose`.
-        rejected_copies: the examined copies among `rejected` that have a manifest.
+        rejected_copies: the examined copies among `rejected` that have a manifest, without those that may be forged.
         stores_with_log: the labels of the stores that have an archived log.
     """
 
@@ -153,6 +164,9 @@ class FetchResult:
     alternatives: list[Copy] = field(default_factory=list)
     seal_type: str | None = None
     tampering: str = ""
+    keyring: Keyring = NO_KEYS
+    vouched_by: Voucher = Voucher.STORE
+    unauthentic: str = ""
     replay: Replay | None = None
     base: FetchResult | None = None
     log_notes: list[str] = field(default_factory=list)
@@ -225,6 +239,7 @@ class FetchResult:
             "store": self.copy.store.label,
             "taken_at": format_taken_at(self.copy.entry.taken_at),
             "verified": self.info is not None,
+            "vouched_by": self.vouched_by.value,
             "manifest": self.manifest,
             "passport": (self.manifest or {}).get("passport"),
             "rekey": self.rekey,
@@ -236,6 +251,8 @@ class FetchResult:
         }
         if self.tampering:
             result["tampering"] = self.tampering
+        if self.unauthentic:
+            result["unauthentic"] = self.unauthentic
         if self.replay:
             result["replay"] = self.replay
         if self.log_notes:
@@ -325,7 +342,7 @@ def _search_stores(
     else:
         inventory = take_inventory(stores, limit=max(candidates, MAX_COMPARED), before=request.time)
     copies = _order(inventory, request, now)
-    search = Search(request, copies, seal_type, now)
+    search = Search(request, copies, seal_type, now, Keyring.of(stores))
     fetched = _run(search, load, candidates)
     if fetched is None:
         raise _make_not_found(search, inventory, [] if request.is_exact else stores)
@@ -340,7 +357,9 @@ def _search_stores(
     return fetched
 
 
-def find(path: Path, candidates: int, now: datetime, seal_type: str | None = None) -> FetchResult:
+def find(
+    path: Path, candidates: int, now: datetime, seal_type: str | None = None, keyring: Keyring = NO_KEYS
+) -> FetchResult:
     """Find the newest valid snapshot in a directory, or verify a single file. A manifest is not required.
 
     Args:
@@ -370,6 +389,7 @@ def find(path: Path, candidates: int, now: datetime, seal_type: str | None = Non
         file = path / copy.entry.name if is_directory else path
         if not is_directory:
             manifest = flag_if_misdated(copy.entry, read_manifest(file))
+        _refuse_encrypted(manifest)
         try:
             info = verify(file)
         except OSError as error:
@@ -381,7 +401,7 @@ def find(path: Path, candidates: int, now: datetime, seal_type: str | None = Non
         return FetchResult(copy, file, manifest, info, changed=False)
 
     ordered = sort_newest_first(copies, now, verified_only=False)
-    search = Search(Request.at_path(str(path)), ordered, seal_type, now)
+    search = Search(Request.at_path(str(path)), ordered, seal_type, now, keyring)
     fetched = _run(search, load_copy, candidates)
     if fetched is None:
         raise _make_not_found(search, inventory, [store])
@@ -403,6 +423,12 @@ def _run(search: Search, load: Callable[[Copy, Manifest | None], FetchResult], c
         loaded.doubts = _list_copy_doubts(loaded, expects_manifest=not search.request.is_path)
         if refusal := candidate.refusal:
             loaded.doubts = [f"{loaded.title} was not compared with its manifest, and may be flagged. {refusal}"]
+        loaded.keyring = search.keyring
+        if search.keyring.authenticates(loaded.manifest):
+            loaded.vouched_by = Voucher.KEY
+        elif candidate.unauthentic:
+            loaded.unauthentic = f"{loaded.title} may be forged: {candidate.unauthentic}. No other snapshot is usable."
+            loaded.doubts.append(loaded.unauthentic)
         _set_time(loaded)
         candidate.state = loaded.state
         return loaded
@@ -418,7 +444,8 @@ def _run(search: Search, load: Callable[[Copy, Manifest | None], FetchResult], c
     fetched.horizon = search.horizon
     # The list is stored in the journal of a recovery, which has a size limit.
     listed, omitted = search.list_rejected()[:_MAX_REJECTED], search.list_rejected()[_MAX_REJECTED:]
-    fetched.rejected_copies = [one.copy for one in listed if one.copy.entry.has_manifest]
+    trusted = [one for one in listed if one.state.reason is not Reason.UNAUTHENTIC]
+    fetched.rejected_copies = [one.copy for one in trusted if one.copy.entry.has_manifest]
     fetched.rejected = [_reject(one.state) for one in listed]
     if omitted:
         fetched.rejected.append({**_reject(omitted[0].state), "name": f"{len(omitted)} more", "problem": "not listed"})
@@ -428,6 +455,8 @@ def _run(search: Search, load: Callable[[Copy, Manifest | None], FetchResult], c
 def _note_alternatives(fetched: FetchResult, copies: Sequence[Copy], seal_type: str | None) -> None:
     """Keep the copies that were not rejected."""
     rejected = {rejection["name"] for rejection in fetched.rejected}
+    # The list of rejections is limited, and a flood of forged snapshots must not become rivals of the chosen one.
+    rejected.update(state.name for state in fetched.timeline if state.reason is Reason.UNAUTHENTIC)
     in_time = [copy for copy in copies if copy.entry.taken_at.timestamp() <= fetched.request.until]
     fetched.seal_type = seal_type
     fetched.alternatives = [copy for copy in in_time if copy.entry.name not in rejected]
@@ -500,12 +529,16 @@ def _check_manifest(manifest: Manifest | None, info: SnapshotInfo) -> None:
     _check_index(manifest, info)
 
 
-def _download_if_needed(fetched: FetchResult, check: bool) -> None:
-    """Download the chosen copy unless the file already has the same content."""
-    path, manifest = fetched.path, fetched.manifest
+def _refuse_encrypted(manifest: Manifest | None) -> None:
     if "age" in (manifest or {}):
         problem = "it is encrypted. Give the private age key with --identity, or in age_identity"
         raise RejectedError(problem).with_code(Code.NO_AGE_KEY)
+
+
+def _download_if_needed(fetched: FetchResult, check: bool) -> None:
+    """Download the chosen copy unless the file already has the same content."""
+    path, manifest = fetched.path, fetched.manifest
+    _refuse_encrypted(manifest)
     # The reason for a flag may have made the manifest too large for the restore.
     check_fields(manifest or {}, f"{fetched.copy.entry.name}.json")
     if path.is_file():
@@ -516,8 +549,8 @@ def _download_if_needed(fetched: FetchResult, check: bool) -> None:
                 fetched.info = info
                 fetched.changed = manifest is not None and read_manifest(path) != manifest
     # The replay of a log would find a damaged snapshot only after the choice.
-    needs_content = getattr(fetched.copy.store, "log_key", None) or not (manifest or {}).get("passport")
-    if check and fetched.info is None and needs_content:
+    lacks_passport = not (manifest or {}).get("passport")
+    if check and fetched.info is None and (lacks_passport or _has_usable_log(fetched.copy.store)):
         fetched.info = _verify_remote(fetched)
         _check_manifest(manifest, fetched.info)
     if check or not fetched.changed:
@@ -531,6 +564,12 @@ def _download_if_needed(fetched: FetchResult, check: bool) -> None:
             raise _CannotWriteError(
                 f"{path} was written and verified, but its manifest could not be written: {error}"
             ) from error
+
+
+def _has_usable_log(store: Store) -> bool:
+    with suppress(FileError), isolate_store(store):
+        return bool(Keyring.of([store]).keys and store.list_folder(f"{LOG_FOLDER}/"))
+    return False
 
 
 def _verify_remote(fetched: FetchResult) -> SnapshotInfo:

@@ -12,12 +12,15 @@ from typing import Any
 from ...base.errors import FileError, SnapshotError
 from ...base.text import escape_line
 from ...base.times import parse_datetime
+from ..snapshot.authentication import Keyring
+from ..snapshot.manifest import Manifest
 from ..snapshot.names import UNKNOWN_TIME, format_taken_at
 from ..stores.base import Store
 from . import edition
 from .choice import CANDIDATES
 from .copies import (
     MAX_COMPARED,
+    Authenticity,
     Copy,
     describe_ignored,
     get_recorded_time,
@@ -48,7 +51,8 @@ def summarize_stores(stores: Sequence[Store], limit: int, now: datetime, events:
     oldest = shown[-1].entry.taken_at if shown and len(shown) == limit else None
     newer = [copy for copy in inventory.foreign if oldest and copy.entry.taken_at > oldest][: limit // 2]
     shown = [*shown[: len(shown) - len(newer)], *inventory.foreign][: max(limit, 0)]
-    descriptions = [_describe(copy) for copy in shown]
+    authenticity = Authenticity(sort_newest_first(copies, now), Keyring.of(stores))
+    descriptions = [_describe(copy, authenticity) for copy in shown]
     problems = {failure["store"]: failure["problem"] for failure in unreachable}
     for store in stores:
         try:
@@ -58,14 +62,19 @@ def summarize_stores(stores: Sequence[Store], limit: int, now: datetime, events:
             problems[store.label] = str(error)
             if len(problems) == len(stores):
                 raise
-    latest, skipped = _predict_choice([store for store in stores if store.label not in problems], now)
+    latest, skipped = _predict_choice([store for store in stores if store.label not in problems], authenticity, now)
     periods, changes, log_lines = _list_logs(stores, inventory, events, now)
     return {
         "periods": periods,
         "events": changes,
         "latest": latest,
         "snapshots": sorted(
-            descriptions, key=lambda snapshot: (not snapshot["verified"], snapshot["flagged"] is not None)
+            descriptions,
+            key=lambda snapshot: (
+                not snapshot["verified"],
+                snapshot["authentic"] is False,
+                snapshot["flagged"] is not None,
+            ),
         ),
         "table": [
             *_format_table(descriptions, len(copies), now),
@@ -83,7 +92,9 @@ def summarize_stores(stores: Sequence[Store], limit: int, now: datetime, events:
     }
 
 
-def _predict_choice(stores: Sequence[Store], now: datetime) -> tuple[dict[str, Any] | None, list[str]]:
+def _predict_choice(
+    stores: Sequence[Store], authenticity: Authenticity, now: datetime
+) -> tuple[dict[str, Any] | None, list[str]]:
     """Return the snapshot that ``latest`` means, and the lines about newer ones. No snapshot is downloaded."""
     try:
         found = preview(stores, CANDIDATES, now, max_bytes=0)
@@ -91,8 +102,8 @@ def _predict_choice(stores: Sequence[Store], now: datetime) -> tuple[dict[str, A
         return None, []
     if found.manifest is None and found.copy.entry.taken_at == UNKNOWN_TIME:
         return None, []
-    skipped = found.describe_skipped()
-    return _describe(found.copy), [f"'latest' means {found.title}.", *skipped] if skipped else []
+    skipped = [*found.describe_skipped(), *filter(None, [found.unauthentic])]
+    return _describe(found.copy, authenticity), [f"'latest' means {found.title}.", *skipped] if skipped else []
 
 
 def describe_missing(stores: Sequence[Store]) -> list[str]:
@@ -120,6 +131,7 @@ def _format_table(descriptions: Sequence[dict[str, Any]], total: int, now: datet
             status = "wrong size"
         status = status if snapshot["size"] or snapshot["verified"] else "empty"
         status = "unreadable manifest" if snapshot["problem"] else "flagged" if snapshot["flagged"] else status
+        status += {True: ", authentic", False: ", NOT AUTHENTIC", None: ""}[snapshot["authentic"]]
         status += f", restore test {snapshot['restore_test']['result']}" if snapshot["restore_test"] else ""
         rows.append([snapshot["name"], age, size, manifest.get("seal_type") or "unknown", status, snapshot["store"]])
     if len({snapshot["store"] for snapshot in descriptions}) < 2:
@@ -154,10 +166,17 @@ def _describe_store(store: Store, copies: list[Copy], problem: str | None) -> di
     }
 
 
-def _describe(copy: Copy) -> dict[str, Any]:
+def _judge_authenticity(copy: Copy, manifest: Manifest | None, authenticity: Authenticity) -> bool | None:
+    """Return None if the run has no key, or nothing shows that the snapshot should be authentic."""
+    if authenticity.keyring.authenticates(manifest):
+        return True
+    return False if manifest is not None and authenticity.find_objection(copy, manifest) else None
+
+
+def _describe(copy: Copy, authenticity: Authenticity) -> dict[str, Any]:
     problem, manifest = None, None
     try:
-        manifest = copy.compared_manifest() if copy.entry.has_manifest else None
+        manifest = copy.compared_manifest(authenticity.keyring) if copy.entry.has_manifest else None
     except FileError as error:
         problem = str(error)
     return {
@@ -166,6 +185,7 @@ def _describe(copy: Copy) -> dict[str, Any]:
         "taken_at": format_taken_at(get_recorded_time(manifest or {}) or copy.entry.taken_at),
         "size": copy.entry.size,
         "verified": manifest is not None,
+        "authentic": _judge_authenticity(copy, manifest, authenticity),
         "flagged": (manifest or {}).get("flagged"),
         "problem": problem,
         "manifest": manifest,

@@ -11,7 +11,9 @@ from typing import Any
 
 from ...base.text import escape_line
 from ...base.times import format_exact_time, format_time, parse_exact_time, parse_time
+from ..snapshot.authentication import Voucher
 from ..snapshot.chosen import PassedOver
+from ..snapshot.names import cluster_in_name
 from .choice import BY_REQUEST, NEEDS_DECISION, NEEDS_KEY, NEEDS_REPAIR, Reason, State
 
 _MAX_RECORDED = 100
@@ -73,6 +75,19 @@ def list_needing_repair(snapshot: Mapping[str, Any]) -> list[PassedOver]:
     """Return the states that are damaged or unreachable, newest first."""
     reasons = [reason.value for reason in NEEDS_REPAIR]
     return [one for one in snapshot.get("passed_over", ()) if one["reason"] in reasons]
+
+
+def list_unauthentic(snapshot: Mapping[str, Any]) -> list[PassedOver]:
+    """Return the newer snapshots that the key should authenticate, but does not. Another tool's files are none."""
+    is_authentic = snapshot.get("vouched_by") == Voucher.KEY.value
+    own_job = cluster_in_name(snapshot.get("name") or "") if is_authentic else None
+    states = []
+    for one in snapshot.get("passed_over", ()):
+        is_from_own_job = own_job is not None and cluster_in_name(one["name"]) == own_job
+        has_lost_manifest = is_from_own_job and one["reason"] == Reason.NO_MANIFEST.value
+        if has_lost_manifest or one["reason"] == Reason.UNAUTHENTIC.value:
+            states.append(one)
+    return states
 
 
 def name_state(state: PassedOver) -> str:

@@ -20,6 +20,7 @@ from ...base.text import escape_line
 from ...base.times import format_exact_time
 from ..raft_log.entries import Entry
 from ..snapshot.archive import SnapshotInfo
+from ..snapshot.authentication import NO_KEYS, Voucher
 from ..snapshot.chosen import Replay
 from ..snapshot.keys import Keys
 from ..snapshot.manifest import Manifest, known_dependencies, manifest_path, read_manifest, verify
@@ -248,6 +249,7 @@ def _get_base(found: FetchResult, offer: Offer, goal: Goal) -> FetchResult:
     return replace(
         found,
         **{field: getattr(base, field) for field in ("copy", "path", "manifest", "info", "restore_test")},
+        vouched_by=Voucher.KEY if found.keyring.authenticates(base.manifest) else Voucher.STORE,
         rejected=[one for one in found.rejected if one["name"] != name],
         doubts=list(dict.fromkeys([*found.doubts, *base.doubts])),
     )
@@ -350,13 +352,17 @@ def _update_manifest(base: FetchResult, info: SnapshotInfo, facts: Replay, outda
         dependencies = known_dependencies(manifest)
         dependencies["unreadable"].update(dict.fromkeys(outdated, "They have changed in the replayed log."))
         manifest["dependencies"] = dependencies
-    return manifest
+    is_authentic = base.vouched_by is Voucher.KEY and facts["authenticated"]
+    keyring = base.keyring if is_authentic else NO_KEYS
+    return keyring.authenticate(manifest)
 
 
 def _describe(
     base: FetchResult, path: Path, info: SnapshotInfo, manifest: Manifest | None, facts: Replay
 ) -> FetchResult:
     result = replace(base, path=path, info=info, manifest=manifest, replay=facts, base=base)
+    if not facts["authenticated"]:
+        result.vouched_by = Voucher.STORE
     if facts["changes_seal"]:
         # This field comes from the sealed checksums, which are those of the base.
         info.passport["newer_key_id"] = ""

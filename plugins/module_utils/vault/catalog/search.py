@@ -13,15 +13,16 @@ from typing import TypeVar
 from ...base.errors import Code, CustodesError, FileError, RefusedError, SnapshotError
 from ...base.text import escape_line, shorten_output
 from ...base.times import CLOCK_TOLERANCE, format_time, parse_exact_time
+from ..snapshot.authentication import Keyring
 from ..snapshot.chosen import RestoreTest
 from ..snapshot.manifest import Manifest, known_dependencies
 from ..stores.base import is_valid_name
 from . import edition
 from .choice import Reason, Stage, State, choose
 from .clusters import is_same_line
-from .copies import MAX_CLOCK_SKEW, Copy, affects_one_item, date_by_header, isolate_store
+from .copies import MAX_CLOCK_SKEW, Authenticity, Copy, affects_one_item, date_by_header, isolate_store
 from .inventory import get_likely_time
-from .request import Request
+from .request import Kind, Request
 from .trials.restore_tests import describe_damage, read_restore_test
 
 _ROUNDING = 0.5
@@ -36,13 +37,19 @@ class RejectedError(CustodesError):
 
 
 class Candidate:
-    """A copy, and what the search has read of it. `refusal` is the store's answer instead of the manifest."""
+    """A copy, and what the search has read of it.
+
+    Attributes:
+        refusal: the store's answer instead of the manifest.
+        unauthentic: why the copy may be forged, or "".
+    """
 
     def __init__(self, copy: Copy) -> None:
         self.copy = copy
         self.manifest: Manifest | None = None
         self.restore_test: RestoreTest | None = None
         self.refusal = ""
+        self.unauthentic = ""
         self.state = State(
             copy.entry.name,
             copy.store.label,
@@ -62,11 +69,16 @@ class Candidate:
 class Search:
     """One request to some copies, which are in the order of the timeline."""
 
-    def __init__(self, request: Request, copies: Sequence[Copy], seal_type: str | None, now: datetime) -> None:
+    def __init__(
+        self, request: Request, copies: Sequence[Copy], seal_type: str | None, now: datetime, keyring: Keyring
+    ) -> None:
         self.request = request
         self.seal_type = seal_type
         self.horizon = (now + MAX_CLOCK_SKEW).timestamp()
         self.candidates = [Candidate(copy) for copy in copies]
+        self.keyring = keyring
+        self._authenticity = Authenticity(copies, keyring)
+        self._tries_unauthentic = False
         self._tried: set[str] = set()
 
     @property
@@ -80,9 +92,20 @@ class Search:
     def run(self, load: Callable[[Candidate], _Loaded], limit: int) -> _Loaded | None:
         """Return the first result of `load`, or None if there is none among `limit` snapshots.
 
-        Flagged and archived snapshots and damaged manifests do not count. They could otherwise use up the limit
-        before the search reaches a valid snapshot.
+        Flagged, unauthentic and archived snapshots and damaged manifests do not count. They could otherwise use up
+        the limit before the search reaches a valid snapshot. If nothing else is usable, the result is a snapshot that
+        may be forged, because a lost key must not make the backups useless. Its candidate says so.
         """
+        loaded = self._find(load, limit)
+        doubted = [one for one in self.candidates if one.state.reason is Reason.UNAUTHENTIC]
+        if loaded is not None or not doubted:
+            return loaded
+        self._tries_unauthentic = True
+        for candidate in doubted:
+            candidate.state = candidate.state._replace(stage=Stage.LISTED, reason=None, detail="", request="")
+        return self._find(load, limit)
+
+    def _find(self, load: Callable[[Candidate], _Loaded], limit: int) -> _Loaded | None:
         while state := choose(self.request, self.timeline, self.horizon).state:
             if state.name not in self._tried and len(self._tried) >= max(limit, 1):
                 break
@@ -132,18 +155,28 @@ class Search:
         try:
             # A file that is specified by path may have a name that is not valid in a store.
             if is_valid_name(entry.name) or entry.has_manifest:
-                candidate.manifest = candidate.copy.compared_manifest()
+                candidate.manifest = candidate.copy.compared_manifest(self.keyring)
         except FileError as error:
             self._note_unread_manifest(candidate, error)
             return
         manifest = candidate.manifest or {}
         candidate.state = candidate.state._replace(raft_index=manifest.get("index") or 0)
-        if self.seal_type not in (None, manifest.get("seal_type")):
+        candidate.unauthentic = self._find_objection(candidate)
+        if candidate.unauthentic and not self._tries_unauthentic:
+            candidate.reject(Reason.UNAUTHENTIC, f"it may be forged: {candidate.unauthentic}")
+        elif self.seal_type not in (None, manifest.get("seal_type")):
             candidate.reject(Reason.OTHER_SEAL, f"the seal type is not {self.seal_type}")
         elif candidate.manifest is None and entry.has_manifest:
             candidate.reject(Reason.FLAGGED, "it is flagged: its manifest has disappeared")
         elif manifest.get("flagged"):
             candidate.reject(Reason.FLAGGED, f"it is flagged: {manifest['flagged']}")
+
+    def _find_objection(self, candidate: Candidate) -> str:
+        if self.request.is_exact:
+            return self._authenticity.find_objection_by_name(candidate.copy, candidate.manifest)
+        # Right after an upgrade, the previous snapshot is one of the earlier release.
+        wanted_time = 0 if self.request.kind is Kind.PREVIOUS else self.request.until
+        return self._authenticity.find_objection(candidate.copy, candidate.manifest, wanted_time)
 
     def _note_unread_manifest(self, candidate: Candidate, error: FileError) -> None:
         if self.request.is_exact and isinstance(error, RefusedError):

@@ -9,6 +9,7 @@ from collections.abc import Callable, Sequence
 from datetime import datetime
 
 from ...base.errors import FileError, RefusedError, SnapshotError
+from ..snapshot.authentication import Voucher
 from ..snapshot.names import SUFFIX, UNKNOWN_TIME, cluster_in_name
 from ..stores.base import Store
 from .copies import isolate_store
@@ -46,6 +47,10 @@ def _open_newer(stores: Sequence[Store], found: FetchResult) -> list[Store]:
     unreachable = {one["store"] for one in found.unreachable}
     reachable = [store for store in stores if store.label not in unreachable]
     entry = found.copy.entry
+    if found.keyring.keys and found.vouched_by is not Voucher.KEY:
+        # The date of a forged snapshot must not hide the authentic ones that its writer has deleted.
+        earlier, _refusals = _open_earlier(reachable, UNKNOWN_TIME, "")
+        return earlier
     # The names of one backup sort by time, so its listing can skip all older snapshots.
     start = entry.name.removesuffix(SUFFIX) if found.manifest and cluster_in_name(entry.name) else ""
     earlier, _refusals = _open_earlier(reachable, entry.taken_at, start)

@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from ...base.hiding.redaction import hide_url
 from ...logs.backends.audit_sources import KIT_VARIABLE as AUDIT_SHIPPING
 from ...pki.own_pki import list_sign_paths
+from ..backup.objective import Objective
 from ..node.server.saved import get_program_entry
 from ..stores.credentials import has_credentials
 from ..stores.spec import StoreSpec
@@ -213,7 +214,7 @@ def format_page(content: Content, saved: SavedServers, namespace: SavedNamespace
         seal=request.seal,
         stores=", ".join(map(_name_store, content.stores)),
         rescue=_RESCUE_WITH_SHAMIR if request.seal == "shamir" else _RESCUE_WITH_KMS,
-        log=_LOG if any("log_key" in store for store in content.stores) else "",
+        log=_LOG if Objective.read(content.variables.get("vault_recovery_rpo")).log else "",
         sites=_describe_sites(content),
         login=f"can only read and run the checks of a recovery{', and fail over' if request.site_b else ''}",
         spare=_SPARE_LOGIN if "vault_protect_spare_auth" in content.variables else "",

@@ -19,7 +19,7 @@ from ..stores import open_store
 from ..stores.base import get_type
 from ..stores.credentials import CREDENTIALS, QUESTIONS, drop_credentials, has_credentials, is_refusal
 from ..stores.identity import has_same_bucket, identify
-from ..stores.options import get_options
+from ..stores.options import get_options, lend_key, lend_options
 
 Options = dict[str, Any]
 VARIABLE = "vault_store_credentials"
@@ -68,12 +68,12 @@ class StoreAccess:
         given = drop_backup_options(given)
         known = next((store for store in in_kit if has_same_bucket(given, store)), None)
         if known is None:
-            # It may be a copy of the kit's store, such as a directory of the nodes. The key never leaves this host.
-            return next(({"log_key": store["log_key"], **given} for store in in_kit if store.get("log_key")), given)
+            # It may be a copy of the kit's store, such as a directory of the nodes.
+            return lend_key(in_kit) | given
         if has_credentials(given) or given.get("profile"):
             self._replacements[_identify_key(known)] = _get_key(given)
             known = _with_key(known, {})
-        return {**{name: value for name, value in known.items() if name != "prefix"}, **given}
+        return {**{name: value for name, value in lend_options(known, given).items() if name != "prefix"}, **given}
 
     def _read_given_key(self, store: Options) -> Options:
         if self.credentials == "role":

@@ -35,6 +35,8 @@ def find_staged() -> dict[str, Any] | None:
             check_types(manifest := read_json(file), _STAGED)
             if manifest.get("taken_at") and file.with_suffix("").is_file():
                 facts = {"key_id": (manifest.get("passport") or {}).get("key_id"), "encrypted": "age" in manifest}
+                if manifest.get("archives_log") is False:
+                    facts["lacks_log"] = True
                 found.append({"name": file.stem, **facts, **{name: manifest.get(name) for name in _STAGED}})
     newest = max(found, key=lambda one: str(one["taken_at"]), default=None)
     return newest and {name: value for name, value in newest.items() if name != "passport"}

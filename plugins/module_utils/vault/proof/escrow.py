@@ -40,6 +40,7 @@ from ..sandbox.bubblewrap import Sandbox, find_obstacle, list_needed_paths
 from ..sandbox.network import parse_address
 from ..sandbox.workspace import temporary_directory
 from ..snapshot.archive import verify_file
+from ..snapshot.authentication import Keyring
 from ..snapshot.chosen import ChosenSnapshot
 from ..snapshot.manifest import Manifest, Origin, check_fields, known_dependencies, known_seal_type
 from ..snapshot.names import time_in_name
@@ -313,8 +314,11 @@ def _create(nodes: _Nodes, stores: Sequence[Store], failures: list[CustodesError
             }
             check_fields(manifest, str(manifest["name"]))
             for store in stores:
+                # The time comes from the source's manifest, so a forged one must not become authentic here.
+                is_authentic = Keyring.of(stores).authenticates(source["manifest"])
+                keyring = Keyring.of([store, *stores] if is_authentic else [])
                 with _collect_failure(store, failures):
-                    remarks += _store(escrow_file, store, manifest)
+                    remarks += _store(escrow_file, store, keyring.authenticate(manifest))
     result = {"name": manifest["name"], "manifest": manifest, "canaries": secrets, "steps": steps.completed}
     return {**result, REMARKS: [remark.to_dict() for remark in remarks]}
 

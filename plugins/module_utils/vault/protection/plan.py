@@ -19,7 +19,7 @@ from ..backup.schedule import HOUR, get_interval
 from ..catalog.escrows import Fit
 from ..stores.spec import StoreSpec
 from . import access
-from .destinations import log_archive
+from .destinations import log_archive, store_key
 from .for_kit.saved_agent import HEARTBEAT, POD_HEARTBEAT
 from .nodes import Host
 from .observation import Cluster, Protection
@@ -147,6 +147,13 @@ class Plan:
         return bool(self.changes or self.protection.missing_roles)
 
     @property
+    def starts_authentication(self) -> bool:
+        """Whether this run shows that the backups are authentic, which the kit does not know yet."""
+        runs_backup = self.answers.target.applies if self.run.is_in_pods else bool(self.run.agents)
+        is_new = store_key.lacks_since(self.run.kit, self.answers.stores)
+        return runs_backup and is_new and takes_snapshot(self.run, self.cluster)
+
+    @property
     def needs_snapshot(self) -> bool:
         """Whether a new snapshot must be taken, even if no agent changes."""
         if not takes_snapshot(self.run, self.cluster):
@@ -155,7 +162,7 @@ class Plan:
         if self.run.is_in_pods and not self.answers.target.applies and self.protection.history is None:
             return False
         repeats_proof = self.run.settings.prove_again or bool(self.protection.standing.failures)
-        if repeats_proof and not self.missing_for_proof:
+        if self.starts_authentication or (repeats_proof and not self.missing_for_proof):
             return True
         return self.changes_vault or bool(self.answers.key_shares) or self.protection.lacks_snapshot
 

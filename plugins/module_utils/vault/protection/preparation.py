@@ -8,12 +8,14 @@ from __future__ import annotations
 import os
 import platform
 import shutil
+import time
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 
 from ...base.errors import CustodesError, ProtectionError, VaultError
+from ...base.times import format_utc
 from ...report.model import Note
 from ...settings.declaration import Options
 from ...vault_api.client import VaultClient
@@ -22,12 +24,12 @@ from ...vault_api.own_objects import AUTH_MOUNT, RECOVERY, RESTORE_TEST, SNAPSHO
 from ...vault_api.products import OPENBAO
 from ..assessment.cluster import read_present_keys
 from ..sandbox import bubblewrap as sandbox
+from ..snapshot.authentication import KEY_OPTION
 from ..snapshot.key_check import shares_match
 from ..stores.spec import StoreSpec
 from . import access, own_connection
 from .access import Logins
-from .destinations import log_archive, moves
-from .destinations.storage import LOG_KEY
+from .destinations import log_archive, moves, store_key
 from .destinations.store_choice import StoreChoice
 from .destinations.weakening import list_weakenings
 from .for_kit.kit_options import PREVIOUS, describe_kit
@@ -130,8 +132,8 @@ class Preparation:
             node, problem = ask_test_node(run, interview, host, cluster, first_store)
             test_nodes[host.name], self._tester_problems[host.name] = node, problem
         self._require_answers(is_enough_for_a_plan=bool(stores))
-        stores = log_archive.add_key(run, [choice.check(store, cluster) for store in stores])
-        interview.secrets += [store.get(LOG_KEY) for store in stores]
+        stores = store_key.add_key(run, [choice.check(store, cluster) for store in stores])
+        interview.secrets += [store.get(KEY_OPTION) for store in stores]
         kit_key = choice.find_kit_key(stores)
         target = choose_target(run, interview, stores) if run.is_in_pods else Target()
         self._require_answers(is_enough_for_a_plan=True)
@@ -240,14 +242,14 @@ class Preparation:
         return max(access.read_login_time(self._reader.admin, role, logins[role]) or 0 for role in roles)
 
     def _issue_logins(self, plan: Plan) -> Logins:
-        """Return all logins. The kit gets new logins and a new log key immediately, in case the run fails."""
+        """Return all logins. The kit gets new logins and a new log_key immediately, in case the run fails."""
         admin, issued = self._reader.admin, dict[str, access.Login]()
         try:
             for role in plan.protection.missing_roles:
                 issued[role] = access.issue_login(admin, role)
                 self.interview.secrets.append(issued[role]["secret_id"])
             logins = dict(plan.protection.logins) | issued
-            if issued or log_archive.keep_key(plan.run.kit, plan.answers.stores):
+            if issued or store_key.keep_key(plan.run.kit, plan.answers.stores):
                 self._save_logins(plan, logins)
         except BaseException:
             for role, login in issued.items():
@@ -262,7 +264,7 @@ class Preparation:
         if plan.run.kit:
             # Until the agents have changed, the snapshots are where the existing kit says.
             new = {name: value for name, value in kit["variables"].items() if name in (*LOGINS.values(), PREVIOUS)}
-            new.update(log_archive.keep_key(plan.run.kit, plan.answers.stores))
+            new.update(store_key.keep_key(plan.run.kit, plan.answers.stores))
             kit["variables"] = dict(plan.run.kit) | new
         self._run.write_kit(plan.answers.password, kit)
 
@@ -279,8 +281,9 @@ class Preparation:
         has_agents = all(host.agent.destinations for host in run.agents)
         job = self._describe_cronjob(plan, logins) if run.is_in_pods else None
         hosts = HostPlanner(plan, self._admin, logins, logins_since).describe()
+        since = format_utc(time.time()) if plan.starts_authentication else ""
         controller = ControllerPlan(
-            kit=describe_kit(plan, logins, self._reader.admin.connection, hosts),
+            kit=describe_kit(plan, logins, self._reader.admin.connection, hosts, since),
             kit_directory=run.settings.kit_directory,
             kit_password=answers.password,
             connection=self._admin,

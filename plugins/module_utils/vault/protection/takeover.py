@@ -21,7 +21,7 @@ from ..kit.store_access import VARIABLE
 from ..stores.credentials import CREDENTIALS, QUESTIONS, TEMPORARY_CREDENTIALS
 from ..stores.spec import StoreSpec, read_stores
 from .access import SPARE
-from .destinations import log_archive
+from .destinations import log_archive, store_key
 from .destinations.store_choice import StoreChoice
 from .for_kit.kit_options import PREVIOUS, describe_kit
 from .for_kit.saved_agent import KIT_KEY, SavedAgent
@@ -154,7 +154,7 @@ def _find_answers(run: Run, writing_key: Options, reading_key: Options) -> Answe
     choice = StoreChoice(silent, Interview(silent))
     stores = choice.find()
     stores[0] = stores[0].merge(writing_key)
-    return Answers("", log_archive.add_key(run, stores), reading_key or choice.recall_kit_key(stores[0]), {})
+    return Answers("", store_key.add_key(run, stores), reading_key or choice.recall_kit_key(stores[0]), {})
 
 
 def _read_logins_since(run: Run) -> int:

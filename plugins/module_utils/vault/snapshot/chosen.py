@@ -96,6 +96,8 @@ class ChosenSnapshot(TypedDict, total=False):
     rekey: str | None
     has_replayed_rekey: bool
     tampering: str
+    vouched_by: str
+    unauthentic: str
     escrow: str
     replay: Replay
     dropped_leases: DroppedLeases

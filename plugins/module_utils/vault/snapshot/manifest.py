@@ -96,6 +96,8 @@ class Manifest(TypedDict, total=False):
     """(Internal) With a second site: the generation of the agent's site record."""
     rpo_seconds: int | None
     """The backup's recovery point objective, if it has one."""
+    archives_log: object
+    """(Internal) Whether the agent also archives the Raft log."""
     sha256: str | None
     """Checksum of the snapshot."""
     key_counts: dict[str, int] | None
@@ -143,6 +145,10 @@ class Manifest(TypedDict, total=False):
     """(Internal) Only beside a downloaded file that includes the archived log: the end of that log."""
     state_size: object
     """Bytes of the uncompressed database."""
+    authentication: object
+    """Tags that show that an owner of the ``log_key`` has written the manifest. See
+    docs/reference/snapshot-stores.md#authentic-snapshots.
+    """
     age: str
     """In an encrypted store: the whole manifest, encrypted. See docs/reference/snapshot-stores.md#age."""
 
@@ -220,10 +226,15 @@ def _to_text(value: str | None) -> str | None:
 
 
 def write_manifest(
-    snapshot: Path, info: SnapshotInfo, origin: Origin, taken_at: datetime, flagged: str | None = None
+    snapshot: Path,
+    info: SnapshotInfo,
+    origin: Origin,
+    taken_at: datetime,
+    flagged: str | None = None,
+    authenticate: Callable[[Manifest], Manifest] = lambda manifest: manifest,
 ) -> Manifest:
     """Write the manifest of a verified snapshot and return it. Raises FileError."""
-    manifest = build_manifest(snapshot.name, info, origin, taken_at, flagged)
+    manifest = authenticate(build_manifest(snapshot.name, info, origin, taken_at, flagged))
     write_json(manifest_path(snapshot), manifest)
     return manifest
 

@@ -13,6 +13,8 @@ from typing import Any, cast
 from ...base.durations import Duration
 from ...base.errors import StoreError
 from ...base.hiding.secret_values import clean_secrets
+from ...base.times import parse_time
+from ..snapshot.authentication import KEY_OPTION, KEY_PATTERN, SINCE_OPTION
 from .azure_blob import AzureStore
 from .base import TYPES, Store
 from .encrypted import EncryptedStore
@@ -88,7 +90,7 @@ def _open_plain_store(kind: str, options: Mapping[str, Any]) -> Store:
         raise StoreError(
             f"The destination {options['path']} is not an absolute path. Use a path that starts with a slash."
         )
-    return FilesystemStore(options["path"], options.get("log_key"))
+    return FilesystemStore(options["path"], options.get(KEY_OPTION), options.get(SINCE_OPTION))
 
 
 def _check_names(kind: str, options: Mapping[str, Any]) -> None:
@@ -117,8 +119,10 @@ def _check_values(kind: str, options: Mapping[str, Any]) -> None:
             f"{subject} has an invalid endpoint_url. Use https://HOST, without credentials or a query. Only a loopback "
             "address may use http."
         )
-    if "log_key" in options and not re.fullmatch("[0-9a-fA-F]{64}", options["log_key"]):
+    if KEY_OPTION in options and not re.fullmatch(KEY_PATTERN, options[KEY_OPTION]):
         raise StoreError(f"{subject} has a log_key that is not 64 hexadecimal digits. Copy it from the recovery kit.")
+    if SINCE_OPTION in options and not parse_time(options[SINCE_OPTION]):
+        raise StoreError(f"{subject} has an {SINCE_OPTION} that is not a time such as 2026-11-24T05:30:00Z.")
     if "age_recipients" in options and not options["age_recipients"]:
         raise StoreError(f"{subject} has an empty age_recipients. Add a public key, or remove the option.")
     for name, value in options.items():

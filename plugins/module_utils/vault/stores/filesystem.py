@@ -80,9 +80,10 @@ class FilesystemStore(StoreType):
     option_specs: ClassVar = {"path": {"type": "path"}}
     required_options = ("path",)
 
-    def __init__(self, path: str, log_key: str | None = None) -> None:
+    def __init__(self, path: str, log_key: str | None = None, authenticated_since: str | None = None) -> None:
         self.label = path
         self.log_key = log_key
+        self.authenticated_since = authenticated_since
         self._directory = Path(path)
         self.ignored_names: list[str] = []
         """Snapshots that the last listing left out because of their names."""

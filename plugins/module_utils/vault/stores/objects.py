@@ -60,6 +60,7 @@ class ObjectStore(StoreType, ABC):
         self.prefix = f"{prefix}/" if prefix else ""
         self.label = f"{location}/{prefix}".rstrip("/")
         self.log_key = options.get("log_key")
+        self.authenticated_since = options.get("authenticated_since")
         self.timeout = options.get("timeout", TIMEOUT)
         self.ignored_names: list[str] = []
         """Snapshots that the last listing left out because of their names."""

@@ -23,6 +23,7 @@ from ...base.errors import StoreError
 from ...base.hiding.redaction import PRIVATE, is_hidden
 from ...base.text_files import trim_pasted
 from ...base.untrusted import load_json
+from ..snapshot.authentication import KEY_OPTION, SINCE_OPTION
 from ..snapshot.names import is_snapshot_name
 from .base import TYPES
 from .identity import has_same_bucket, has_same_server, is_same_store
@@ -52,6 +53,7 @@ SDK_OPTIONS["part_size_mib"] = {"type": "int"}
 _COMMON_OPTIONS: Specs = {
     "age_recipients": {"type": "list", "elements": "str", **PRIVATE},
     **dict.fromkeys(("age_identity", "log_key"), SECRET),
+    SINCE_OPTION: TEXT,
     "max_mib_per_second": {"type": "int"},
 }
 
@@ -149,13 +151,25 @@ def locate_snapshot(url: str, name: str, known: Sequence[Mapping[str, Any]]) -> 
     # Credentials never go to another server than the one for which they were set.
     similar = [store for store in known if has_same_server(place, store)]
     similar.sort(key=lambda store: (not has_same_bucket(place, store), not is_same_store(place, store)))
-    return parse_store({**(similar[0] if similar else {}), **place}, name), snapshot
+    model = similar[0] if similar else {}
+    return parse_store({**lend_key(known), **lend_options(model, place), **place}, name), snapshot
 
 
 def locate_directory(path: str, known: Sequence[Mapping[str, Any]]) -> Mapping[str, Any]:
-    """Return the store of a directory. One of the `known` stores may have the key that decrypts it."""
+    """Return the store of a directory. The `known` stores may have the keys that decrypt and authenticate it."""
     directory = {"type": "filesystem", "path": path}
-    return next((store for store in known if is_same_store(directory, store)), directory)
+    return next((store for store in known if is_same_store(directory, store)), lend_key(known) | directory)
+
+
+def lend_key(known: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
+    """Return the option that authenticates a copy of the known stores, or {}. That key never leaves this host."""
+    return next(({KEY_OPTION: store[KEY_OPTION]} for store in known if store.get(KEY_OPTION)), {})
+
+
+def lend_options(known: Mapping[str, Any], place: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the options of a store for a place on its server. The agents may never have written to another place."""
+    is_same = bool(known) and is_same_store(place, known)
+    return {name: value for name, value in known.items() if is_same or name != SINCE_OPTION}
 
 
 @contextmanager

@@ -16,7 +16,8 @@ from pathlib import Path
 import pytest
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import objective
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import log_archive
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import preparation
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import store_key
 from unit.vault.protection.estate import CA, Estate
 
 HERE = Path(__file__).parent
@@ -44,13 +45,14 @@ def describe(estate):
 
 @pytest.mark.parametrize("name", SCENARIOS)
 def test_the_files_are_those_that_were_recorded(name, tmp_path, monkeypatch):
-    monkeypatch.setattr(log_archive.secrets, "token_hex", lambda size: "5a" * size)
+    monkeypatch.setattr(store_key.secrets, "token_hex", lambda size: "5a" * size)
     add_retention, moment = objective._add_retention, f"{datetime(2027, 1, 1, tzinfo=UTC):%FT%TZ}"
     monkeypatch.setattr(
         objective,
         "_add_retention",
         lambda store, default, *agents: add_retention(store, {**default, "keep_before": moment}, *agents),
     )
+    monkeypatch.setattr(preparation, "format_utc", lambda _time: moment)
     estate = Estate(tmp_path, monkeypatch)
     for run in SCENARIOS[name]:
         (method, variables), *options = run.items()

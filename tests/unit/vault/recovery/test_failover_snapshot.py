@@ -97,6 +97,13 @@ def test_the_plan_does_not_call_a_snapshot_of_unknown_age_too_old(sites):
     assert "older than the RPO objective" not in sites.output
 
 
+def test_a_key_alone_does_not_make_a_failover_wait_for_the_store(sites):
+    sites.report(B, staged={**STAGED, "lacks_log": True})
+    staged, chosen = choose(sites, store={**INVALID[0], "log_key": "5c" * 32}, rpo=1e12)
+    assert chosen == staged
+    assert "vault_store" not in sites.output
+
+
 def test_a_recent_staged_snapshot_asks_for_the_log_but_does_not_need_it(sites):
     staged, chosen = choose(sites, store={**INVALID[0], "log_key": "5c" * 32}, rpo=1e12)
     assert chosen == staged

@@ -1,25 +1,18 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Decide whether protect_vault can archive the Raft log, and give the stores the key of the archive."""
+"""Decide whether protect_vault can archive the Raft log."""
 
 from __future__ import annotations
 
-import secrets
-from collections.abc import Iterator, Mapping, Sequence
-from typing import Any
+from collections.abc import Iterator
 
 from ....base.errors import ProtectionError
-from ....settings.declaration import Options
 from ....vault_api.products import is_enterprise
 from ...backup.objective import explain_refusal
-from ...stores.spec import StoreSpec, read_stores
 from ..host import find_log_obstacle
 from ..observation import Cluster
 from ..run import Run
-from .storage import LOG_KEY
-
-_KIT_STORES = "vault_recovery_store"
 
 
 def check(run: Run, cluster: Cluster) -> None:
@@ -53,35 +46,6 @@ def _iter_missing_agents(run: Run, cluster: Cluster) -> Iterator[str]:
     hosts_without_id = sum(not node_id for node_id in node_ids)
     if len(unmatched) > hosts_without_id:
         yield f"every voter needs the agent, but the inventory does not have all of {', '.join(unmatched)}"
-
-
-def add_key(run: Run, stores: Sequence[StoreSpec]) -> list[StoreSpec]:
-    """Return the stores with their key. With a longer objective, a store keeps its key, so its log stays usable."""
-    known = list(stores)
-    for host in run.agents:
-        known += host.describe_for_controller(host.agent.destinations)
-    known = [store for store in known + _list_in_kit(run.kit) if store.get(LOG_KEY)]
-    default: Mapping[str, Any] = {}
-    if run.objective.log:
-        default = known[0] if known else {LOG_KEY: secrets.token_hex(32)}
-    return [_copy_key(store.find_in(known) or default, store) for store in stores]
-
-
-def keep_key(kit: Mapping[str, Any], stores: Sequence[StoreSpec]) -> Options:
-    """Return the variables that give an existing kit a new key and nothing else, or {} if it needs none."""
-    saved = _list_in_kit(kit)
-    if not stores[0].get(LOG_KEY) or all(store.get(LOG_KEY) for store in saved):
-        return {}
-    keyed = [_copy_key(store.find_in(stores) or stores[0], store) for store in saved]
-    return {_KIT_STORES: list(map(dict, keyed))}
-
-
-def _list_in_kit(kit: Mapping[str, Any]) -> list[StoreSpec]:
-    return read_stores(kit.get(_KIT_STORES), "the store of the kit")
-
-
-def _copy_key(source: Mapping[str, Any], store: StoreSpec) -> StoreSpec:
-    return store.merge({LOG_KEY: source[LOG_KEY]}) if source.get(LOG_KEY) else store
 
 
 def describe(run: Run, *, proves: bool) -> Iterator[str]:

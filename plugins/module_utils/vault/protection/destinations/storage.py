@@ -15,14 +15,15 @@ from typing import Any
 from ....services.config import CREDENTIAL_SUFFIX, use_agent_proxies
 from ....settings.declaration import Options
 from ...kit.content import read_certificates
+from ...snapshot.authentication import KEY_OPTION
 from ...stores.credentials import CREDENTIALS
 from ...stores.options import BACKUP_OPTIONS
 from ...stores.spec import StoreSpec
 from ..host import list_credentials
 
-LOG_KEY = "log_key"
 HEARTBEAT_URL = "heartbeat-url"
 """The credential with a heartbeat URL from the prompt or from the kit."""
+_KEY_OPTIONS = (KEY_OPTION, KEY_OPTION + CREDENTIAL_SUFFIX)
 _RECOVERY_IGNORES = {*BACKUP_OPTIONS, "max_mib_per_second", "object_lock_mode", "object_lock_days", "age_identity"}
 
 
@@ -56,7 +57,7 @@ class Attachments:
         """Return a store of the controller as a destination of an agent. Raises FileError."""
         # A profile is one of the controller, and the private key must not be where the snapshots are made.
         options = dict(store.without(("profile", "age_identity")))
-        for option in (*CREDENTIALS, LOG_KEY):
+        for option in (*CREDENTIALS, KEY_OPTION):
             if options.get(option):
                 name = self.prefix + name_secret(store, option)
                 self.secrets[name] = options.pop(option)
@@ -64,6 +65,12 @@ class Attachments:
         if options.get("ca_cert"):
             options["ca_cert"] = self.add_ca(f"{get_short_name(store)}-ca.pem", options["ca_cert"])
         return StoreSpec(options)
+
+    def add_key(self, destination: StoreSpec, store: StoreSpec) -> StoreSpec:
+        """Return a destination of the user with the key of this store, because the kit knows no other."""
+        name = self.prefix + name_secret(store, KEY_OPTION)
+        self.secrets[name] = store[KEY_OPTION]
+        return destination.without(_KEY_OPTIONS).merge({KEY_OPTION + CREDENTIAL_SUFFIX: name})
 
     def add_heartbeat(self, url: str, stores: Sequence[StoreSpec]) -> Options:
         """Return the agent's options for a heartbeat URL from the prompt."""
@@ -88,8 +95,8 @@ def resolve(options: Mapping[str, Any], credentials: Mapping[str, str]) -> Optio
 
 
 def select_log_key(destination: Mapping[str, Any]) -> Options:
-    """Return the option that gives an agent the key of the log archive, or {}."""
-    return {name: destination[name] for name in (LOG_KEY, LOG_KEY + CREDENTIAL_SUFFIX) if destination.get(name)}
+    """Return the option that gives an agent the key of its snapshots and its log, or {}."""
+    return {name: destination[name] for name in _KEY_OPTIONS if destination.get(name)}
 
 
 def get_short_name(store: StoreSpec) -> str:

@@ -16,7 +16,7 @@ from ...kit.content import Content, Request
 from ...kit.former_stores import HISTORY, extend_history
 from ...stores.spec import StoreSpec
 from ..access import Logins
-from ..destinations import storage
+from ..destinations import storage, store_key
 from ..hosts.plans import describe_seal, list_servers
 from ..merge import select_kept
 from ..observation import LOGINS, list_escrow_stores
@@ -28,13 +28,15 @@ from .saved_agent import AGENT, HEARTBEAT, KIT_KEY, POD_HEARTBEAT, SavedAgent
 PREVIOUS = "vault_protect_previous_auth"
 
 
-def describe_kit(plan: Plan, logins: Logins, connection: Connection, hosts: Mapping[str, HostPlan]) -> Options:
+def describe_kit(
+    plan: Plan, logins: Logins, connection: Connection, hosts: Mapping[str, HostPlan], since: str = ""
+) -> Options:
     """Return the options of `write_kit`, without the path and the password. Raises CustodesError.
 
-    Without `hosts`, the kit keeps the settings of the agents that it has.
+    Without `hosts`, the kit keeps the settings of the agents that it has. For `since`, see `store_key.add_since`.
     """
     run, health = plan.run, plan.cluster.health
-    variables = _list_stores(plan) | _list_access(plan, logins, connection) | _list_agent(plan, hosts)
+    variables = _list_stores(plan, since) | _list_access(plan, logins, connection) | _list_agent(plan, hosts)
     kit: Options = {
         "cluster_id": str(health.cluster_id),
         "cluster_name": str(health.cluster_name),
@@ -59,14 +61,16 @@ def _list_hosts(plan: Plan) -> dict[str, Options]:
     return hosts
 
 
-def _list_stores(plan: Plan) -> Options:
+def _list_stores(plan: Plan, since: str) -> Options:
     run, answers = plan.run, plan.answers
     stores = list(answers.stores)
     stores[0] = stores[0].merge(answers.kit_key)
     # Until now, the kit has had the key with which the agents write.
     gets_own_key = bool(answers.kit_key) and not run.kit.get(KIT_KEY)
     variables = {
-        "vault_recovery_store": [dict(storage.for_recovery(store)) for store in stores],
+        "vault_recovery_store": [
+            dict(storage.for_recovery(store_key.add_since(run.kit, store, since))) for store in stores
+        ],
         "vault_escrow_stores": [dict(store) for store in list_escrow_stores(run)],
         "vault_recovery_rpo": run.merged["vault_rpo"],
         KIT_KEY: answers.kit_key,

@@ -18,6 +18,7 @@ from ....settings.declaration import Basis, Options
 from ....vault_api.own_objects import AUTH_MOUNT, RECOVERY, SNAPSHOT, get_policy_name, get_role_path
 from ...backup.objective import derive_plan, explain_refusal
 from ...node.agent.jobs import ADDED_STORES, ADDED_STORES_FORMAT, SECRET_ID, SPARE_SECRET_ID
+from ...snapshot.authentication import KEY_OPTION
 from ...stores.credentials import CREDENTIALS
 from ...stores.spec import StoreSpec
 from ..access import Login
@@ -160,15 +161,13 @@ class ProtectedAgent:
         return destinations
 
     def _update_own(self, own: StoreSpec, store: StoreSpec) -> StoreSpec:
-        """A destination of the inventory gets only the key of the log archive."""
+        """A destination of the inventory gets only the log_key."""
         resolved = StoreSpec(storage.resolve(own, self.host.list_credentials(self.model)))
         is_in_inventory = "vault_snapshot_destinations" in self.host.variables
         if not is_in_inventory and resolved.merge(store) != resolved:
             return self._convert(store, own)
-        if storage.select_log_key(own) or not store.get(storage.LOG_KEY):
-            return own
-        keyed = self.attachments.add_store(store.without((*CREDENTIALS, "ca_cert")))
-        return own.merge(storage.select_log_key(keyed))
+        has_same_key = resolved.get(KEY_OPTION) == store.get(KEY_OPTION)
+        return own if has_same_key else self.attachments.add_key(own, store)
 
     def _convert(self, store: StoreSpec, installed: StoreSpec) -> StoreSpec:
         return installed.without(_KEY_OPTIONS).merge(self.attachments.add_store(store))

@@ -23,7 +23,7 @@ from ...backup.objective import Deployed, derive_plan
 from ...node.agent.jobs import SECRET_ID
 from ...stores.spec import StoreSpec
 from ..access import Login
-from ..destinations.storage import Attachments
+from ..destinations.storage import Attachments, select_log_key
 from ..settings import PodSettings
 from .manifest import CREDENTIALS_DIRECTORY, LABELS, NAME, build_config
 
@@ -70,7 +70,9 @@ def specify_for_role(variables: Variables, deployed: Deployed) -> CronJob:
     """Return the CronJob for a run of the role. Raises CustodesError."""
     # The default directory of a host's agent means nothing here.
     basis = Basis(variables, replace(deployed, destinations=()))
-    return _complete(PodSettings.read(basis), deployed)
+    settings = PodSettings.read(basis)
+    destinations = [_keep_key(destination, deployed) for destination in settings.destinations]
+    return _complete(replace(settings, destinations=destinations), deployed)
 
 
 @dataclass(frozen=True, repr=False)
@@ -100,7 +102,8 @@ class ProtectedCronJob:
             presets["heartbeat"] = attachments.add_heartbeat(heartbeat_url, stores)
         settings = PodSettings.read(Basis(self.variables, self.deployed), presets)
         added = [_add_store(store, attachments) for store in stores if not store.find_in(settings.destinations)]
-        settings = replace(settings, destinations=settings.destinations + added, product=product)
+        own = [_add_key(destination, stores, attachments) for destination in settings.destinations]
+        settings = replace(settings, destinations=own + added, product=product)
         return replace(_complete(settings, self.deployed), secret=self._build_secret(settings, attachments))
 
     def _add_login(self, attachments: Attachments) -> Options:
@@ -120,6 +123,17 @@ class ProtectedCronJob:
         if not self.variables.get("vault_snapshot_kubernetes_secret"):
             metadata["labels"] = LABELS
         return {"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "stringData": attachments.secrets | files}
+
+
+def _add_key(destination: StoreSpec, stores: Sequence[StoreSpec], attachments: Attachments) -> StoreSpec:
+    store = next((store for store in stores if store.find_in([destination])), None)
+    return attachments.add_key(destination, store) if store else destination
+
+
+def _keep_key(destination: StoreSpec, deployed: Deployed) -> StoreSpec:
+    """The inventory does not have the key that protect_vault has generated."""
+    installed = destination.find_in(map(StoreSpec, deployed.destinations)) or destination
+    return destination.merge(select_log_key(destination) or select_log_key(installed))
 
 
 def _add_store(store: StoreSpec, attachments: Attachments) -> StoreSpec:

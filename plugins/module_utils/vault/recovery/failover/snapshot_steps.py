@@ -19,7 +19,9 @@ from ...backup.download import take_snapshot
 from ...catalog.description import describe as describe_snapshot
 from ...catalog.request import Kind
 from ...node.export import LAST_SNAPSHOT
+from ...snapshot.authentication import Voucher
 from ...snapshot.manifest import Manifest, manifest_path
+from ...stores.options import lend_key
 from ..common.failure_steps import get_failure
 from ..engine.context import Context
 from ..engine.facts import NEW_NODES
@@ -65,7 +67,7 @@ def _list_better_stores(context: Context) -> list[dict[str, Any]]:
     settings = context.settings
     if not isinstance(get_plan(context).case, RestoreStaged) or not settings.store:
         return []
-    return [] if _is_staged_recent(context) and not _has_log(settings) else settings.stores
+    return [] if _is_staged_recent(context) and not _has_log(context) else settings.stores
 
 
 def _is_staged_recent(context: Context) -> bool:
@@ -73,8 +75,9 @@ def _is_staged_recent(context: Context) -> bool:
     return age is not None and age <= context.settings.rpo
 
 
-def _has_log(settings: Settings) -> bool:
-    return any(store.get("log_key") for store in settings.stores)
+def _has_log(context: Context) -> bool:
+    """The agents of earlier releases do not record it, but they have had a key only for a log."""
+    return bool(lend_key(context.settings.stores)) and not _get_staged(context).get("lacks_log")
 
 
 def _is_store_optional(context: Context) -> bool:
@@ -106,7 +109,7 @@ def describe_choice(context: Context) -> list[str]:
     stores = _list_better_stores(context)
     if not stores or not _get_staged(context) or context.settings.request.kind is not Kind.LATEST:
         return []
-    if _has_log(context.settings):
+    if _has_log(context):
         reason = "The staged snapshot is a state without the archived log."
     elif get_staged_age(context) is None:
         reason = "The age of the staged snapshot is unknown."
@@ -126,6 +129,8 @@ def choose(context: Context) -> None:
         raise SnapshotError(
             f"{error} To use another snapshot, set vault_recovery_snapshot to its name or path."
         ) from error
+    if isinstance(get_plan(context).case, HandOver):
+        context.state["chosen"]["vouched_by"] = Voucher.LEADER.value
     restore = context.journal.get(RestoreRun)
     # The fence replaces the search for the source cluster, which would wait for every lost host.
     restore.origin_urls = []
@@ -155,11 +160,12 @@ def _point_to_snapshot(context: Context, stores: list[dict[str, Any]]) -> Settin
         return replace(settings, snapshot=str(path), store={}, other_stores=[])
     if settings.request.kind is not Kind.LATEST:
         return settings
-    staged_copy = {"type": "filesystem", "path": str(directory)}
+    key = lend_key(settings.stores)
+    staged_copy = {"type": "filesystem", "path": str(directory), **key}
     if _get_staged(context).get("encrypted"):
         staged_copy["age_identity"] = _get_age_identity(settings)
     elif not stores:
-        return replace(settings, snapshot=str(directory), store={}, other_stores=[])
+        return replace(settings, snapshot=str(directory), store=staged_copy if key else {}, other_stores=[])
     return replace(settings, store=staged_copy, other_stores=stores)
 
 

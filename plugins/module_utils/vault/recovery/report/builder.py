@@ -102,6 +102,7 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> Reco
             "size": snapshot.get("size"),
             "manifest": snapshot.get("manifest"),
             "restore_test": snapshot.get("restore_test"),
+            "vouched_by": snapshot.get("vouched_by"),
         },
         "rejected_snapshots": [_describe_rejection(rejection) for rejection in snapshot.get("rejected") or []],
         "safety_snapshot": data.get("safety_snapshot"),

@@ -47,6 +47,7 @@ class RecordedSnapshot(_Changes):
     size: int | None
     manifest: Manifest | None
     restore_test: RestoreTest | None
+    vouched_by: str | None
 
 
 class Step(TypedDict):
@@ -125,7 +126,8 @@ class RecoveryRecord(TypedDict, total=False):
     versions: dict[str, object]
     """Software versions by name."""
     snapshot: RecordedSnapshot
-    """Restored snapshot, with ``path``, ``store``, ``taken_at``, ``sha256`` and ``size`` in bytes. With an archived
+    """Restored snapshot, with ``path``, ``store``, ``taken_at``, ``sha256``, ``size`` in bytes, and ``vouched_by``.
+    See docs/reference/snapshot-stores.md#authentic-snapshots. With an archived
     log, also ``replay`` (``recovered_to``, ``base_sha256``, ``authenticated``) and ``log_notes``. With
     ``vault_recovery_drop_leases``, also ``dropped_leases`` (``leases`` by path, ``tokens``, ``child_tokens``,
     ``secret_leases``, ``source_sha256``). If the stores have newer states, also ``passed_over``. See

@@ -60,10 +60,33 @@ def _describe_risk(settings: Settings, older: ChosenSnapshot) -> Risk:
 
 
 def find_obstacles(context: Context) -> list[Risk]:
-    """Return the same risk if the run cannot use a newer state. A rehearsal or a copy loses no write."""
-    if context.takes_over is False:
+    """Return the same risk if the run cannot use a newer state, and another if the chosen one may be forged."""
+    risks = _find_forgery(context.state["chosen"])
+    # A rehearsal or a copy loses no write.
+    if context.takes_over is not False:
+        risks += _find_unauthentic(context) or _find_missing_keys(context) or _find_unreadable(context)
+    return risks
+
+
+def _find_forgery(chosen: ChosenSnapshot) -> list[Risk]:
+    if "unauthentic" not in chosen:
         return []
-    return _find_missing_keys(context) or _find_unreadable(context)
+    advice = "If the key has changed, use the newest kit. Otherwise, find out who has written to the store."
+    return [Risk(f"unauthentic_snapshot:{chosen['name']}", chosen["unauthentic"], Fix(advice))]
+
+
+def _find_unauthentic(context: Context) -> list[Risk]:
+    older = context.state["chosen"]
+    states = passed_over.list_unauthentic(older)
+    if not states or context.settings.request.is_exact:
+        return []
+    text = (
+        f"The store has a newer snapshot than {older['name']} that is not authentic: "
+        f"{passed_over.name_state(states[0])}. Either it is forged, or the recovery loses its writes."
+    )
+    advice = "Find out who has stored it. If the key has changed, use the newest kit. If you trust the snapshot, add:"
+    option = shlex.join(["-e", format_variable("vault_recovery_snapshot", states[0]["name"])])
+    return [Risk(_name_risk(older), context.hide(text), Fix(advice, option))]
 
 
 def _find_unreadable(context: Context) -> list[Risk]:

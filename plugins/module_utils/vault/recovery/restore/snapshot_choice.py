@@ -24,10 +24,12 @@ from ...catalog.fetch import FetchResult, fetch, find
 from ...catalog.request import Kind, Request
 from ...catalog.retrieval import choose_in_stores, require_one_cluster
 from ...catalog.roll_forward import ACCEPT_VARIABLE, Goal, roll_forward
+from ...snapshot.authentication import Keyring, Voucher
 from ...snapshot.chosen import ChosenSnapshot
 from ...snapshot.passport import get_passport
 from ...stores import STORES_SPEC, open_store
 from ...stores.base import Store
+from ...stores.options import lend_key
 from ..engine.context import Context
 from .escrow_choice import Opens
 
@@ -76,9 +78,12 @@ def _pass_over_escrows(context: Context, found: FetchResult) -> None:
 def describe_found(context: Context, found: FetchResult) -> ChosenSnapshot:
     """Return the description for the journal. An archive grows, so a later run needs the request to recognize it."""
     chosen = found.to_dict()
+    if found.vouched_by is Voucher.STORE and context.settings.request.is_exact:
+        chosen["vouched_by"] = Voucher.OPERATOR.value
     # The restored cluster may store a newer snapshot, which has no leases to drop.
     may_lose_flood = context.settings.restore.drop_leases and context.settings.request.kind is not Kind.FILE
-    has_two_states = passed_over.list_offered(chosen) or passed_over.list_needing_key(chosen) or _get_picked(context)
+    unusable = passed_over.list_needing_key(chosen) + passed_over.list_unauthentic(chosen)
+    has_two_states = passed_over.list_offered(chosen) or unusable or _get_picked(context)
     if found.replay or found.log_notes or may_lose_flood or has_two_states:
         chosen["request"] = context.settings.snapshot
     if found.base and found.rekey != found.base.rekey:
@@ -152,19 +157,21 @@ def _fetch(context: Context, request: Request, first: ChosenSnapshot) -> FetchRe
 def _find(context: Context, first: ChosenSnapshot) -> FetchResult:
     settings = context.settings
     path, candidates = Path(settings.snapshot), settings.snapshot_candidates
-    found = find(path / first.get("name", ""), candidates, datetime.now(timezone.utc), settings.seal or None)
+    directory, now = _open_directory(context), datetime.now(timezone.utc)
+    found = find(path / first.get("name", ""), candidates, now, settings.seal or None, Keyring.of([directory]))
     require_one_cluster(found, candidates)
     _refuse_unchecked_replay(context, found)
     if settings.request.kind is Kind.FILE:
         return found
-    return roll_forward(found, [_open_directory(context)], _make_goal(context, first))
+    return roll_forward(found, [directory], _make_goal(context, first))
 
 
 def _open_directory(context: Context) -> Store:
     """The directory may be a copy of a store, such as one on the nodes."""
     settings = context.settings
-    log_key = next(filter(None, (store.get("log_key") for store in settings.stores)), None)
-    return open_store({"type": "filesystem", "path": str(Path(settings.snapshot).absolute()), "log_key": log_key})
+    return open_store(
+        {"type": "filesystem", "path": str(Path(settings.snapshot).absolute()), **lend_key(settings.stores)}
+    )
 
 
 def replay_while_opened(context: Context, found: FetchResult, request: Request, opens: Opens) -> FetchResult:
@@ -199,7 +206,8 @@ def _make_goal(context: Context, first: ChosenSnapshot) -> Goal:
 def _refuse_unchecked_replay(context: Context, found: FetchResult) -> None:
     is_replayed = bool((found.manifest or {}).get("replayed_to"))
     has_auto_unseal = get_passport(found.to_dict())["seal_type"] != "shamir"
-    if is_replayed and has_auto_unseal and not context.settings.accept_unauthenticated_log:
+    is_trusted = found.vouched_by is Voucher.KEY or context.settings.accept_unauthenticated_log
+    if is_replayed and has_auto_unseal and not is_trusted:
         raise RecoveryError(
             f"Cannot restore {found.path}: it includes a replayed log, so the seal cannot check it. Nothing was "
             f"changed. Recover from its store instead. If you trust the file, set {ACCEPT_VARIABLE} to true."

@@ -16,7 +16,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.deployment.first_runs import prove_log
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.deployment.job import Deployment
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent.files import save_files
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import log_archive
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import (
+    log_archive,
+    store_key,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations.storage import (
     Attachments,
 )
@@ -93,18 +96,41 @@ def test_only_the_archive_is_refused(nodes, options, version, reason):
         log_archive.check(make_run(nodes, **options), cluster)
 
 
-def test_only_an_objective_of_seconds_generates_a_key():
-    assert log_archive.add_key(make_run([], "30m"), [StoreSpec(STORE)]) == [STORE]
-    keys = {log_archive.add_key(make_run([]), [StoreSpec(STORE)])[0]["log_key"] for _run in range(2)}
+@pytest.mark.parametrize("rpo", ["10s", "30m"])
+def test_every_objective_generates_a_key(rpo):
+    keys = {store_key.add_key(make_run([], rpo), [StoreSpec(STORE)])[0]["log_key"] for _run in range(2)}
     assert [len(bytes.fromhex(key)) for key in keys] == [32, 32]
+
+
+def test_only_the_kit_remembers_since_when_its_key_is_used():
+    first, later = "2027-01-01T00:00:00Z", "2027-02-01T00:00:00Z"
+    assert store_key.add_since({}, StoreSpec(KEYED), "") == KEYED
+    saved = store_key.add_since({}, StoreSpec(KEYED), first)
+    kit = {"vault_recovery_store": [dict(saved)]}
+    assert store_key.add_key(make_run([], kit=kit), [saved]) == [KEYED]
+    changed, rare = StoreSpec({**STORE, "log_key": "77" * 32}), StoreSpec({**KEYED, "bucket": "c", "interval_hours": 6})
+    stores = [StoreSpec(KEYED), changed, rare]
+    assert [store_key.lacks_since(kit, [store]) for store in stores] == [False, True, False]
+    assert [store_key.add_since(kit, store, later).get("authenticated_since") for store in stores] == [
+        first,
+        later,
+        None,
+    ]
+
+
+def test_a_changed_key_reaches_a_destination_of_the_inventory():
+    inventory, changed = {"vault_snapshot_destinations": [STORE]}, "77" * 32
+    host = make_host(job=protect(make_host(variables=inventory)), variables=inventory)
+    job = protect(host, store={**STORE, "log_key": changed})
+    assert job["credentials"][job["config"]["destinations"][0]["log_key_credential"]] == changed
 
 
 @pytest.mark.parametrize("rpo", ["10s", "30m"])
 def test_the_key_of_a_host_or_of_a_failed_run_stays(rpo):
-    assert log_archive.add_key(make_run([make_host(job=protect(make_host()))], rpo), [StoreSpec(STORE)]) == [KEYED]
-    kit = log_archive.keep_key({"vault_recovery_store": STORE}, [StoreSpec(KEYED)])
-    assert log_archive.add_key(make_run([make_host()], rpo, kit=kit), [StoreSpec(STORE)]) == [KEYED]
-    assert log_archive.keep_key(kit, [StoreSpec(KEYED)]) == {}
+    assert store_key.add_key(make_run([make_host(job=protect(make_host()))], rpo), [StoreSpec(STORE)]) == [KEYED]
+    kit = store_key.keep_key({"vault_recovery_store": STORE}, [StoreSpec(KEYED)])
+    assert store_key.add_key(make_run([make_host()], rpo, kit=kit), [StoreSpec(STORE)]) == [KEYED]
+    assert store_key.keep_key(kit, [StoreSpec(KEYED)]) == {}
 
 
 @pytest.mark.parametrize("inventory", [{}, {"vault_snapshot_destinations": [STORE]}])

@@ -14,6 +14,7 @@ from .....report.model import Fact
 from .....vault_api.nodes.health import NodeState
 from ....catalog import passed_over
 from ....node.check_results import NOT_CHECKED
+from ....snapshot.authentication import Voucher
 from ....snapshot.chosen import ChosenSnapshot, get_moment
 from ....snapshot.passport import get_passport
 from ...common.one_plan import NOTE, RISK, label
@@ -32,6 +33,14 @@ PERMISSIONS = (
     "  read on sys/storage/raft/autopilot/state. Without this permission, the fault tolerance stays unknown.",
     "  update on sys/leases/revoke. Without this permission, dynamic canary credentials stay valid until they expire.",
 )
+
+
+_VOUCHERS = {
+    Voucher.KEY: "the kit's key authenticates it",
+    Voucher.STORE: "only the store and its checksum vouch for it",
+    Voucher.OPERATOR: "only your choice of the file vouches for it",
+    Voucher.LEADER: "this run takes it from the leader",
+}
 
 
 def name_recovery(context: Context, target: str) -> str:
@@ -55,6 +64,7 @@ def iter_data(context: Context) -> Iterator[Fact]:
     log = " and its archived log" if "replay" in chosen else ""
     integrity = "not verified" if chosen.get("verified") is False else "verified"
     yield Fact("From", f"{chosen.get('name') or chosen['path']}{log}, {integrity}")
+    yield Fact("Trust", _VOUCHERS[Voucher(chosen.get("vouched_by", Voucher.STORE.value))])
     if proof := context.journal.get(RestoreRun).proof:
         yield Fact("Proven", proof)
     yield from label("Seal", _describe_escrow(chosen))

@@ -1,0 +1,66 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Give the stores the one key that authenticates their snapshots and their archived log, and keep it in the kit."""
+
+from __future__ import annotations
+
+import secrets
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from ....settings.declaration import Options
+from ...snapshot.authentication import KEY_OPTION, SINCE_OPTION
+from ...stores.spec import StoreSpec, read_stores
+from ..run import Run
+
+_KIT_STORES = "vault_recovery_store"
+
+
+def add_key(run: Run, stores: Sequence[StoreSpec]) -> list[StoreSpec]:
+    """Return the stores with their key: the user's, the agents', the kit's, or else a new one."""
+    known = list(stores)
+    for host in run.agents:
+        known += host.describe_for_controller(host.agent.destinations)
+    known = [store for store in known + _list_in_kit(run.kit) if store.get(KEY_OPTION)]
+    default: Mapping[str, Any] = known[0] if known else {KEY_OPTION: secrets.token_hex(32)}
+    # Only the kit gets the time, from `add_since`. The agents' configuration would otherwise change in a second run.
+    return [_copy_key(store.find_in(known) or default, store).without([SINCE_OPTION]) for store in stores]
+
+
+def keep_key(kit: Mapping[str, Any], stores: Sequence[StoreSpec]) -> Options:
+    """Return the variables that give an existing kit a new key and nothing else, or {} if it needs none."""
+    saved = _list_in_kit(kit)
+    if all(store.get(KEY_OPTION) for store in saved):
+        return {}
+    keyed = [_copy_key(store.find_in(stores) or stores[0], store) for store in saved]
+    return {_KIT_STORES: list(map(dict, keyed))}
+
+
+def lacks_since(kit: Mapping[str, Any], stores: Sequence[StoreSpec]) -> bool:
+    """Return whether the kit does not know yet that each of these stores has an authentic snapshot."""
+    return any(_gets_every_snapshot(store) and not _recall_since(kit, store) for store in stores)
+
+
+def add_since(kit: Mapping[str, Any], store: StoreSpec, now: str) -> StoreSpec:
+    """Return a store for the kit. `now` is "" unless this run stores an authentic snapshot before it writes the kit."""
+    since = _recall_since(kit, store) or (now if _gets_every_snapshot(store) else "")
+    return store.merge({SINCE_OPTION: since}) if since else store
+
+
+def _recall_since(kit: Mapping[str, Any], store: StoreSpec) -> str:
+    """A new key authenticates none of the earlier snapshots."""
+    saved: Mapping[str, Any] = store.find_in(_list_in_kit(kit)) or {}
+    return str(saved.get(SINCE_OPTION, "")) if saved.get(KEY_OPTION) == store.get(KEY_OPTION) else ""
+
+
+def _gets_every_snapshot(store: StoreSpec) -> bool:
+    return store.get("required") is not False and not store.get("interval_hours")
+
+
+def _list_in_kit(kit: Mapping[str, Any]) -> list[StoreSpec]:
+    return read_stores(kit.get(_KIT_STORES), "the store of the kit")
+
+
+def _copy_key(source: Mapping[str, Any], store: StoreSpec) -> StoreSpec:
+    return store.merge({KEY_OPTION: source[KEY_OPTION]})

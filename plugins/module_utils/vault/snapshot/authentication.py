@@ -1,0 +1,108 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Authenticate a manifest with the store option ``log_key``, which the agents and the kit have, and the store lacks.
+
+The field ``authentication`` has two HMAC-SHA256 tags. One covers the whole manifest, and through its checksum the
+snapshot. The other covers only the fields that stay readable in an encrypted store, where an agent has nothing else.
+Earlier releases ignore the field, so it has a version of its own.
+"""
+
+from __future__ import annotations
+
+import hmac
+import json
+import math
+import re
+from collections.abc import Iterable, Mapping
+from enum import Enum
+from typing import Any, NamedTuple
+
+from ...base.errors import ConfigError
+from ...base.times import parse_timestamp
+from .manifest import Manifest
+
+FORMAT = 1
+KEY_OPTION = "log_key"
+KEY_PATTERN = "[0-9a-fA-F]{64}"
+SINCE_OPTION = "authenticated_since"
+
+_PUBLIC_FIELDS = ("name", "taken_at", "cluster_id", "index", "term", "size", "sha256", "flagged")
+_ADDED_LATER = ("authentication", "stored_size")
+
+
+class Voucher(Enum):
+    """The reason to believe that a state is the cluster's own. The values are public."""
+
+    KEY = "key"
+    STORE = "store"
+    OPERATOR = "operator"
+    LEADER = "leader"
+
+
+class Keyring(NamedTuple):
+    """The keys of one run. A store without a key must not let a forged snapshot in, so they count for every store.
+
+    Attributes:
+        since: the Unix time from which the agents are known to authenticate their snapshots, or infinity.
+    """
+
+    keys: tuple[str, ...] = ()
+    since: float = math.inf
+
+    @classmethod
+    def of(cls, stores: Iterable[object]) -> Keyring:
+        """Return the keys of these opened stores."""
+        keys, since = [], math.inf
+        for store in stores:
+            if key := getattr(store, KEY_OPTION, None):
+                keys.append(key)
+                if time := getattr(store, SINCE_OPTION, None):
+                    since = min(since, parse_timestamp(time))
+        return cls(tuple(dict.fromkeys(keys)), since)
+
+    @classmethod
+    def parse(cls, key: str | None) -> Keyring:
+        """Return the keyring of an option, which may be empty. Raises ConfigError."""
+        if key and not re.fullmatch(KEY_PATTERN, key):
+            raise ConfigError(f"The {KEY_OPTION} is not 64 hexadecimal digits. Copy it from the recovery kit.")
+        return cls((key,) if key else ())
+
+    def __repr__(self) -> str:
+        return f"Keyring({len(self.keys)} keys)"
+
+    def authenticates(self, manifest: Mapping[str, Any] | None) -> bool:
+        """Return whether the owner of one of the keys has written this manifest."""
+        tags = (manifest or {}).get("authentication")
+        if manifest is None or not isinstance(tags, dict) or tags.get("format") != FORMAT:
+            return False
+        # The snapshot of a manifest that is still encrypted cannot be restored, so its other fields do not matter.
+        name = "public_tag" if "age" in manifest else "tag"
+        stored = ascii(tags.get(name))
+        return any(hmac.compare_digest(stored, ascii(_compute_tags(manifest, key)[name])) for key in self.keys)
+
+    def authenticate(self, manifest: Manifest) -> Manifest:
+        """Return the manifest with the tags of the first key. Without a key, it has no tags."""
+        result = manifest.copy()
+        result.pop("authentication", None)
+        if self.keys:
+            result["authentication"] = {"format": FORMAT, **_compute_tags(manifest, self.keys[0])}
+        return result
+
+
+NO_KEYS = Keyring()
+
+
+def _compute_tags(manifest: Mapping[str, Any], key: str) -> dict[str, str]:
+    # A reader sees the values as JSON has stored them, such as a number as the name of a field.
+    fields = json.loads(json.dumps({name: value for name, value in manifest.items() if name not in _ADDED_LATER}))
+    # A reader escapes and shortens the reason of a flag.
+    fields["flagged"] = bool(fields.get("flagged"))
+    public = {name: fields.get(name) for name in _PUBLIC_FIELDS}
+    return {"tag": _sign(key, "manifest", fields), "public_tag": _sign(key, "public manifest", public)}
+
+
+def _sign(key: str, subject: str, fields: Mapping[str, Any]) -> str:
+    """The subject keeps a tag from being valid for anything else. The key also signs names that begin with log/."""
+    message = f"{subject} {FORMAT} {json.dumps(fields, sort_keys=True)}"
+    return hmac.digest(bytes.fromhex(key), message.encode(), "sha256").hex()

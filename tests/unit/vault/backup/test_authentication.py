@@ -1,0 +1,33 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The backup authenticates every copy of its snapshot. The server is simulated."""
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.authentication import Keyring
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
+from lab import archives
+from pyrage import x25519
+from unit.vault.backup.test_job import serve
+
+KEY = "5c" * 32
+
+
+@pytest.mark.parametrize("is_encrypted", [False, True])
+def test_every_destination_gets_an_authentic_manifest_and_not_the_key(world, is_encrypted):
+    identity = x25519.Identity.generate()
+    keyed = {"type": "filesystem", "path": str(world.directory / "keyed"), "log_key": KEY}
+    other = {"type": "filesystem", "path": str(world.directory / "other")}
+    readers = [keyed, other]
+    if is_encrypted:
+        other["age_recipients"] = [str(identity.to_public())]
+        readers.append({**other, "age_identity": str(identity)})
+    serve(world.vault, archives.archive(archives.members()))
+    report = world.run(destinations=[other, keyed])
+    assert report.result == "success", report
+    for options in readers:
+        manifest = open_store(options).read_manifest(report.snapshot["name"])
+        assert (Keyring((KEY,)).authenticates(manifest), Keyring(("77" * 32,)).authenticates(manifest)) == (True, False)
+        # Agents of earlier releases refuse another format.
+        assert (manifest["format"], manifest["archives_log"]) == (1, False)
+    assert not [file for file in world.directory.rglob("*") if file.is_file() and KEY.encode() in file.read_bytes()]
