@@ -9,6 +9,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from datetime import datetime, timezone
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from ...base.errors import CustodesError, MixedClustersError, SnapshotError
 from ...base.times import format_time
@@ -20,11 +21,15 @@ from .clusters import Neighbors, Seen, add_passport, advise, describe_rivals, is
 from .fetch import FetchResult, fetch
 from .passed_over import omit_described
 from .request import Request
-from .tampering import Fetch, fetch_despite_tampering
+
+if TYPE_CHECKING:
+    from .tampering import Fetch
 
 
 def choose_in_stores(stores: Sequence[Store], candidates: int, fetch_from: Fetch) -> FetchResult:
     """Return the chosen snapshot. Raises the errors of `fetch_from` and of `require_one_cluster`."""
+    from .tampering import fetch_despite_tampering  # noqa: PLC0415 - the agent for pods lacks this file
+
     return require_one_cluster(fetch_despite_tampering(stores, fetch_from), candidates)
 
 

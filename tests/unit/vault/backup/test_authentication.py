@@ -9,25 +9,26 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores 
 from lab import archives
 from pyrage import x25519
 from unit.vault.backup.test_job import serve
+from unit.vault.catalog.test_copies import prefix  # noqa: F401 - fixture
 
 KEY = "5c" * 32
 
 
 @pytest.mark.parametrize("is_encrypted", [False, True])
-def test_every_destination_gets_an_authentic_manifest_and_not_the_key(world, is_encrypted):
+def test_every_destination_gets_an_authentic_manifest_and_not_the_key(prefix, is_encrypted):  # noqa: F811
     identity = x25519.Identity.generate()
-    keyed = {"type": "filesystem", "path": str(world.directory / "keyed"), "log_key": KEY}
-    other = {"type": "filesystem", "path": str(world.directory / "other")}
+    keyed = {"type": "filesystem", "path": str(prefix.directory / "keyed"), "log_key": KEY}
+    other = {"type": "filesystem", "path": str(prefix.directory / "other")}
     readers = [keyed, other]
     if is_encrypted:
         other["age_recipients"] = [str(identity.to_public())]
         readers.append({**other, "age_identity": str(identity)})
-    serve(world.vault, archives.archive(archives.members()))
-    report = world.run(destinations=[other, keyed])
+    serve(prefix.vault, archives.archive(archives.members()))
+    report = prefix.run(destinations=[other, keyed])
     assert report.result == "success", report
     for options in readers:
         manifest = open_store(options).read_manifest(report.snapshot["name"])
         assert (Keyring((KEY,)).authenticates(manifest), Keyring(("77" * 32,)).authenticates(manifest)) == (True, False)
         # Agents of earlier releases refuse another format.
         assert (manifest["format"], manifest["archives_log"]) == (1, False)
-    assert not [file for file in world.directory.rglob("*") if file.is_file() and KEY.encode() in file.read_bytes()]
+    assert not [file for file in prefix.directory.rglob("*") if file.is_file() and KEY.encode() in file.read_bytes()]
