@@ -32,3 +32,16 @@ def test_every_destination_gets_an_authentic_manifest_and_not_the_key(prefix, is
         # Agents of earlier releases refuse another format.
         assert (manifest["format"], manifest["archives_log"]) == (1, False)
     assert not [file for file in prefix.directory.rglob("*") if file.is_file() and KEY.encode() in file.read_bytes()]
+
+
+def test_the_tags_of_version_1_stay_valid():
+    """The expected tags are from `openssl dgst -sha256 -mac HMAC`."""
+    tags = {
+        "format": 1,
+        "tag": "80087636c2a9465227a096ffa0553d3486cd4c738b2df875cbb5ff62030664ff",
+        "public_tag": "696d1016d0a1f6057db75f18230f3e6a9eb0ee360718f304b87c8b2f15a7ef4c",
+    }
+    manifest = {"index": 7, "name": "a.snap", "authentication": tags}
+    assert Keyring((KEY,)).authenticates(manifest)
+    assert Keyring((KEY,)).authenticates({**manifest, "age": "encrypted"})
+    assert not Keyring((KEY,)).authenticates({**manifest, "age": "encrypted", "index": 8})
