@@ -16,8 +16,8 @@
 # yes, or name it in vault_recovery_confirm. The nodes need nothing but Vault: the playbook uses Vault's API from the
 # controller. If the nodes are in the inventory, the playbook also connects to them. It then locks the nodes, so that
 # no other controller can start a recovery. It also reads the free disk space, checks whether the source cluster still runs, and
-# writes the data directories of empty nodes. For Vault in Kubernetes, set vault_kubernetes instead: see
-# docs/guides/kubernetes.md.
+# writes the data directories of empty nodes, unless vault_recovery_method is api. For Vault in Kubernetes, set
+# vault_kubernetes instead: see docs/guides/kubernetes.md.
 #
 # With a second site, the playbook recovers the active site, and the other site must be stopped.
 #

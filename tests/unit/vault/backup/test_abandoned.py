@@ -42,6 +42,7 @@ class Estate:
     def __init__(self, world):
         self.world, self.server = world, Server([LEADER, *SECRETS])
         self.name, self.host, self.term, self.chain = "prod", "a", 3, None
+        self.keeps_state = False
         self.options, self.private = {"type": "filesystem", "path": str(world.directory / "store")}, {}
         world.now = datetime.fromtimestamp(self.server.time, timezone.utc)
 
@@ -74,7 +75,8 @@ class Estate:
         meta = archives.meta_json(len(state), Index=index, Term=self.term, Configuration={"Servers": servers})
         serve(world.vault, archives.archive(archives.members(state, meta)))
         report = world.run(destinations=[{**self.options, "retention": SHORT}], raft_log={"keep_days": 2}, **options)
-        shutil.rmtree(world.directory / "state")
+        if not self.keeps_state:
+            shutil.rmtree(world.directory / "state")
         assert report.result == result, report
         if "log_key" in self.options:
             self._archive(report.snapshot)
@@ -191,6 +193,24 @@ def test_the_log_alone_shows_a_restore(estate, is_last_lost):
     estate.restore(has_note=False)
     estate.live(0.1, 3, 26)
     assert estate.fetch(time) == state
+
+
+@pytest.mark.parametrize("keeps_state", [False, True])
+@pytest.mark.parametrize(("term", "writes"), [(2, 0), (3, 0), (3, 9)])
+def test_written_data_directories_begin_the_newer_history_with_a_lower_index_and_term(
+    estate, keeps_state, term, writes
+):
+    estate.options["log_key"], estate.keeps_state = "5c" * 32, keeps_state
+    estate.live(*[0.1] * 6)
+    old_state, old_time = estate.write(), format_exact_time(estate.world.now)
+    estate.restore(index=101, term=term)
+    for _write in range(writes):
+        estate.write()
+    estate.back_up()
+    new_state = estate.write()
+    assert (estate.fetch("latest"), estate.fetch(old_time)) == (new_state, old_state)
+    estate.live(3, 3, 20)
+    assert estate.fetch(old_time) == old_state
 
 
 def test_elections_do_not_displace_the_state_before_a_recovery(estate):

@@ -161,6 +161,37 @@ def test_a_break_begins_a_chain_with_a_new_snapshot(node, name):
     assert node.archive.read_head().details["earlier_until"] == (None if name == "failover" else earlier.complete_until)
 
 
+@pytest.mark.parametrize("is_restarted", [False, True])
+@pytest.mark.parametrize("writes", [1, 4, 5, 8])
+def test_a_written_data_directory_begins_a_chain_without_an_entry_for_the_restore(node, writes, is_restarted):
+    """The agent survives. The new log repeats the indexes and the term, and ends before, at or after the old one."""
+    restored_index = node.index
+    for _write in range(5):
+        node.write()
+    node.back_up()
+    node.step()
+    old_entries, old_snapshot = node.replayed(0), node.snapshots[-1]
+    assert len(old_entries) == 6
+
+    node.entries, node.index, node.data = [], restored_index + 1, dict(node.history[restored_index])
+    node.time = time.time()
+    for _write in range(writes):
+        node.write()
+    if is_restarted:
+        node.restart()
+    node.step()
+    assert node.service.shippers[0].is_waiting
+    time.sleep(0.01 * (writes + 1))
+    node.service._snapshot_pause.reset()
+    node.settle()
+    node.write()
+    node.step()
+    assert len(node.archive.list_chains()) == 2
+    assert node.replayed(0) == old_entries
+    assert list(node.archive.read_after(old_snapshot.member.sha256)) == old_entries[6:]
+    assert node.replayed(-1) == node.entries[-1:]
+
+
 def test_a_snapshot_from_before_the_entry_at_its_index_is_not_named(node):
     node.write()
     member = Member("other.snap", "c" * 64, node.index, node.time - 9)
