@@ -23,7 +23,7 @@ import time
 from pathlib import Path
 
 from benchmarks._measure import BenchmarkError, Cost, Row, main, note, run
-from benchmarks.recover import MEAN_ELECTION_SECONDS, TIMEOUT, parse_election_seconds
+from benchmarks.recover import MEAN_ELECTION_SECONDS, TIMEOUT, parse_election_seconds, print_steps
 from lab import handmade
 from lab.binaries import server
 from lab.sites import BUCKET, check
@@ -35,9 +35,11 @@ SCRIPT = Path(__file__).with_name("rebuild.sh")
 
 
 def run_playbook(world):
-    started = time.monotonic()
-    check(world.start(*RECOVER, vault_recovery_takeover=True, **world.answers).finish(TIMEOUT))
-    return time.monotonic() - started
+    started = time.time()
+    finished = check(world.start(*RECOVER, vault_recovery_takeover=True, **world.answers).finish(TIMEOUT))
+    seconds = time.time() - started
+    print_steps(finished.record["steps"], started)
+    return seconds
 
 
 def run_script(world):

@@ -114,6 +114,12 @@ def reset_cluster(lab: Lab, origin: Origin) -> Path:
     return Path(tempfile.mkdtemp(prefix="run-", dir=lab.directory))
 
 
+def print_steps(steps: list[dict[str, Any]], start_time: float) -> None:
+    """Print the profile of a recovery from its record."""
+    print(f"  {datetime.fromisoformat(steps[0]['started_at']).timestamp() - start_time:6.1f} s  Start Ansible")
+    print(*(f"  {step['seconds']:6.1f} s  {step['name']}" for step in steps), sep="\n")
+
+
 def run_playbook(
     origin: Origin, directory: Path, controller: Path = CONTROLLER, timeout: float = TIMEOUT, **overrides: Any
 ) -> Timing:
@@ -133,8 +139,7 @@ def run_playbook(
         reason = f"ended with exit status {finished.rc}"
         raise BenchmarkError(failure("recover-vault.yml", reason, total, finished.output))
     steps = finished.record["steps"]
-    print(f"  {datetime.fromisoformat(steps[0]['started_at']).timestamp() - start_time:6.1f} s  Start Ansible")
-    print(*(f"  {step['seconds']:6.1f} s  {step['name']}" for step in steps), sep="\n")
+    print_steps(steps, start_time)
     canary_step = {step["name"]: step for step in steps}[CANARY_STEP]
     end_time = datetime.fromisoformat(canary_step["started_at"]).timestamp() + canary_step["seconds"]
     peak_mib = int(finished.output.split()[-1]) / 1024
