@@ -124,6 +124,7 @@ unauthentic:
   returned: when the snapshot should be authentic, but is not
   type: str
   version_added: 2.0.0
+  sample: "prod-20261124T020000Z.snap may be forged: the log_key does not authenticate it."
 verified:
   description: Whether the file was verified. V(false) in check mode, unless the module had to read the snapshot.
   returned: success

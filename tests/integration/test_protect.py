@@ -15,6 +15,7 @@ import uuid
 from contextlib import suppress
 from copy import deepcopy
 from dataclasses import replace
+from datetime import UTC, datetime
 from pathlib import Path
 from unittest.mock import Mock
 
@@ -33,6 +34,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.services.conf
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.job import assess
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import pki_metrics
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.job import run_job
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.fetch import preview
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.deployment.first_runs import Verdict
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent.jobs import (
     ADDED_STORES,
@@ -258,6 +260,9 @@ def test_a_snapshot_is_proven_once_and_a_second_run_asks_only_for_the_password(u
     assert result["changed"]
     assert result["needs_snapshot"]
     user.back_up(result, tmp_path)
+    stores = [open_store(store) for store in result["controller"]["kit"]["variables"]["vault_recovery_store"]]
+    assert stores[0].authenticated_since
+    assert preview(stores, 1, datetime.now(UTC), 0).to_dict()["vouched_by"] == "key"
     assert proof.prove(result["proof"], LocalNode, os.environ).is_proven
     assert [path.name for path in (tmp_path / "work").iterdir()] == ["node.lock"]
     assert first not in json.dumps([result["controller"]["kit"], result["hosts"], user.said])

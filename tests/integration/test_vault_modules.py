@@ -305,7 +305,7 @@ def test_playbooks_take_list_and_compare_snapshots(cluster: VaultCluster, tmp_pa
         "vault_snapshot_auth": login,
         "vault_snapshot_nodes": [f"https://127.0.0.1:{free_port()}", *cluster.addresses],
         "vault_snapshot_dest": str(store),
-        "vault_recovery_store": {"type": "filesystem", "path": str(store)},
+        "vault_recovery_store": {"type": "filesystem", "path": str(store), "log_key": "5c" * 32},
         "vault_secrets_node": {"work_directory": str(tmp_path / "work")},
         "vault_recovery_snapshot": "2026-12-01/node.snap",
         "vault_diff_old": f"file://{old}",
@@ -318,6 +318,7 @@ def test_playbooks_take_list_and_compare_snapshots(cluster: VaultCluster, tmp_pa
     taken, listed, compared = re.split(r"PLAY \[(?:List|Compare) ", run.output)
     assert (new.name in taken, new.name in listed, old.name in listed) == (True, True, True)
     assert "between-snapshots" in compared
+    assert (", authentic" in listed, "5c" * 32 in run.output) == (True, False)
 
 
 @pytest.mark.vault

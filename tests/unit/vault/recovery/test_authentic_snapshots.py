@@ -13,6 +13,7 @@ from dataclasses import replace
 from datetime import datetime, timezone
 from functools import partial
 from pathlib import Path
+from unittest import mock
 
 import pyrage
 import pytest
@@ -35,7 +36,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     RunResult,
     build_record,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import preflight_steps
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import (
+    escrow_steps,
+    preflight_steps,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.decide import RESTORE
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.planning import plan_summary
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.authentication import Keyring
@@ -44,7 +48,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.options import locate_snapshot
 from lab import archives
 from lab.recovery_settings import make_terminal
-from unit.vault.catalog.test_roll_forward import KEY, Cluster
+from unit.vault.catalog.test_roll_forward import KEY, Cluster, make_context
 
 KEYRING = Keyring((KEY,))
 OTHER_KEY = "77" * 32
@@ -225,6 +229,20 @@ def test_the_date_of_a_forged_snapshot_does_not_hide_a_deleted_authentic_one(est
         [estate.store], 3, partial(preview, candidates=3, now=datetime.now(timezone.utc), max_bytes=0)
     )
     assert (found.title, found.to_dict()["vouched_by"], bool(found.tampering)) == (authentic, "key", True)
+
+
+def test_a_recovery_without_the_seal_key_falls_back_to_no_forged_snapshot(estate, monkeypatch):
+    """The escrow snapshot is simulated. It opens every snapshot but the newest."""
+    authentic = estate.add()
+    estate.add(None)
+    estate.add()
+    monkeypatch.setattr(escrow_steps, "find_newest_opened", lambda _escrow, copies, _opens: copies[0])
+    wanted, usable = estate.fetch(), mock.Mock(opens=lambda _keys: False)
+    usable.candidate.escrow.manifest = wanted.manifest
+    usable.candidate.escrow.state.is_newer_than.return_value = False
+    usable.candidate.taken_at = wanted.moment
+    found, _used = escrow_steps._choose(mock.Mock(**vars(make_context(estate))), wanted, [usable])
+    assert found.title == authentic
 
 
 @pytest.mark.parametrize("earlier_key", [None, OTHER_KEY], ids=["upgrade", "changed key"])

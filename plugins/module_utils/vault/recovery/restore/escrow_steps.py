@@ -20,7 +20,7 @@ from ....report.model import Fact
 from ....vault_api.nodes.cluster import read_cluster
 from ...catalog.choice import Reason, add_replay, fall_back
 from ...catalog.clusters import is_same_line, read_keys
-from ...catalog.copies import Copy
+from ...catalog.copies import Authenticity, Copy
 from ...catalog.escrows import get_marks
 from ...catalog.fetch import FetchResult, fetch
 from ...catalog.request import Kind, Request
@@ -227,7 +227,7 @@ def _choose(context: Context, wanted: FetchResult, usable: Sequence[_Usable]) ->
             f"{usable[0].candidate.escrow.location} opens, set vault_recovery_snapshot to latest, or to the directory."
         )
     older = [copy for copy in wanted.alternatives if copy.entry.taken_at < wanted_at]
-    if found := _find_older(context, older, earlier[0]):
+    if found := _find_older(context, older, earlier[0], Authenticity(wanted.alternatives, wanted.keyring)):
         return found, earlier[0]
     return _download(context, earlier[0].candidate.escrow.copy), None
 
@@ -259,17 +259,22 @@ def _download_source(context: Context, wanted: FetchResult, usable: _Usable) -> 
     return None
 
 
-def _find_older(context: Context, copies: list[Copy], usable: _Usable) -> FetchResult | None:
+def _find_older(
+    context: Context, copies: list[Copy], usable: _Usable, authenticity: Authenticity
+) -> FetchResult | None:
     """Return the newest intact snapshot that an escrow snapshot opens."""
     for _attempt in range(context.settings.snapshot_candidates):
         copy = find_newest_opened(usable.candidate.escrow.copy, copies, usable.opens)
         if copy is None:
             break
+        problem = "is damaged"
         with suppress(SnapshotError):
             found = _download(context, copy)
-            if not describe_damage(found.restore_test):
+            if objection := authenticity.find_objection(copy, found.manifest):
+                problem = f"may be forged: {objection}"
+            elif not describe_damage(found.restore_test):
                 return found
-        context.note(f"Skipped {copy.entry.name} in {copy.store.label}, which is damaged.")
+        context.note(f"Skipped {copy.entry.name} in {copy.store.label}, which {problem}.")
         copies.remove(copy)
     return None
 
