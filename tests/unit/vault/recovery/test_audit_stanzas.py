@@ -5,8 +5,13 @@
 """Test that the preflight compares the audit stanzas of the nodes."""
 
 import json
+from contextlib import nullcontext
+from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultConfigError
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.planning.requirements import (
     find_missing_stanzas,
 )
@@ -41,3 +46,23 @@ def test_reads_the_stanzas_of_hcl_and_json(text):
 def test_names_the_nodes_that_lack_a_stanza(others, expected, hosts):
     checks = [{"item": "n1", "audit_stanzas": [MAIN]}, {"item": "n2", "audit_stanzas": others}]
     assert [sentence.split()[0] for sentence in find_missing_stanzas(checks, expected)] == hosts
+
+
+@pytest.mark.parametrize(
+    ("manifest", "declared", "problem"),
+    [
+        ({"audit_stanzas": [MAIN, SECOND]}, [MAIN], 'lacks these stanzas of the source cluster: audit "file" "second"'),
+        ({}, [], "has 0 audit stanzas, but the snapshot has 1"),
+        ({}, [MAIN], ""),
+        ({"audit_stanzas": []}, [], ""),
+        ({"audit_stanzas": [MAIN]}, None, ""),
+        ({"product": "Vault"}, [], ""),
+    ],
+)
+def test_an_upload_is_refused_if_openbao_would_remove_an_audit_device(monkeypatch, manifest, declared, problem):
+    monkeypatch.setattr(upload, "read_health", lambda _node: Mock(product="OpenBao", version="2.7.2"))
+    monkeypatch.setattr(upload, "read_manifest", lambda _path: manifest)
+    monkeypatch.setattr(upload, "verify", lambda _path: Mock(key_counts={"audit": 1}))
+    monkeypatch.setattr(upload, "read_declared_devices", lambda _node: declared)
+    with pytest.raises(VaultConfigError, match=problem) if problem else nullcontext():
+        upload.check_audit_stanzas([Mock()], Path("a.snap"))
