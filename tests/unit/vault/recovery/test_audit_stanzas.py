@@ -60,7 +60,7 @@ def test_names_the_nodes_that_lack_a_stanza(others, expected, hosts):
     ],
 )
 def test_an_upload_is_refused_if_openbao_would_remove_an_audit_device(monkeypatch, manifest, declared, problem):
-    monkeypatch.setattr(upload, "read_health", lambda _node: Mock(product="OpenBao", version="2.7.2"))
+    monkeypatch.setattr(upload, "read_health", Mock(return_value=Mock(product="OpenBao", version="2.7.2")))
     monkeypatch.setattr(upload, "read_manifest", lambda _path: manifest)
     monkeypatch.setattr(upload, "verify", lambda _path: Mock(key_counts={"audit": 1}))
     monkeypatch.setattr(upload, "read_declared_devices", lambda _node: declared)
