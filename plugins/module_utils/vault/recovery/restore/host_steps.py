@@ -7,7 +7,6 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from urllib.parse import urlsplit
 
 from ....base.errors import Code, RecoveryError, VaultError
 from ....base.waiting import poll
@@ -19,7 +18,16 @@ from ..common.lock_steps import note_host_locks
 from ..engine.context import Cluster, Context
 from ..engine.facts import NEW_NODES
 from ..engine.journal import INIT_FILE
-from ..engine.operations import find_backups, format_backups, get_host, list_problems, make_timestamp, on_nodes, read_ca
+from ..engine.operations import (
+    find_backups,
+    format_backups,
+    get_host,
+    get_port,
+    list_problems,
+    make_timestamp,
+    on_nodes,
+    read_ca,
+)
 from ..engine.run import Operation
 from .nodes import may_be_hung, nodes_to_start, restart_reason
 from .observation import archive_keys
@@ -58,17 +66,11 @@ def request_inspection(context: Context) -> list[Operation]:
     }
     operations = []
     for url in context.run.hosts:
-        operations += on_nodes(context, [url], "inspect", port=_port(url), **options)
+        operations += on_nodes(context, [url], "inspect", port=get_port(url), **options)
     first = context.nodes[0]
     if context.state.get("init_shares") and first in context.run.hosts:
         operations += on_nodes(context, [first], "read_log")
     return operations
-
-
-def _port(url: str) -> int:
-    with suppress(ValueError):
-        return urlsplit(url).port or 443
-    return 443
 
 
 def note_inspection(context: Context) -> None:
