@@ -15,7 +15,8 @@ description:
   - Prints the progress, the playbook's own text, warnings and diffs. A failed run ends with its message.
   - With C(-v), it prints Ansible's default output. The file in Ansible's C(log_path) always gets the tasks.
   - Before ansible-core 2.19, the messages of failed tasks and of C(debug) have Ansible's default format.
-  - To enable it, set C(ANSIBLE_STDOUT_CALLBACK=custodes.security_dr.brief). The file C(ansible.cfg) of a recovery kit enables it too.
+  - To enable it, set C(ANSIBLE_STDOUT_CALLBACK=custodes.security_dr.brief).
+  - The file C(ansible.cfg) of a recovery kit enables it too.
 extends_documentation_fragment:
   - ansible.builtin.default_callback
   - ansible.builtin.result_format_callback

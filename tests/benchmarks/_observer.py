@@ -16,7 +16,7 @@ INTERVAL = 0.2
 
 @dataclass(frozen=True)
 class Moments:
-    """Seconds until one node has accepted a login and returned a secret, until each node has, and until all of them vote."""
+    """Seconds until one node has accepted a login and returned a secret, until each has, and until all vote."""
 
     first_secret: float
     all_nodes: float

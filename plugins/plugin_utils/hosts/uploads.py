@@ -23,8 +23,7 @@ def uploaded(connection: Any, host: str, sources: Mapping[str, str]) -> Iterator
     if not sources:
         yield {}
         return
-    # With this prefix, the next run removes the files of a killed run. Several inventory hosts can be one machine.
-    prefix = f"{UPLOAD_DIRECTORY}/custodes-upload-{hashlib.sha256(host.encode()).hexdigest()[:12]}"
+    prefix = _get_prefix(host)
     script = shlex.quote(f"rm -rf {prefix}.*; mktemp -d {prefix}.XXXXXXXX")
     status, out, error = connection.exec_command(f"sh -c {script}", sudoable=False)
     if status:
@@ -37,3 +36,14 @@ def uploaded(connection: Any, host: str, sources: Mapping[str, str]) -> Iterator
         yield paths
     finally:
         connection.exec_command(f"rm -rf {shlex.quote(directory)}", sudoable=False)
+
+
+def remove_leftovers(connection: Any, host: str) -> None:
+    """Remove the files of a killed run. Raises AnsibleError."""
+    script = shlex.quote(f"rm -rf {_get_prefix(host)}.*")
+    connection.exec_command(f"sh -c {script}", sudoable=False)
+
+
+def _get_prefix(host: str) -> str:
+    """By this prefix, the next run finds the files of a killed run. Several inventory hosts can be one machine."""
+    return f"{UPLOAD_DIRECTORY}/custodes-upload-{hashlib.sha256(host.encode()).hexdigest()[:12]}"

@@ -23,7 +23,7 @@ from .. import run_state
 from ..ansible_core import Result
 from ..door.task import Task
 from ..hosts.commands import run_hidden
-from ..hosts.uploads import uploaded
+from ..hosts.uploads import remove_leftovers, uploaded
 from ..inputs.secrets import hide_secrets
 from ..terminal.progress import showing_progress
 from . import early_packages
@@ -177,6 +177,8 @@ def _write_data(task: Task, host: HostSettings, options: Options) -> Result:
 
 
 def _inspect_data(task: Task, host: HostSettings, options: Options) -> Result:
+    # The snapshot of a killed run would take the room that the next plan looks for.
+    remove_leftovers(task.connection, task.host)
     return call_with(task, "vault.recovery.data_tasks.inspect", options, wait_timeout=host.stop_timeout)
 
 
