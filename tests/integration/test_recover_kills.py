@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Kill an unmodified ansible-playbook and its node in a restore through the API. compat/test_kills.py has all moments."""
+"""Kill an unmodified ansible-playbook and its node in a restore through the API. See also compat/test_kills.py."""
 
 import os
 import signal

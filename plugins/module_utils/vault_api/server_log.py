@@ -3,8 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Search a server's log for the reason why the server does not serve requests.
 
-The audit and seal patterns were tested with text logs of Vault 1.21 and OpenBao 2.6. The other patterns and the JSON
-format were not tested with a server.
+The audit, seal and start patterns were tested with text logs of Vault 1.21 and OpenBao 2.6. The other patterns and the
+JSON format were not tested with a server.
 """
 
 from __future__ import annotations
@@ -27,6 +27,7 @@ HALF_INITIALIZED = (
 )
 _CAUSES = (
     ("barrier reports initialized but no seal configuration found", "no seal configuration", HALF_INITIALIZED),
+    (r"^\[ERROR\] core: start: ", "core: start: ", "The server exits when it starts. Correct the error that it logs."),
     (
         "failed to setup audit table",
         "failed to create audit entry|sanity check failed|syslog",
@@ -70,6 +71,10 @@ _SECRETS = re.compile(
     re.IGNORECASE,
 )
 _RECORD = re.compile(r"\[(?:ERROR|WARN|INFO|DEBUG|TRACE)\] .*")
+# The server prints these lines without a level. An error in the syntax of its configuration could quote a secret.
+_START_ERROR = re.compile(r"Error (initializing|parsing Seal configuration|configuring seal|creating KMS)\b")
+_STARTED = re.compile(r"==> \w+ server started!")
+_START_PREFIX = "[ERROR] core: start: "
 _SERVER_ERROR = re.compile(r"\[(ERROR|WARN)\] +(core|audit|storage|seal|failed to unseal)\b")
 _REQUEST_PATH = re.compile(r'\b(?:request_)?path=(?:"(?:[^"\\]|\\.)*"|\S*)')
 
@@ -126,6 +131,10 @@ def _parse_records(log: str) -> list[str]:
         elif line.startswith("Failed to initiate raft retry join"):
             # The server prints this line without a level, and exits.
             records.append(f"[ERROR] core: {line}")
+        elif _START_ERROR.match(line):
+            records.append(_START_PREFIX + line)
+        elif _STARTED.match(line):
+            records = [record for record in records if not record.startswith(_START_PREFIX)]
         elif match := _RECORD.search(line):
             records.append(match[0])
     return records

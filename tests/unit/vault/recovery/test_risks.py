@@ -181,6 +181,13 @@ def test_client_cannot_forge_the_diagnosis_with_a_request_path() -> None:
     assert "post-unseal" not in found["line"]
 
 
+def test_an_error_at_the_start_counts_until_the_server_has_started() -> None:
+    seal = "[WARN]  failed to unseal core: failed to decrypt keys\n"
+    listener = "Error initializing listener of type tcp: error loading TLS cert\n"
+    assert find_cause(seal + listener)["line"].endswith("error loading TLS cert")
+    assert find_cause(f"{listener}==> Vault server started! Log data\n{seal}")["cause"].startswith("The seal cannot")
+
+
 def test_reads_a_json_log() -> None:
     line = '{"@level":"error","@message":"post-unseal setup failed","@module":"core",'
     line += '"error":"failed to setup audit table"}'
