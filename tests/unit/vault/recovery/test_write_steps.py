@@ -207,6 +207,15 @@ def test_a_server_that_has_started_on_the_data_of_a_killed_run_is_recognized(beg
     assert (context.state["restore"], context.journal.get(RestoreRun).may_withdraw) == ("done", False)
 
 
+@pytest.mark.parametrize("is_written", [True, False])
+def test_without_a_manifest_the_database_shows_whose_leader_runs(begin, is_written):
+    context = begin(states=(ACTIVE, EMPTY, EMPTY))
+    context.save({"chosen": {**CHOSEN, "manifest": None}})
+    operations = perform(context, Step.HALT, {"inspect_data a": {"is_used": is_written}})
+    assert {name: one["options"]["is_running"] for name, one in operations.items()} == {"inspect_data a": True}
+    assert context.journal.get(RestoreRun).may_withdraw is not is_written
+
+
 def test_a_resumed_run_starts_over_if_no_server_has_used_the_data(begin):
     context = begin()
     perform(context, Step.HALT)

@@ -121,8 +121,12 @@ def await_leader(context: Context) -> None:
 def request_halt(context: Context) -> list[Operation]:
     """Ask to stop the written nodes, and whether a server has used its data. A node that may serve keeps running."""
     restore, urls = context.state.get("restore"), _list_written(context)
-    if not restore or (restore == "done" and has_leader(context)):
+    if not restore:
         return []
+    if restore == "done" and has_leader(context):
+        # Without the cluster ID of a manifest, only the database shows that the leader is not of another cluster.
+        manifest = context.state["chosen"].get("manifest") or {}
+        return [] if manifest.get("cluster_id") else _on_data(context, urls, "inspect_data", is_running=True)
     serving = []
     if restore == "begun":
         # This recovery has started no server, so an unsealed node may belong to another cluster.
