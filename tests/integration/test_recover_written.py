@@ -133,9 +133,10 @@ def test_a_node_with_another_seal_key_is_empty_again(
     recovery = Recovery.of(origin, tmp_path)
     with Lab() as other_account:
         # With the same key ID, the plan cannot see the difference.
-        other = other_account.cluster("other", nodes=1, start=False).seal
-        same_id = {"current_key_id": lab.moto.key_id} if "static" in other else {}
-        cluster.configure(seal={kind: {**options, **same_id} for kind, options in other.items()})
+        other = other_account.cluster("other", nodes=1, start=False)
+        own_environment, node.env = node.env, {**node.env, **other.nodes[0].env}
+        same_id = {"current_key_id": lab.moto.key_id} if "static" in other.seal else {}
+        cluster.configure(seal={kind: {**options, **same_id} for kind, options in other.seal.items()})
         cluster.wipe_and_start()
 
         failed = recovery.run(wait_timeout=8, accept_risks=["seal_key"])
@@ -145,6 +146,7 @@ def test_a_node_with_another_seal_key_is_empty_again(
         assert "Log of vault-1: '[" in failed.record["problem"]
         wait_empty(origin)
     cluster.stop()
+    node.env = own_environment
     cluster.configure(seal=cluster.seal)
     cluster.start()
     assert_recovered(origin, recovery.run())
@@ -181,13 +183,19 @@ def test_a_kill_during_the_rollback_resumes(
     origin = on_new_nodes(shamir, 1)
     recovery = Recovery.of(origin, tmp_path)
     assert recovery.run(key_shares=WRONG_SHARES, accept_risks=["key_shares"], before={step: kill}).rc == -9
+    if origin.cluster.nodes[0].running:
+        wait_empty(origin)
     assert_recovered(origin, recovery.run())
 
 
-def run_with_kills(recovery: Recovery, *steps: Step) -> None:
+def run_with_kills(origin: Origin, recovery: Recovery, *steps: Step) -> None:
     for step in steps:
         killed = recovery.run(before={step: kill})
         assert killed.rc == -9, f"{step}: {killed.output}"
+        # A playbook takes longer to start than a server.
+        for node in origin.cluster.nodes:
+            if node.running:
+                node.wait_ready()
 
 
 @pytest.mark.both_products(extra_on_vault=True)
@@ -196,7 +204,7 @@ def test_a_shamir_recovery_resumes_after_a_kill_at_each_step(
 ) -> None:
     origin = on_new_nodes(shamir, 2)
     recovery = Recovery.of(origin, tmp_path)
-    run_with_kills(recovery, *KILLS, Step.AWAIT_LEADER, Step.JOIN)
+    run_with_kills(origin, recovery, *KILLS, Step.AWAIT_LEADER, Step.JOIN)
     finished = recovery.run()
     assert_recovered(origin, finished)
     assert (finished.action, finished.commands) == ("verify", ())
@@ -206,7 +214,7 @@ def test_a_shamir_recovery_resumes_after_a_kill_at_each_step(
 def test_data_that_a_server_has_used_after_a_kill_is_kept(auto: Origin, on_new_nodes: Replace, tmp_path: Path) -> None:
     origin = on_new_nodes(auto, 2)
     recovery = Recovery.of(origin, tmp_path)
-    run_with_kills(recovery, Step.WRITE, Step.START_WRITTEN)
+    run_with_kills(origin, recovery, Step.WRITE, Step.START_WRITTEN)
     origin.cluster.wait_active().client(origin.root_token).write("kv1/acknowledged", value="kept")
     origin.cluster.nodes[0].kill()
 
@@ -238,9 +246,8 @@ def test_a_large_snapshot_is_written_to_all_nodes(auto: Origin, on_new_nodes: Re
 def test_all_nodes_with_a_shamir_seal_resume_after_kills(shamir: Origin, on_new_nodes: Replace, tmp_path: Path) -> None:
     origin = on_new_nodes(shamir, 3)
     recovery = Recovery.of(origin, tmp_path, redundancy_timeout=60)
-    run_with_kills(recovery, Step.WRITE, Step.AWAIT_LEADER)
+    run_with_kills(origin, recovery, Step.WRITE, Step.AWAIT_LEADER)
     # One unsealed voter of three cannot be elected, so its data stays unused.
-    origin.cluster.nodes[0].wait_ready()
     origin.cluster.nodes[0].client().sys.submit_unseal_keys(list(origin.keys))
 
     finished = recovery.run()
