@@ -100,7 +100,7 @@ def test_a_healthy_certificate_does_not_hide_one_in_another_namespace(honor_labe
     ]
     seen = "Namespace app2. Seen by cert-manager on cm."
     texts = ("Certificate api expires in 7h 44m 0s.", f"The certificate should have been renewed by now. {seen}")
-    expiring = [alert(severity, overdue, "certificate-expiring", *texts) for severity in ("warning", "critical")]
+    expiring = [alert(severity, overdue, "certificate-renewal-failing", *texts) for severity in ("warning", "critical")]
     summary = "Certificate authority root-ca expires in 7h 44m 0s."
     authority = [
         alert(severity, {**overdue, "name": "root-ca"}, "certificate-authority-expiring", summary, f"{text} {seen}")

@@ -61,7 +61,7 @@ groups:
     annotations:
       summary: Host detection on {{ $labels.instance }} cannot scan everything.
       description: The scan cannot read {{ $value }} location(s), where an intruder could hide something. To list them, run "custodes detect --last" on {{ $labels.instance }}.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-blind.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-failed.md
   - alert: HostDetectionUndelivered
     expr: min_over_time(host_detection_delivery_waiting[30m]) > 0 or host_detection_delivery_rejected > 0 or host_detection_delivery_dropped > 0
     keep_firing_for: 1m
@@ -70,7 +70,7 @@ groups:
     annotations:
       summary: Webhooks do not accept the findings of {{ $labels.instance }}.
       description: '{{ $value }} finding(s) were refused, dropped, or queued for at least 30 minutes. All findings are in /var/log/security/alerts.log on {{ $labels.instance }}.'
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-undelivered.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-failed.md
   - alert: HostDetectionRebaselined
     expr: changes(host_detection_baseline_timestamp_seconds[1h]) > 0
     labels:

@@ -86,7 +86,7 @@ groups:
     annotations:
       summary: Prometheus {{ with $labels.instance }}{{ . }} {{ end }}stores no samples.
       description: This server evaluates its rules without current data, so its other alerts cannot fire. Alerts that it resolves now may still be true.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/prometheus-not-ingesting.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/prometheus-down.md
   - alert: MonitoringTargetDown
     expr: up{job=~"node|vault-health|loki-ready|cert-manager|spire-server|spire-agent|x509-certificate-exporter"} == 0 or node_textfile_scrape_error{job="node"} == 1 or node_scrape_collector_success{job="node", collector="filesystem"} == 0 or node_filesystem_device_error{job="node", fstype=~"ext4|xfs|btrfs|zfs", mountpoint!~"/(boot|efi|home|media|root|run|snap|var/lib/(containerd|containers|docker|kubelet)/.+)(/.*)?"} == 1
     for: 30s
@@ -167,7 +167,7 @@ groups:
     annotations:
       summary: Prometheus {{ $labels.instance }} cannot write its database, or found it corrupted.
       description: A write to the write-ahead log (WAL) failed, or Prometheus discarded corrupted data at its start. Samples were lost.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/prometheus-not-ingesting.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/prometheus-down.md
   - alert: PrometheusCompactionFailing
     expr: increase(prometheus_tsdb_compactions_failed_total{job="prometheus"}[3h]) > 0 or increase(prometheus_tsdb_reloads_failures_total{job="prometheus"}[3h]) > 0 or increase(prometheus_tsdb_head_truncations_failed_total{job="prometheus"}[3h]) > 0 or increase(prometheus_tsdb_wal_truncations_failed_total{job="prometheus"}[3h]) > 0 or increase(prometheus_tsdb_checkpoint_creations_failed_total{job="prometheus"}[3h]) > 0 or increase(prometheus_tsdb_checkpoint_deletions_failed_total{job="prometheus"}[3h]) > 0
     labels:
@@ -176,7 +176,7 @@ groups:
     annotations:
       summary: Prometheus {{ $labels.instance }} cannot compact its database.
       description: A compaction, a reload of blocks or a truncation of the write-ahead log (WAL) failed. Memory and disk usage grow until it succeeds.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/prometheus-not-ingesting.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/prometheus-down.md
   - alert: PrometheusSamplesRejected
     expr: changes(prometheus_target_scrapes_sample_out_of_order_total{job="prometheus"}[5m]) >= (3) or changes(prometheus_target_scrapes_sample_out_of_bounds_total{job="prometheus"}[5m]) >= (3) or changes(prometheus_target_scrapes_sample_duplicate_timestamp_total{job="prometheus"}[5m]) >= (3)
     for: 10s
@@ -252,7 +252,7 @@ groups:
     annotations:
       summary: Prometheus {{ $labels.instance }} cannot send its alerts{{ with $labels.alertmanager }} to {{ . }}{{ end }}.
       description: '{{ if $labels.alertmanager }}Notifications to {{ $labels.alertmanager }} fail repeatedly.{{ else }}It has no Alertmanager to send alerts to, or its queue is full.{{ end }} This alert was delivered by another path.'
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/prometheus-notifications-failing.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/alertmanager-down.md
   - alert: AlertmanagerDown
     expr: up{job="alertmanager"} == 0 or absent(up{job="alertmanager"}) and on () time() - max(timestamp(up)) < 70
     for: 20s
@@ -323,7 +323,7 @@ groups:
     annotations:
       summary: Vault{{ with $labels.cluster }} cluster {{ . }}{{ end }}{{ with $labels.namespace }} in the namespace {{ . }}{{ end }} has no leader.
       description: '{{ $value }} of its nodes answer, but none of them is active: quorum is lost, or no election succeeds. Vault serves no requests.'
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-no-leader.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-down.md
   - alert: VaultMultipleLeaders
     expr: count by (cluster, namespace) (security:vault_active:info) > 1 or count by (cluster, namespace) (probe_http_status_code{job="vault-health"} == 200) > 1
     for: 1m
@@ -414,7 +414,7 @@ groups:
     annotations:
       summary: The primary log output of {{ $labels.instance }} lags behind the input.
       description: The output delivers only {{ $value | humanize }} records a second, far fewer than Fluent Bit reads. Its queue on disk is growing.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-retrying.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-down.md
   - alert: LogPipelineSecondaryLagging
     expr: (rate(fluentbit_output_proc_records_total{job="fluent-bit", name="secondary"}[1m]) > 0) < on (cluster, job, instance) group_left () (security:log_records:rate1m > 0.2) * (0.5)
     for: 20s
@@ -425,7 +425,7 @@ groups:
     annotations:
       summary: The secondary log output of {{ $labels.instance }} lags behind the input.
       description: The output delivers only {{ $value | humanize }} records a second, far fewer than Fluent Bit reads. Its queue on disk is growing.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-retrying.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-down.md
   - alert: LogPipelineInputStalled
     expr: rate(fluentbit_input_records_total{job="fluent-bit", name="heartbeat"}[1m]) == 0
     for: 20s
@@ -488,7 +488,7 @@ groups:
     annotations:
       summary: The {{ $labels.name }} log output of {{ $labels.instance }} keeps retrying some records.
       description: The backend accepts some records, but has refused others for half an hour. They wait in the queue on disk.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-retrying.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-down.md
   - alert: LogPipelineUploadFailing
     expr: increase(fluentbit_output_errors_total{job="fluent-bit", name="s3"}[15m]) > 0 or increase(fluentbit_output_retries_total{job="fluent-bit", name="s3"}[15m]) > 0
     labels:
@@ -497,7 +497,7 @@ groups:
     annotations:
       summary: '{{ $labels.instance }} cannot upload log records to S3.'
       description: An upload failed in the last 15 minutes. The records wait on disk.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-upload-failing.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-down.md
   - alert: LogPipelineDeadLetters
     expr: log_dead_letters_bytes > 0
     keep_firing_for: 30s
@@ -568,7 +568,7 @@ groups:
     annotations:
       summary: Loki has lost lines that the canary {{ $labels.instance }} wrote.
       description: loki-canary cannot find some of its own lines in Loki. Other lines are probably missing as well.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/loki-canary-missing-entries.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/loki-discarding-samples.md
   - alert: CertificateNotReady
     expr: certmanager_certificate_ready_status{condition!="True"} == 1
     for: 1m
@@ -612,7 +612,7 @@ groups:
     annotations:
       summary: Certificate {{ or $labels.name $labels.filepath $labels.secret_name $labels.instance }} expires in {{ $value | humanizeDuration }}.
       description: The certificate should have been renewed by now. {{ with or $labels.secret_namespace $labels.exported_namespace $labels.namespace }}Namespace {{ . }}. {{ end }}Seen by {{ $labels.job }} on {{ $labels.instance }}.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-renewal-failing.md
   - alert: CertificateExpiring
     expr: security:certificate_left:seconds < (2 * 86400)
     for: 30s
@@ -623,7 +623,7 @@ groups:
     annotations:
       summary: Certificate {{ or $labels.name $labels.filepath $labels.secret_name $labels.instance }} {{ if lt $value 0.0 }}has expired.{{ else }}expires in {{ $value | humanizeDuration }}.{{ end }}
       description: The certificate should have been renewed by now. {{ with or $labels.secret_namespace $labels.exported_namespace $labels.namespace }}Namespace {{ . }}. {{ end }}Seen by {{ $labels.job }} on {{ $labels.instance }}.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-renewal-failing.md
   - alert: CertificateAuthorityExpiring
     expr: security:ca_left:seconds < (90 * 86400)
     for: 30s

@@ -16,7 +16,7 @@ groups:
     annotations:
       summary: The last valid Vault snapshot{{ with or $labels.vault $labels.cluster }} of the cluster {{ . }}{{ end }} is too old.
       description: The last run that stored a verified snapshot in every required destination was {{ $value | humanizeDuration }} ago. If the cluster is lost, all changes since then are lost.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-snapshot-stale.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-snapshot-failed.md
   - alert: VaultSnapshotFailed
     expr: vault_snapshot_last_run_result{result="failed"} == 1
     keep_firing_for: 1m
@@ -53,7 +53,7 @@ groups:
     annotations:
       summary: '{{ with $labels.instance }}The Vault snapshot timer has not run on {{ . }}.{{ else }}Vault snapshot metrics are missing{{ with $labels.cluster }} for the cluster {{ . }}{{ end }}.{{ end }}'
       description: '{{ with $labels.instance }}custodes-snapshot.timer on {{ . }} has not started a run for {{ $value | humanizeDuration }}. If that node becomes the leader, no snapshot is taken.{{ else }}No host reports a successful snapshot. Either no run has ever succeeded, or node_exporter does not read the metrics file.{{ if $labels.cluster }} The node_exporter targets of the Vault hosts need the same cluster label as the Vault targets.{{ end }}{{ end }}'
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-snapshot-metrics-missing.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-snapshot-failed.md
   - alert: VaultLogArchiveLagging
     expr: min by (cluster, vault, destination) (abs(timestamp(vault_snapshot_log_complete_until_timestamp_seconds) - vault_snapshot_log_complete_until_timestamp_seconds)) > on (cluster, vault) group_left () min by (cluster, vault) (vault_snapshot_log_rpo_seconds) or group by (cluster, vault) (vault_snapshot_log_rpo_seconds) unless on (cluster, vault) vault_snapshot_log_complete_until_timestamp_seconds
     for: 1m

@@ -131,7 +131,7 @@ tests:
               description: >-
                 The scan cannot read 2 location(s), where an intruder could hide something. To list them, run
                 "custodes detect --last" on app-1.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-blind.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-failed.md
 
   - name: No webhook accepts the pending alerts
     interval: 1m
@@ -148,7 +148,7 @@ tests:
               description: >-
                 3 finding(s) were refused, dropped, or queued for at least 30 minutes. All findings are in
                 /var/log/security/alerts.log on app-1.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-undelivered.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-failed.md
 
   - name: One webhook rejects alerts
     interval: 1m
@@ -167,7 +167,7 @@ tests:
               description: >-
                 1 finding(s) were refused, dropped, or queued for at least 30 minutes. All findings are in
                 /var/log/security/alerts.log on app-1.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-undelivered.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-failed.md
 
   - name: An operator has written a new baseline
     interval: 1m

@@ -21,7 +21,7 @@ tests:
           - exp_labels: {severity: warning, component: fluent_bit, job: fluent-bit, instance: f, name: primary}
             exp_annotations:
               description: The backend accepts some records, but has refused others for half an hour. They wait in the queue on disk.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-retrying.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-down.md
               summary: The primary log output of f keeps retrying some records.
       - {eval_time: 52m, alertname: LogPipelineRetrying}
 
@@ -38,7 +38,7 @@ tests:
           - exp_labels: {severity: warning, component: fluent_bit, job: fluent-bit, instance: f, name: s3}
             exp_annotations:
               description: An upload failed in the last 15 minutes. The records wait on disk.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-upload-failing.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-down.md
               summary: f cannot upload log records to S3.
       - {eval_time: 6m, alertname: LogPipelineRecordsDropped}
       - {eval_time: 22m, alertname: LogPipelineUploadFailing}
@@ -55,7 +55,7 @@ tests:
           - exp_labels: {severity: warning, component: fluent_bit, job: fluent-bit, instance: f, name: s3}
             exp_annotations:
               description: An upload failed in the last 15 minutes. The records wait on disk.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-upload-failing.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-down.md
               summary: f cannot upload log records to S3.
       - {eval_time: 6m, alertname: LogPipelineRecordsDropped}
       - {eval_time: 22m, alertname: LogPipelineUploadFailing}

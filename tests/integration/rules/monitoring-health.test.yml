@@ -718,7 +718,7 @@ tests:
             exp_annotations:
               description: '2 of its nodes answer, but none of them is active: quorum is lost, or no election succeeds.
                 Vault serves no requests.'
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-no-leader.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-down.md
               summary: Vault cluster a has no leader.
       - eval_time: 390s
         alertname: VaultNoLeader
@@ -727,7 +727,7 @@ tests:
             exp_annotations:
               description: '2 of its nodes answer, but none of them is active: quorum is lost, or no election succeeds.
                 Vault serves no requests.'
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-no-leader.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-down.md
               summary: Vault cluster a has no leader.
       - {eval_time: 400s, alertname: VaultNoLeader}
 
@@ -753,7 +753,7 @@ tests:
             exp_annotations:
               description: '1 of its nodes answer, but none of them is active: quorum is lost, or no election succeeds.
                 Vault serves no requests.'
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-no-leader.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-down.md
               summary: Vault cluster a has no leader.
       - {eval_time: 400s, alertname: VaultNoLeader}
       - eval_time: 1m
@@ -1041,7 +1041,7 @@ tests:
           - exp_labels: {severity: critical, component: prometheus, job: prometheus, instance: p, alertmanager: 'http://a:9093'}
             exp_annotations:
               description: Notifications to http://a:9093 fail repeatedly. This alert was delivered by another path.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/prometheus-notifications-failing.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/alertmanager-down.md
               summary: Prometheus p cannot send its alerts to http://a:9093.
       - {eval_time: 780s, alertname: PrometheusNotificationsFailing}
       - {eval_time: 810s, alertname: PrometheusNotificationsFailing}
@@ -1051,7 +1051,7 @@ tests:
           - exp_labels: {severity: critical, component: prometheus, job: prometheus, instance: p}
             exp_annotations:
               description: It has no Alertmanager to send alerts to, or its queue is full. This alert was delivered by another path.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/prometheus-notifications-failing.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/alertmanager-down.md
               summary: Prometheus p cannot send its alerts.
       - {eval_time: 900s, alertname: PrometheusNotificationsFailing}
 
@@ -1202,7 +1202,7 @@ tests:
                secret_name: site-tls, secret_key: tls.crt}
             exp_annotations:
               description: The certificate should have been renewed by now. Namespace web. Seen by x509-certificate-exporter on h.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-renewal-failing.md
               summary: Certificate site-tls expires in 9d 23h 59m 30s.
       - eval_time: 30s
         alertname: CertificateAuthorityExpiring
@@ -1298,22 +1298,22 @@ tests:
           - exp_labels: {severity: warning, component: certificates, job: cert-manager, instance: cm, namespace: app, name: web}
             exp_annotations:
               description: The certificate should have been renewed by now. Namespace app. Seen by cert-manager on cm.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-renewal-failing.md
               summary: Certificate web expires in 9d 23h 59m 30s.
           - exp_labels: {severity: warning, component: certificates, job: x509-certificate-exporter, instance: h, filepath: /etc/tls/server.pem}
             exp_annotations:
               description: The certificate should have been renewed by now. Seen by x509-certificate-exporter on h.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-renewal-failing.md
               summary: Certificate /etc/tls/server.pem expires in 23h 59m 30s.
           - exp_labels: {severity: critical, component: certificates, job: x509-certificate-exporter, instance: h, filepath: /etc/tls/server.pem}
             exp_annotations:
               description: The certificate should have been renewed by now. Seen by x509-certificate-exporter on h.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-renewal-failing.md
               summary: Certificate /etc/tls/server.pem expires in 23h 59m 30s.
           - exp_labels: {severity: warning, component: certificates, job: https, instance: 'https://a'}
             exp_annotations:
               description: The certificate should have been renewed by now. Seen by https on https://a.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-renewal-failing.md
               summary: Certificate https://a expires in 12d 23h 59m 30s.
       - {eval_time: 330s, alertname: CertificateExpiring}
 
@@ -1328,12 +1328,12 @@ tests:
           - exp_labels: {severity: warning, component: certificates, job: https, instance: 'https://a'}
             exp_annotations:
               description: The certificate should have been renewed by now. Seen by https on https://a.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-renewal-failing.md
               summary: Certificate https://a expires in -2m 20s.
           - exp_labels: {severity: critical, component: certificates, job: https, instance: 'https://a'}
             exp_annotations:
               description: The certificate should have been renewed by now. Seen by https on https://a.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-renewal-failing.md
               summary: Certificate https://a has expired.
 
   - name: 'CertificateAuthorityExpiring: fires for files, cert-manager and SPIRE''s short-lived authority, but not without a certificate'
@@ -1526,12 +1526,12 @@ tests:
           - exp_labels: {severity: warning, component: certificates, job: cert-manager, instance: cm, cluster: x, namespace: b, name: web}
             exp_annotations:
               description: The certificate should have been renewed by now. Namespace b. Seen by cert-manager on cm.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-renewal-failing.md
               summary: Certificate web expires in 9d 0h 58m 20s.
           - exp_labels: {severity: warning, component: certificates, job: cert-manager, instance: cm, cluster: y, namespace: a, name: web}
             exp_annotations:
               description: The certificate should have been renewed by now. Namespace a. Seen by cert-manager on cm.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-renewal-failing.md
               summary: Certificate web expires in 9d 0h 58m 20s.
       - eval_time: 100s
         alertname: CertificateAuthorityExpiring
@@ -1582,17 +1582,17 @@ tests:
           - exp_labels: {severity: warning, component: certificates, job: https, instance: 'https://soon'}
             exp_annotations:
               description: The certificate should have been renewed by now. Seen by https on https://soon.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-renewal-failing.md
               summary: Certificate https://soon expires in 13d 21h 34m 20s.
           - exp_labels: {severity: warning, component: certificates, job: https, instance: 'https://days'}
             exp_annotations:
               description: The certificate should have been renewed by now. Seen by https on https://days.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-renewal-failing.md
               summary: Certificate https://days expires in 2d 2h 22m 20s.
           - exp_labels: {severity: warning, component: certificates, job: x509, instance: h, filepath: /tls/fifth.pem}
             exp_annotations:
               description: The certificate should have been renewed by now. Seen by x509 on h.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-renewal-failing.md
               summary: Certificate /tls/fifth.pem expires in 8d 23h 58m 20s.
       - eval_time: 100s
         alertname: CertificateAuthorityExpiring
@@ -1644,12 +1644,12 @@ tests:
           - exp_labels: {severity: warning, component: certificates, job: https, instance: a}
             exp_annotations:
               description: The certificate should have been renewed by now. Seen by https on a.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-renewal-failing.md
               summary: Certificate a expires in -7m 0s.
           - exp_labels: {severity: critical, component: certificates, job: https, instance: a}
             exp_annotations:
               description: The certificate should have been renewed by now. Seen by https on a.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-renewal-failing.md
               summary: Certificate a has expired.
       - {eval_time: 10m, alertname: CertificateExpiring}
 
@@ -1674,7 +1674,7 @@ tests:
           - exp_labels: {severity: critical, component: vault, namespace: b}
             exp_annotations:
               description: '1 of its nodes answer, but none of them is active: quorum is lost, or no election succeeds. Vault serves no requests.'
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-no-leader.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-down.md
               summary: Vault in the namespace b has no leader.
       - eval_time: 2m
         alertname: LogPipelineOutputMissing

@@ -49,7 +49,7 @@ tests:
               description: >-
                 The last run that stored a verified snapshot in every required destination was
                 1d 2h 15m 0s ago. If the cluster is lost, all changes since then are lost.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-snapshot-stale.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-snapshot-failed.md
       - {eval_time: 27h15m, alertname: VaultSnapshotMetricsMissing}
 
   - name: Only one of two clusters has successful backups
@@ -69,7 +69,7 @@ tests:
               description: >-
                 The last run that stored a verified snapshot in every required destination was
                 1d 6h 0m 0s ago. If the cluster is lost, all changes since then are lost.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-snapshot-stale.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-snapshot-failed.md
 
   - name: The run on the leader failed, and one of its destinations too
     interval: 1m
@@ -146,7 +146,7 @@ tests:
               description: >-
                 No host reports a successful snapshot. Either no run has ever succeeded, or node_exporter does not read
                 the metrics file.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-snapshot-metrics-missing.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-snapshot-failed.md
 
   - name: The timer of one node is stopped
     interval: 1m
@@ -167,7 +167,7 @@ tests:
               description: >-
                 custodes-snapshot.timer on vault-2 has not started a run for 1d 4h 0m 0s. If that node becomes
                 the leader, no snapshot is taken.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-snapshot-metrics-missing.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-snapshot-failed.md
 
   - name: One of two clusters has never reported a snapshot
     interval: 1m

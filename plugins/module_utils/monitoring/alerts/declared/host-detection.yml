@@ -65,6 +65,7 @@ rules:
 
   # An agent exports one or both names of the metric.
   - alert: HostDetectionBlind
+    runbook: host-detection-failed
     expr: host_detection_blind_spots > $threshold
     for: 15m
     keep_firing_for: 1m
@@ -77,6 +78,7 @@ rules:
     threshold: {type: number, default: 0, meaning: locations}
 
   - alert: HostDetectionUndelivered
+    runbook: host-detection-failed
     expr: >-
       min_over_time(host_detection_delivery_waiting[30m]) > 0
       or host_detection_delivery_rejected > 0

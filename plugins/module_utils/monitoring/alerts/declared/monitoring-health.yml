@@ -177,6 +177,7 @@ rules:
 
   # The first term lets a server report itself, because it can send alerts without storing them. The second term checks the other server.
   - alert: PrometheusNotIngesting
+    runbook: prometheus-down
     expr: >-
       absent($is_ingesting)
       or sum without (type) (rate(prometheus_tsdb_head_samples_appended_total{job="prometheus"}[$window])) == 0
@@ -303,7 +304,7 @@ rules:
     detection_seconds: 60
 
   - alert: PrometheusStorageFailing
-    runbook: prometheus-not-ingesting
+    runbook: prometheus-down
     expr: >-
       increase(prometheus_tsdb_wal_writes_failed_total{job="prometheus"}[15m]) > 0
       or increase(prometheus_tsdb_wal_corruptions_total{job="prometheus"}[15m]) > 0
@@ -317,7 +318,7 @@ rules:
 
   # Prometheus compacts every two hours, so a shorter window would resolve the alert between two failures.
   - alert: PrometheusCompactionFailing
-    runbook: prometheus-not-ingesting
+    runbook: prometheus-down
     expr: >-
       increase(prometheus_tsdb_compactions_failed_total{job="prometheus"}[3h]) > 0
       or increase(prometheus_tsdb_reloads_failures_total{job="prometheus"}[3h]) > 0
@@ -437,6 +438,7 @@ rules:
   # When Alertmanager restarts, one notification fails. Prometheus repeats it after a minute.
   # After a reload, it has no Alertmanager for one scrape. That can be the last sample of a target that the reload removed.
   - alert: PrometheusNotificationsFailing
+    runbook: alertmanager-down
     expr: >-
       changes(prometheus_notifications_errors_total{job="prometheus"}[3m]) - resets(prometheus_notifications_errors_total[3m]) >= $threshold
       or changes(prometheus_notifications_dropped_total{job="prometheus"}[3m]) - resets(prometheus_notifications_dropped_total[3m]) >= $threshold
@@ -573,6 +575,7 @@ rules:
   # the active node of a disaster recovery secondary. Status 474 means a standby node that cannot reach its leader. On Kubernetes,
   # each namespace has its own cluster. Standby nodes alone prove nothing, because their leader may be no target.
   - alert: VaultNoLeader
+    runbook: vault-down
     expr: >-
       (count by (cluster, namespace) (up{job="vault"} == 1 and on (cluster, namespace, job) security:vault_leader_visible:info)
       unless on (cluster, namespace) security:vault_active:info
@@ -722,7 +725,7 @@ rules:
   # The next two rules compare an output with the input, so they also fire if both outputs lag. Below 12 records a minute, one
   # record in transit would distort the ratio. Retries come in bursts, so the alerts keep firing for five minutes.
   - alert: LogPipelinePrimaryLagging
-    runbook: log-pipeline-retrying
+    runbook: log-pipeline-down
     expr: >-
       (rate(fluentbit_output_proc_records_total{job="fluent-bit", name="primary"}[$window]) > 0)
       < on (cluster, job, instance) group_left () (security:log_records:rate1m > 0.2) * $threshold
@@ -735,7 +738,7 @@ rules:
     threshold: {type: ratio, default: 0.5, meaning: delivered share}
 
   - alert: LogPipelineSecondaryLagging
-    runbook: log-pipeline-retrying
+    runbook: log-pipeline-down
     expr: >-
       (rate(fluentbit_output_proc_records_total{job="fluent-bit", name="secondary"}[$window]) > 0)
       < on (cluster, job, instance) group_left () (security:log_records:rate1m > 0.2) * $threshold
@@ -833,6 +836,7 @@ rules:
 
   # A burst or a catch-up causes retries for some minutes, so this alert waits longer than the others.
   - alert: LogPipelineRetrying
+    runbook: log-pipeline-down
     expr: >-
       increase(fluentbit_output_retries_total{job="fluent-bit"}[10m]) > 0
       and increase(fluentbit_output_proc_records_total{job="fluent-bit"}[10m]) > 0
@@ -844,6 +848,7 @@ rules:
     per: [name]
 
   - alert: LogPipelineUploadFailing
+    runbook: log-pipeline-down
     expr: >-
       increase(fluentbit_output_errors_total{job="fluent-bit", name="s3"}[15m]) > 0
       or increase(fluentbit_output_retries_total{job="fluent-bit", name="s3"}[15m]) > 0
@@ -932,6 +937,7 @@ rules:
     detection_seconds: 20
 
   - alert: LokiCanaryMissingEntries
+    runbook: loki-discarding-samples
     expr: >-
       increase(loki_canary_missing_entries_total[5m]) > $threshold
       or increase(loki_canary_spot_check_missing_entries_total[5m]) > $threshold
@@ -1004,6 +1010,7 @@ rules:
     per: [name, status]
 
   - alert: CertificateExpiring
+    runbook: certificate-renewal-failing
     expr: security:certificate_left:seconds < $threshold
     for: 30s
     keep_firing_for: 30s
@@ -1021,6 +1028,7 @@ rules:
     unmet_if: &certificate_unmet_if security:endpoint_expiry:timestamp_seconds{short_lived!="true"} - time() > 0 < $threshold
 
   - alert: CertificateExpiring
+    runbook: certificate-renewal-failing
     expr: security:certificate_left:seconds < $threshold
     for: 30s
     keep_firing_for: 30s

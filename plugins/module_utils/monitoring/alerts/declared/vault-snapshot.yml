@@ -14,6 +14,7 @@ rules:
 
   # If the agents of a cluster export an objective (vault_rpo), the shortest one is the threshold.
   - alert: VaultSnapshotStale
+    runbook: vault-snapshot-failed
     expr: >-
       time() - security:vault_snapshot_success:timestamp_seconds > $threshold
       unless on (cluster, vault) last_over_time(vault_snapshot_rpo_seconds[10m])
@@ -87,6 +88,7 @@ rules:
 
   # One cluster's snapshots must not hide that another cluster has none. A Prometheus that stores no samples must not fire the alert.
   - alert: VaultSnapshotMetricsMissing
+    runbook: vault-snapshot-failed
     expr:
       - absent(security:vault_snapshot_success:timestamp_seconds) and on () $has_scraped
       - count by (cluster) (up{job=~"vault|vault-health"}) and on () count(count by (cluster) (up{job=~"vault|vault-health"})) > 1
