@@ -23,10 +23,10 @@ class LocalConnection:
 def test_the_inspection_of_written_data_removes_only_the_uploads_of_its_host(tmp_path, monkeypatch):
     monkeypatch.setattr(uploads, "UPLOAD_DIRECTORY", str(tmp_path))
     connection = LocalConnection()
-    unfinished = [uploads.uploaded(connection, host, {"snapshot": "data"}) for host in ("one", "two")]
-    own, other = (Path(upload.__enter__()["snapshot"]) for upload in unfinished)
     task = SimpleNamespace(connection=connection, host="one", check_mode=False, call=lambda _name, _arguments: {})
+    files = {"snapshot": "data"}
 
-    perform(task, "inspect_data", HostSettings(lock_path=""), {"path": "/data"})
+    with uploads.uploaded(connection, "one", files) as own, uploads.uploaded(connection, "two", files) as other:
+        perform(task, "inspect_data", HostSettings(lock_path=""), {"path": "/data"})
 
-    assert (own.exists(), other.exists()) == (False, True)
+        assert [Path(paths["snapshot"]).exists() for paths in (own, other)] == [False, True]
