@@ -199,6 +199,14 @@ def test_timer_retries(tmp_path: Path, rollback: str, check: str, attempts: int,
     assert (tmp_path / "file").exists() == is_rolled_back
 
 
+def test_the_timer_prints_nothing_into_the_journal(tmp_path: Path) -> None:
+    rollback = shlex.join(["sh", "-c", "echo password=s3cret; echo token=s3cret >&2"])
+    argv = ["sh", "-c", rollback_timer._ROLLBACK_SCRIPT, "sh", "state", "file", rollback, "false"]
+    process = subprocess.run(argv, cwd=tmp_path, capture_output=True, check=True, timeout=60)
+    assert (process.stdout, process.stderr) == (b"", b"")
+    assert (tmp_path / "file").exists()
+
+
 def test_rollback_checks_the_injected_service(host: Host, tmp_path: Path) -> None:
     host.injector(tmp_path).inject(LOKI, 600, 5)
     host.failing_commands.add("systemctl start")

@@ -25,12 +25,14 @@ SYSTEMD = Path("/run/systemd/system")
 # Retry until the rollback succeeds, the service is healthy, or the state file is deleted. Record the time of success.
 # A command that hangs is stopped, and the limit doubles so that a slow command can still finish. The trap is needed
 # because timeout leaves the process group. systemd would expand a variable in braces, so the script has none.
+# Output would reach the journal unredacted. The drill's own rollback repeats the command, and reports its failure.
 _ROLLBACK_SCRIPT = (
+    "exec >/dev/null 2>&1; "
     f"state=$1; file=$2; limit={TIMEOUT}; trap 'kill $!; exit 1' TERM; "
     'command -v timeout >/dev/null || timeout() { shift 3; "$@"; }; '
     'try() { timeout -s KILL "$limit" /bin/sh -c "exec $1" & wait $!; status=$?; '
     '[ "$status" -ne 137 ] || limit=$((limit * 2)); return "$status"; }; '
-    'until try "$3" || try "$4" >/dev/null 2>&1; do sleep 5; [ -e "$state" ] || exit 1; done; '
+    'until try "$3" || try "$4"; do sleep 5; [ -e "$state" ] || exit 1; done; '
     'date -u +%Y-%m-%dT%H:%M:%S.000Z >"$file.new" && mv "$file.new" "$file"'
 )
 _ENVIRONMENT = ("HOME", "PATH", "KUBECONFIG")
