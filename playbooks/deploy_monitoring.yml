@@ -186,6 +186,10 @@
   gather_facts: false
   vars: *shared
   tasks:
+    - name: Leave out the servers that no longer have the alerts
+      ansible.builtin.meta: end_host
+      when: monitoring_rules_state | default('present') == 'absent'
+
     # In check mode, the assessment describes the servers before the changes.
     - name: Assess the monitoring
       ansible.builtin.import_tasks: tasks/assess_monitoring.yml
