@@ -11,12 +11,13 @@ server.
 from __future__ import annotations
 
 import grp
+import json
 import os
 import pwd
 import re
 import stat
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from datetime import datetime, timezone
 from typing import NamedTuple, Optional
 
@@ -26,15 +27,18 @@ from ....base.disk.owned_files import Change, Content, put, read
 from ....base.disk.paths import set_up_directory
 from ....base.errors import VaultConfigError
 from ....base.hiding.redaction import find_inline_secrets, hide_in_file
+from ....base.untrusted import DataError, load_json
 from ....vault_api.configuration import Configuration
 from ..transient_units import RUN_TRANSIENT, explain_start_failure
-from .config_changes import find_harmful_changes, hide_in_text, hide_secrets
+from .config_changes import find_harmful_changes, hash_key_files, hide_in_text, hide_secrets
 
 STAGE = "@STAGE@"
 """Placeholder for the temporary directory, which contains the certificate files and the `data` directory."""
 MAX_FILE_BYTES = 1024 * 1024
 """Maximum number of bytes to read from an existing file."""
 HIDDEN = "(hidden)\n"
+_KEY_RECORD = "seal-keys.sha256"
+"""The file beside the configuration that has the result of `hash_key_files`."""
 _MARKER = b"# Managed by Ansible (role custodes.security_dr.vault_server)."
 
 # Skip these checks, because they report false errors. The disk check fails if any disk of the host is full, and
@@ -209,9 +213,22 @@ class ServerFiles:
         return {
             **{one.path: Content(one.content.encode(), one.mode, uid, vault_gid) for one in desired.certificates},
             desired.environment.path: Content(desired.environment.content.encode(), 0o600, uid, gid),
+            **self._record_key_files(),
             desired.config.path: Content(desired.config.content.encode(), 0o640, uid, vault_gid),
             desired.unit.path: Content(desired.unit.content.encode(), 0o644, uid, gid),
         }
+
+    @property
+    def _key_record(self) -> str:
+        return os.path.join(os.path.dirname(self._desired.config.path), _KEY_RECORD)
+
+    def _record_key_files(self) -> dict[str, Content]:
+        digests = {}
+        # The validation reports an invalid configuration.
+        with suppress(VaultConfigError):
+            config = Configuration.parse(self._desired.config.content)
+            digests = hash_key_files(config, self._desired.environment.content)
+        return {self._key_record: Content(json.dumps(digests).encode(), 0o600, *self._root)} if digests else {}
 
     def _diff(self, change: Change) -> dict[str, str]:
         path, old, new = change
@@ -275,7 +292,12 @@ class ServerFiles:
         try:
             before = Configuration.parse(old[config.path], "the installed file")
             after = Configuration.parse(config.content, "the new file")
-            problems = " ".join(find_harmful_changes(before, old[environment.path], after, environment.content))
+            recorded = load_json(_decode(read(self._key_record, MAX_FILE_BYTES)) or "{}", {str: str})
+            problems = " ".join(
+                find_harmful_changes(before, old[environment.path], after, environment.content, recorded)
+            )
+        except DataError as error:
+            problems = f"Cannot read {self._key_record}: {error}."
         except VaultConfigError as error:
             problems = str(error)
         if problems:

@@ -367,3 +367,32 @@ def test_file_that_is_replaced_during_the_validation_is_written_again(host: Host
     files._run = replace_environment
     files.apply()
     assert environment.read_text() == SECRET
+
+
+def test_a_key_file_may_change_only_in_a_rotation(host: Host) -> None:
+    key, previous = host.root / "key", host.root / "previous"
+    seal = f'seal "static" {{ current_key_id = "1", current_key = "file://{key}" }}\n'
+    rotated = seal.replace('"1"', f'"2", previous_key_id = "1", previous_key = "file://{previous}"')
+    key.write_text("s3cret-1\n")
+    host.apply(config=seal)
+    assert host.files(config=seal).apply(protect_data=True).changed == []
+
+    key.write_text("s3cret-2\n")
+    previous.write_text("typo\n")
+    for config in (seal, rotated):
+        with pytest.raises(VaultConfigError, match="seal key would be replaced"):
+            host.files(config=config).apply(protect_data=True)
+
+    previous.write_text("s3cret-1\n")
+    assert host.path("etc/vault.hcl") in host.files(config=rotated).apply(protect_data=True).changed
+    assert host.files(config=rotated).apply(protect_data=True).changed == []
+    assert not any("s3cret-" in file.read_text() for file in host.root.glob("etc/seal*"))
+
+
+def test_a_node_without_a_record_of_its_key_file_gets_one(host: Host) -> None:
+    (host.root / "key").write_text("s3cret-1\n")
+    seal = f'seal "static" {{ current_key_id = "1", current_key = "file://{host.root}/key" }}\n'
+    host.apply(config=seal)
+    (host.root / "etc/seal-keys.sha256").unlink()
+    assert get_changed_paths(host, host.files(config=seal).apply(protect_data=True)) == ["etc/seal-keys.sha256"]
+    assert host.tree()["etc/seal-keys.sha256"] == 0o600
