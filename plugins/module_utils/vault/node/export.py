@@ -9,6 +9,7 @@ The file belongs to the user of the connection, because Ansible copies root's fi
 from __future__ import annotations
 
 import shutil
+import socket
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -24,6 +25,7 @@ from ...vault_api.sites.record import STAGE_DIRECTORY
 
 LAST_SNAPSHOT = "last.snap"
 _PARENT = "/var/tmp"  # noqa: S108 - the name of the directory in it is random
+_CONNECT_SECONDS = 30
 _STAGED = {"taken_at": str, "index": int, "cluster_id": str, "passport": {"key_id": str}}
 
 
@@ -73,8 +75,19 @@ def export_staged(name: str, uid: int) -> list[str]:
     return files
 
 
-def export_last(url: str, token: str, ca_certificates: str | None, tls_server_name: str | None, uid: int) -> list[str]:
-    """Take a snapshot of this node, and return its path. The controller verifies it. Raises CustodesError."""
+def export_last(
+    url: str,
+    token: str,
+    ca_certificates: str | None,
+    tls_server_name: str | None,
+    uid: int,
+    block_others: Callable[[int], object],
+) -> list[str]:
+    """Take a snapshot of this node, and return its path. The controller verifies it. Raises CustodesError.
+
+    Args:
+        block_others: blocks every client but the connection from the given local port.
+    """
     files: list[str] = []
     peer = transport.parse_url(f"{url}/v1/sys/storage/raft/snapshot", "url")
 
@@ -87,7 +100,13 @@ def export_last(url: str, token: str, ca_certificates: str | None, tls_server_na
 
     context = create_tls_context(pem=ca_certificates) if peer.scheme == "https" else None
     deadline = transport.Deadline(3600, 600)
-    status = transport.exchange(peer, download, context, deadline, None, tls_server_name).status
+    try:
+        connection = socket.create_connection((peer.host, peer.port), _CONNECT_SECONDS)
+    except OSError as error:
+        raise RecoveryError(f"Cannot connect to {peer.address}: {explain(error)}") from error
+    with connection:
+        block_others(connection.getsockname()[1])
+        status = transport.exchange(peer, download, context, deadline, None, tls_server_name, connection).status
     if status != 200:
         raise RecoveryError(f"{url} answered the request for a snapshot with HTTP {status}")
     return files

@@ -125,15 +125,21 @@ def is_own(address: str) -> bool:
     return False
 
 
-def block_clients(run: Run, ports: Sequence[int]) -> None:
-    """Let only root on this host use these ports, until `unblock_clients` or a reboot. Raises RecoveryError."""
+def block_clients(run: Run, ports: Sequence[int], own_port: int | None = None) -> None:
+    """Close these ports, also for this host, until `unblock_clients` or a reboot. Raises RecoveryError.
+
+    Args:
+        own_port: the client's port of one local connection, which stays open.
+    """
+    exceptions = [f"oif lo tcp {end} {own_port} accept" for end in ("sport", "dport")] if own_port else []
     listed = f"{{ {', '.join(map(str, sorted(set(ports))))} }}"
     chains = {
         "input": [f"iif != lo tcp dport {listed} reject with tcp reset"],
         "output": [
+            *exceptions,
             # A request that has already arrived must not be acknowledged, because it may miss the last snapshot.
-            f"oif != lo tcp sport {listed} tcp flags & rst == 0 drop",
-            f"oif lo tcp dport {listed} meta skuid != 0 reject with tcp reset",
+            f"tcp sport {listed} tcp flags & rst == 0 drop",
+            f"oif lo tcp dport {listed} reject with tcp reset",
         ],
     }
     require(run, "nft", _format_table(CLIENTS, chains))

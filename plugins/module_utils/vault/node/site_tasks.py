@@ -266,13 +266,13 @@ class SiteNode:
             firewall.set_fence(self.run, self.work.addresses, self.service.removesuffix(".service"))
         return True
 
-    def block_clients(self) -> bool:
-        """Close every port of the server but that of Raft."""
+    def block_clients(self, own_port: int | None = None) -> bool:
+        """Close every port of the server but that of Raft. The local connection from `own_port` stays open."""
         server, url = self._find_server(), urlsplit(self.work.url)
         raft = {_split(peer["address"])[1] for peer in self._read_peers()}
         ports = (set(list_ports(server) if server else ()) - raft) | {url.port or (80 if url.scheme == "http" else 443)}
         if self.writes:
-            firewall.block_clients(self.run, list(ports))
+            firewall.block_clients(self.run, list(ports), own_port)
         return True
 
     def unblock_clients(self) -> bool:
@@ -289,11 +289,11 @@ class SiteNode:
         return True
 
     def export_last(self) -> bool:
-        """Take a snapshot for the controller."""
+        """Block the clients, and then take a snapshot for the controller."""
         work = self.work
         if self.writes:
             self.result["files"] = export.export_last(
-                work.url, work.token, work.ca_certificates, work.tls_server_name, work.uid
+                work.url, work.token, work.ca_certificates, work.tls_server_name, work.uid, self.block_clients
             )
         return True
 

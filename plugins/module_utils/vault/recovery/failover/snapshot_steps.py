@@ -193,7 +193,7 @@ def request_last_snapshot(context: Context) -> list[Operation]:
     operation = on_host(
         context,
         get_progress(context).leader,
-        ["block_clients", "export_last"],
+        ["export_last"],
         destination=get_snapshot_directory(context),
         ca_certificates=read_ca(context),
         tls_server_name=context.settings.tls_server_name,
