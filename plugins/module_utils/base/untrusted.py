@@ -9,9 +9,10 @@ This is the only file of the collection that calls the JSON parser. It uses only
 from __future__ import annotations
 
 import json
+import os
 import re
 import sys
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from itertools import islice
 from typing import Any
 
@@ -69,6 +70,30 @@ class DataError(ValueError):
     """The data is invalid. The message is a clause such as ``it is nested too deeply``, and quotes no value."""
 
 
+class ExactFloat(float):
+    """A number with the digits that its document has, which `dump_exact_json` writes again."""
+
+    def __init__(self, text: str = "0.0") -> None:
+        _parse_float(text)
+        self.text = text
+
+
+def dump_exact_json(value: object, indent: int | None = None) -> str:
+    """Return JSON with sorted keys, in which each `ExactFloat` has its original digits."""
+    # The encoder has no hook for numbers, so they pass through it as strings with a mark that no value can have.
+    mark = os.urandom(16).hex()
+
+    def mark_numbers(item: object) -> object:
+        if isinstance(item, Mapping):
+            return {key: mark_numbers(child) for key, child in item.items()}
+        if isinstance(item, (list, tuple)):
+            return [mark_numbers(child) for child in item]
+        return mark + item.text if isinstance(item, ExactFloat) else item
+
+    first, *rests = json.dumps(mark_numbers(value), indent=indent, sort_keys=True).split(f'"{mark}')
+    return first + "".join(rest.replace('"', "", 1) for rest in rests)
+
+
 def load_json(
     data: bytes | str,
     schema: Any = object,
@@ -77,6 +102,7 @@ def load_json(
     surrogates: bool = False,
     nan: bool = False,
     unique: bool = False,
+    exact: bool = False,
 ) -> Any:
     """Parse a JSON document.
 
@@ -87,6 +113,7 @@ def load_json(
         surrogates: accept lone surrogates, which Python uses for file names that are not valid UTF-8.
         nan: accept NaN and Infinity. Use this only if you check the range of every number that you use.
         unique: refuse duplicate keys. A person would read the first value, but the parser keeps the last.
+        exact: return decimals as `ExactFloat`. Use this for the value of a secret.
 
     Raises:
         DataError: the document is invalid, exceeds a limit, contains NaN or Infinity, or has a wrong type.
@@ -99,7 +126,7 @@ def load_json(
         value = json.loads(
             text,
             parse_int=_parse_int,
-            parse_float=parse_float,
+            parse_float=ExactFloat if exact else parse_float,
             parse_constant=parse_float,
             object_pairs_hook=_refuse_duplicates if unique else None,
         )
@@ -162,9 +189,10 @@ def check_types(value: object, schema: Any, path: str = "") -> None:
     """
     expected = schema if isinstance(schema, type) else type(schema)
     # Compare the exact types, because a bool is also an int in Python.
-    if expected not in (object, type(value)) and (expected, type(value)) != (float, int):
+    actual = float if isinstance(value, ExactFloat) else type(value)
+    if expected not in (object, actual) and (expected, actual) != (float, int):
         subject = f"its {path.lstrip('.')}" if path else "it"
-        raise DataError(f"{subject} is {_TYPE_NAMES.get(type(value), 'invalid')}, not {_TYPE_NAMES[expected]}")
+        raise DataError(f"{subject} is {_TYPE_NAMES.get(actual, 'invalid')}, not {_TYPE_NAMES[expected]}")
     if isinstance(schema, list) and isinstance(value, list):
         for number, item in enumerate(value):
             check_types(item, schema[0], f"{path}[{number}]")

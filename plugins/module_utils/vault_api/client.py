@@ -310,13 +310,15 @@ class VaultClient:
         """Return a client with the same token for another node of the cluster."""
         return VaultClient(replace(self.connection, url=url), self.token, self._sleep)
 
-    def request(self, method: str, path: str, **kwargs: Any) -> dict[str, Any]:
+    def request(self, method: str, path: str, *, exact: bool = False, **kwargs: Any) -> dict[str, Any]:
         """Send a request to ``/v1/<path>``. Do not encode `path`, and pass a query as ``params``.
 
         Return the JSON object of the response, or an empty dict if there is no body. Raises VaultError.
+        With `exact`, its decimals keep their digits: see `load_json`.
         """
         response = self._transport.send(method, f"/v1/{path}", **kwargs)
-        body = parse_body(response.content, method, path, self._transport.endpoint) if response.content else {}
+        content = response.content
+        body = parse_body(content, method, path, self._transport.endpoint, exact=exact) if content else {}
         if body is None:
             raise VaultUnreachableError(
                 f"{method} {path} at {self._transport.endpoint} returned HTTP {response.status_code} without a Vault "

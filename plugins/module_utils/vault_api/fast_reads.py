@@ -64,7 +64,7 @@ class FastReader:
             if response.will_close or not is_complete:
                 connection.close()
             if is_complete and response.status == 200:
-                return dict(load_json(content, dict))
+                return dict(load_json(content, dict, exact=True))
         except (OSError, ValueError, TypeError, http.client.HTTPException):
             connection.close()
             self._connection = None

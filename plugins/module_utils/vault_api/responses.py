@@ -82,18 +82,19 @@ def check_leader_address(url: str, address: str) -> str:
     )
 
 
-def parse_body(content: bytes, method: str, path: str, endpoint: str) -> dict[str, Any] | None:
+def parse_body(content: bytes, method: str, path: str, endpoint: str, *, exact: bool = False) -> dict[str, Any] | None:
     """Return the JSON object in the body of a response, or None if the body is not a valid JSON object.
 
     Args:
         path: path of the request, with or without ``/v1/``.
         endpoint: address of the server, for the error message.
+        exact: see `load_json`.
 
     Raises:
         VaultUnreachableError: a field has a wrong type.
     """
     try:
-        body: dict[str, Any] = load_json(content, dict, max_bytes=MAX_RESPONSE_BYTES)
+        body: dict[str, Any] = load_json(content, dict, max_bytes=MAX_RESPONSE_BYTES, exact=exact)
     except DataError:
         return None
     path = path.lstrip("/").removeprefix("v1/")

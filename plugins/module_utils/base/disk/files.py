@@ -17,7 +17,7 @@ from typing import IO, TYPE_CHECKING, Any
 
 from ..errors import FileError
 from ..text_files import decode_text
-from ..untrusted import MAX_BYTES, load_json
+from ..untrusted import MAX_BYTES, dump_exact_json, load_json
 from .acl import remove_foreign_acl
 from .directories import Directory, PathName, RefusedPathError, open_directory
 from .input_files import open_input
@@ -205,7 +205,7 @@ def reserved_json(dest: Path) -> Iterator[Callable[[Mapping[str, Any]], None]]:
 
         def write(value: Mapping[str, Any]) -> None:
             file.seek(0)
-            file.write((json.dumps(value, indent=2, sort_keys=True) + "\n").encode())
+            file.write((dump_exact_json(value, indent=2) + "\n").encode())
             file.truncate()
             file.flush()
             os.fsync(file.fileno())

@@ -17,7 +17,7 @@ from typing import Any, NamedTuple, Optional
 
 from ...base.errors import VaultApiError, VaultConfigError
 from ...base.times import parse_time
-from ...base.untrusted import DataError, check_types
+from ...base.untrusted import DataError, check_types, dump_exact_json
 from ...vault_api.client import VaultClient
 from ...vault_api.fast_reads import FastReader
 from ...vault_api.listing import Entries, list_entries
@@ -151,7 +151,9 @@ class Cluster:
         """Return the ``data`` at a path, or None if there is none. For `schema` see `check_types`."""
         try:
             client = self._get_client()
-            response = self._local.reader.get(path, query) or client.request("GET", path, params=query.lstrip("?"))
+            response = self._local.reader.get(path, query) or client.request(
+                "GET", path, params=query.lstrip("?"), exact=True
+            )
             data = response.get("data")
             check_types(data, schema)
         except DataError as error:
@@ -168,7 +170,8 @@ class Cluster:
 
     def write(self, path: str, body: Mapping[str, Any]) -> dict[str, Any]:
         """Send a POST request, and return the ``data`` of the response."""
-        return dict(self._get_client().request("POST", path, json=body).get("data") or {})
+        data, headers = dump_exact_json(body).encode(), {"Content-Type": "application/json"}
+        return dict(self._get_client().request("POST", path, data=data, headers=headers).get("data") or {})
 
     def read_mounts(self) -> dict[str, State]:
         """Return the UUID and the settings of each mount, by a path such as ``sys/mounts/secret``."""
@@ -223,7 +226,7 @@ def describe(kind: str, data: Mapping[str, Any], now: float = 0) -> State:
             "destroyed": destroyed,
         }
     if kind == KV1:
-        return {"value": hmac.digest(_DIGEST_KEY, json.dumps(data, sort_keys=True).encode(), "sha256").hex()}
+        return {"value": hmac.digest(_DIGEST_KEY, dump_exact_json(data).encode(), "sha256").hex()}
     if kind == ISSUER:
         usage = sorted(str(data.get("usage") or "").split(","))
         return {"issuer_name": data.get("issuer_name"), "usage": usage, "revoked": bool(data.get("revoked"))}

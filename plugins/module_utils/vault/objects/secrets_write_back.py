@@ -8,12 +8,12 @@ A write that was interrupted can be repeated: an object that already equals the 
 
 from __future__ import annotations
 
-import json
 import shlex
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple, Optional
 
 from ...base.errors import Code, SecretsError, VaultApiError
+from ...base.untrusted import dump_exact_json
 from ...report.model import Fix
 from . import secrets_objects
 from .secrets_compare import UNDELETE, Difference
@@ -68,7 +68,7 @@ def _read_version(cluster: Cluster, collection: Collection, name: str, version: 
 
 def _is_equal(one: object, other: object) -> bool:
     """Compare as JSON, because Python takes true for 1."""
-    return json.dumps(one, sort_keys=True) == json.dumps(other, sort_keys=True)
+    return dump_exact_json(one) == dump_exact_json(other)
 
 
 def _undelete(live: Cluster, target: Collection, name: str, difference: Difference) -> Outcome:
@@ -145,7 +145,7 @@ def replace_object(
     *,
     has_versions: bool = False,
 ) -> Outcome:
-    """Write an object that may have no check-and-set. A write between the read here and this write is lost."""
+    """Write an object that may have no check-and-set. The last read therefore comes right before the write."""
     kind, path = difference.kind, difference.path
     before = live.read(path)
     state = None if before is None else secrets_objects.describe(kind, before)
@@ -161,6 +161,9 @@ def replace_object(
     if state is not None and is_described:
         request = _add_resets(request, state, wanted)
     copy = "" if before is None or has_defaults else keep_copy(path, before)
+    # Encrypting and storing the copy takes much longer than a request.
+    if copy and secrets_objects.describe(kind, live.read(path) or {}) != state:
+        raise SecretsError(_CHANGED)
     live.write(path, request)
     after = secrets_objects.describe(kind, live.read(path) or {})
     if is_described and after.keys() - wanted.keys():

@@ -26,6 +26,7 @@ from ...base.disk.files import append_line, new_file, read_own_json, write_json
 from ...base.errors import CustodesError, SecretsError, VaultConfigError
 from ...base.text import escape_line, join_names
 from ...base.times import format_now, parse_time
+from ...base.untrusted import dump_exact_json
 from ...report.model import Fix, Note, OpenPoint, Remark
 from ...report.outcome import REMARKS
 from ...report.risks import Consent
@@ -328,7 +329,7 @@ def run_restore(
     def keep_copy(path: str, content: Mapping[str, Any]) -> str:
         file = job.directory / f"replaced-{time.time_ns()}.vault"
         with new_file(file) as output:
-            output.write(encrypt(json.dumps({"path": path, "data": content}).encode(), password))
+            output.write(encrypt(dump_exact_json({"path": path, "data": content}).encode(), password))
         return str(file)
 
     rows = []

@@ -35,7 +35,7 @@ def read_secrets(storage: Storage, mount: KvMount, is_wanted: Callable[[str], bo
         if mount.is_versioned:
             return _read_versioned(storage, mount, is_wanted)
         return {
-            name: load_json(storage.decrypt(entry, value))
+            name: load_json(storage.decrypt(entry, value), exact=True)
             for entry, value in storage.iter_below(mount.prefix)
             if is_wanted(name := entry.removeprefix(mount.prefix))
         }
@@ -71,7 +71,7 @@ def _read_versioned(storage: Storage, mount: KvMount, is_wanted: Callable[[str],
         value = storage.read(mount.prefix + entry)
         if value is None:
             raise UnknownFormatError(f"version {versions[name]} of {mount.path}{name} is not at its usual place")
-        secrets[name] = load_json(Message(value).get_text(_DATA))
+        secrets[name] = load_json(Message(value).get_text(_DATA), exact=True)
     return secrets
 
 

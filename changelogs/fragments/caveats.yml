@@ -1,0 +1,15 @@
+---
+bugfixes:
+  - >-
+    Vault: ``recover_vault_secrets`` keeps the digits of a decimal number, such as ``1.10``, in the restored secret, in the safety copy and
+    in ``vault_secrets_to``. It also no longer replaces a value that a client writes while the playbook stores the safety copy.
+  - >-
+    Vault: a planned failover also blocks root's clients on the old nodes, so no acknowledged write misses the last snapshot.
+  - >-
+    Vault: ``deploy_vault`` stops if the file of a ``file://`` seal key has another key than in its previous run, unless that key is kept as
+    ``previous_key``. The role records the checksums in ``seal-keys.sha256``, beside the configuration.
+  - >-
+    Monitoring: ``deploy_monitoring`` no longer assesses a Prometheus from which ``monitoring_rules_state=absent`` has removed the alerts.
+security_fixes:
+  - >-
+    Drill: the automatic rollback of a fault no longer writes the output of its command to the journal, where it was not redacted.
