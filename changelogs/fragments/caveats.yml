@@ -10,6 +10,9 @@ bugfixes:
     ``previous_key``. The role records the checksums in ``seal-keys.sha256``, beside the configuration.
   - >-
     Monitoring: ``deploy_monitoring`` no longer assesses a Prometheus from which ``monitoring_rules_state=absent`` has removed the alerts.
+  - >-
+    Vault: a recovery ends with an open point if OpenBao's archived log does not show the outcome of a transaction at the instant of the
+    snapshot. The replay could take the wrong outcome without a report.
 security_fixes:
   - >-
     Drill: the automatic rollback of a fault no longer writes the output of its command to the journal, where it was not redacted.

@@ -21,7 +21,7 @@ from ...base.times import format_exact_time
 from ..raft_log.entries import Entry
 from ..snapshot.archive import SnapshotInfo
 from ..snapshot.authentication import NO_KEYS, Voucher
-from ..snapshot.chosen import Replay
+from ..snapshot.chosen import Replay, describe_uncertainty
 from ..snapshot.keys import Keys
 from ..snapshot.manifest import Manifest, known_dependencies, manifest_path, read_manifest, verify
 from ..snapshot.names import SUFFIX, get_local_name
@@ -265,7 +265,7 @@ def _replay(base: FetchResult, offer: Offer, dest: Path, goal: Goal, findings: F
     last_index = goal.repeats["index"] if goal.repeats else reach.raft_index
     end, problem, deletion = reach.time, offer.reading.problem, ""
     outdated: dict[str, int] = {}
-    path, earlier = base.path, None
+    path, earlier, uncertain_at = base.path, None, None
     if last_index > info.index:
         with suppress(CustodesError, OSError):
             earlier = verify(dest)
@@ -279,9 +279,12 @@ def _replay(base: FetchResult, offer: Offer, dest: Path, goal: Goal, findings: F
             problem = replayed.reason or offer.reading.problem or problem
         if (deletion or problem) and replayed.index < last_index:
             end = replayed.time
-        path, info = dest, replayed.info
+        path, info, uncertain_at = dest, replayed.info, replayed.uncertain_at
     moment = _date_result(base, offer, end)
     facts = _make_facts(base, info, offer, moment)
+    if uncertain_at is not None:
+        facts["uncertain_at"] = format_exact_time(uncertain_at)
+        findings.notes.append(describe_uncertainty(facts))
     manifest = base.manifest
     if path == dest:
         manifest = _update_manifest(base, info, facts, [name for name in outdated if outdated[name] <= info.index])

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from enum import Enum
 from itertools import chain
 from typing import NamedTuple
@@ -16,6 +17,7 @@ from ..snapshot.rewrite import OpenSnapshot, UnpackedSnapshot
 from .entries import PUT, RESTORE, Commands, Entry, Operation, UnknownOperationError
 from .state import State, make_digest
 from .transactions import select_writes
+from .uncertainty import find_uncertain
 
 MAX_AHEAD = 1000
 """A server reads the index of a snapshot before its content, which can thus include a few more entries."""
@@ -53,6 +55,8 @@ class Machine:
         state.load(snapshot)
         self.position = Position(snapshot.meta["Index"], snapshot.meta["Term"], snapshot.written_at, state.growth)
         self.stop, self.reason = Stop.END, ""
+        self.uncertain: Entry | None = None
+        """A transaction that `run` may have decided otherwise than the server."""
 
     def run(self, entries: Iterable[Entry]) -> Iterator[list[tuple[bytes, int]]]:
         """Apply each entry. Then yield the keys that it wrote, each with the change of the number of keys."""
@@ -60,6 +64,9 @@ class Machine:
         commands = self._read_commands(entries)
         first_commands = _take_first(commands)
         base_index = self._find_true_index(first_commands)
+        # The loop below stops at an invalid transaction.
+        with suppress(DataError):
+            self.uncertain = find_uncertain(first_commands, state, base_index)
         for entry, operations in chain(first_commands, commands):
             try:
                 writes = select_writes(operations, state, base_index) if entry.index > base_index else []

@@ -30,6 +30,7 @@ class Replayed:
         index: the index of the last applied entry, or that of the source if none was applied.
         time: the Unix time of that entry, or that of the source.
         reason: a sentence that explains `stop`, or "" if all entries were applied.
+        uncertain_at: the Unix time of a replayed transaction whose outcome is unknown, if there is one.
     """
 
     info: SnapshotInfo
@@ -37,6 +38,7 @@ class Replayed:
     time: float
     stop: Stop
     reason: str
+    uncertain_at: float | None = None
 
 
 def replay(
@@ -63,7 +65,10 @@ def replay(
         changes = state.iter_changes(end.index)
         meta = {"Index": end.index, "Term": end.term}
         info = rewrite(nullcontext(snapshot), changes, dest, growth=end.growth, meta=meta, written_at=int(end.time))
-    return Replayed(info, end.index, end.time, stop, reason)
+    uncertain_at = None
+    if machine.uncertain and machine.uncertain.index <= end.index:
+        uncertain_at = machine.uncertain.appended_at or snapshot.written_at
+    return Replayed(info, end.index, end.time, stop, reason, uncertain_at)
 
 
 def _run(machine: Machine, entries: Iterable[Entry], watch: DeletionWatch) -> tuple[Position, Stop, str]:

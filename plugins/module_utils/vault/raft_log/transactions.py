@@ -31,13 +31,23 @@ def select_writes(operations: Sequence[Operation], state: State, base_index: int
         return writes
     if operations[-1].kind != COMMIT:
         raise DataError("a transaction has no end")
-    start = _read_parameter(operations[0].value, "i", int)
+    start = read_start(operations)
     known_start = start if start >= base_index else None
     if all(_passes(operation, state, known_start) for operation in operations):
         return writes
     # The snapshot can already lack the keys that this transaction deleted. Later ones must still conflict with it.
     has_no_effect = all(write.kind == DELETE and not state.get(write.key).size for write in writes)
     return writes if known_start is None and has_no_effect else []
+
+
+def read_start(operations: Sequence[Operation]) -> int:
+    """Return the index at which a transaction began. Raises DataError."""
+    return int(_read_parameter(operations[0].value, "i", int))
+
+
+def read_prefix(check: Operation) -> bytes:
+    """Return the prefix that a transaction has listed. Raises DataError."""
+    return str(_read_parameter(check.key, "p", str)).encode()
 
 
 def _passes(check: Operation, state: State, start: int | None) -> bool:
@@ -47,7 +57,7 @@ def _passes(check: Operation, state: State, start: int | None) -> bool:
             return True
         digest = state.read_digest(check.key) or make_digest(check.key, b"")
     elif check.kind == VERIFY_LIST:
-        prefix, after = (_read_parameter(check.key, name, str).encode() for name in "pa")
+        prefix, after = read_prefix(check), _read_parameter(check.key, "a", str).encode()
         folder = b"" if prefix in (b"", b"/") else prefix.removesuffix(b"/") + b"/"
         if start is not None and not state.has_write(folder, start):
             return True

@@ -22,7 +22,11 @@ class RestoreTest(TypedDict):
     sha256: str
 
 
-class Replay(TypedDict):
+class _Uncertainty(TypedDict, total=False):
+    uncertain_at: str
+
+
+class Replay(_Uncertainty):
     """The archived Raft log that was applied to a stored snapshot, which is its *base*.
 
     Attributes:
@@ -30,6 +34,7 @@ class Replay(TypedDict):
         index, sha256: those of the result.
         store: the store of the log.
         changes_seal: whether the result has another seal key than the base.
+        uncertain_at: the time of a transaction that the server may have decided otherwise than the replay.
     """
 
     recovered_to: str
@@ -40,6 +45,13 @@ class Replay(TypedDict):
     changes_seal: bool
     base_path: str
     base_sha256: str
+
+
+def describe_uncertainty(replay: Replay) -> str:
+    """Return the sentence about `Replay.uncertain_at`, or "" if the replay is certain."""
+    if "uncertain_at" not in replay:
+        return ""
+    return f"The log does not show whether the server accepted the transaction at {replay['uncertain_at']}."
 
 
 class PassedOver(TypedDict):

@@ -18,6 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     VaultApiError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import format_exact_time
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import OpenPoint
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog import diff, roll_forward
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST, Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.retrieval import fetch_state
@@ -34,6 +35,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     RunResult,
     build_record,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.remarks import derive_remarks
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import (
     data_steps,
     snapshot_choice,
@@ -266,6 +268,25 @@ def test_the_outage_before_a_recovery_is_no_proof_of_a_missed_objective(cluster,
     journal.data["snapshot"] = {**cluster.fetch().to_dict(), "log_notes": notes}
     record = build_record(journal, RunResult("recovered", 900, 10), now)
     assert (record["rpo_seconds"], record["rpo_met"]) == (600, is_met)
+
+
+def test_a_transaction_with_an_unknown_outcome_is_an_open_point(cluster, tmp_path):
+    def list_open_points():
+        now = datetime.fromtimestamp(cluster.time + 600, timezone.utc)
+        journal = Journal.new(tmp_path, [], now)
+        journal.data["snapshot"] = cluster.fetch().to_dict()
+        record = build_record(journal, RunResult("recovered", 900, 10), now)
+        assert record["rpo_met"] is None
+        return [type(one) for one in derive_remarks(record) if "transaction" in one.text]
+
+    transaction = cluster.begin(cluster.put("a"), cluster.put("b"))
+    cluster.ship()
+    cluster.back_up()
+    cluster.apply(*transaction)
+    cluster.ship(delete("c"))
+    assert list_open_points() == []
+    cluster.ship(delete("b"))
+    assert list_open_points() == [OpenPoint]
 
 
 def test_a_time_in_the_future_is_named_as_such(cluster):

@@ -65,6 +65,28 @@ def test_a_snapshot_and_its_log_give_each_later_state(tmp_path, seed):
     assert compare(*base, iter(entries), tmp_path / "later", tmp_path) is None
 
 
+@pytest.mark.parametrize("existed", [False, True])
+def test_two_histories_with_the_same_snapshot_and_log_are_uncertain(run, existed):
+    server = Server()
+    transaction = server.begin(server.put("a"), server.put("b"))
+    server.apply(server.put("b" if existed else "c"))
+    server.apply(delete("c"))
+    server.apply(*transaction)
+    server.apply(delete("b"))
+    result = run(server, index=102, ahead=2 if existed else 0)
+    assert (result.info.state_sha256 != server.sha256(104)) == existed
+    assert result.uncertain_at == server.entries[2].appended_at
+
+
+def test_a_write_that_the_snapshot_lacks_shows_that_it_has_no_later_delete(run):
+    server = Server()
+    transaction = server.begin(server.put("a"), server.put("b"))
+    for operations in ([server.put("c")], transaction, [server.put("c")], [delete("b")]):
+        server.apply(*operations)
+    result = run(server, index=101)
+    assert (result.info.state_sha256, result.uncertain_at) == (server.sha256(104), None)
+
+
 def test_a_comparison_accepts_an_idle_cluster_but_no_other_value_and_no_short_log(tmp_path):
     server = Server()
     server.apply(server.put("a"))

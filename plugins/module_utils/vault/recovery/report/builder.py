@@ -15,7 +15,7 @@ from ....base.host.user import user_name
 from ....base.times import parse_datetime
 from ....report.model import Remark
 from ....vault_api.products import VAULT, name_product
-from ...snapshot.chosen import ChosenSnapshot, get_moment
+from ...snapshot.chosen import ChosenSnapshot, describe_uncertainty, get_moment
 from ...snapshot.manifest import known_product
 from ..engine.facts import PostcheckResult
 from ..engine.journal import Journal
@@ -74,7 +74,8 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> Reco
     rpo_objective = run_result.rpo_objective
     restored = recovered or journal.restore == "done"
     rpo_met = None if not restored or rpo is None or rpo_objective is None else rpo <= rpo_objective
-    has_intact_log = "replay" in snapshot and not snapshot.get("log_notes")
+    log_notes = snapshot.get("log_notes") or []
+    has_intact_log = "replay" in snapshot and log_notes in ([], [describe_uncertainty(snapshot["replay"])])
     if has_intact_log and not rpo_met:
         # An outage is always longer than an objective of seconds, and nothing shows when the last write was accepted.
         rpo_met = None
@@ -126,7 +127,7 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> Reco
         record["snapshot"]["replay"] = replay
     if snapshot.get("rekey") and not snapshot.get("has_replayed_rekey"):
         record["snapshot"]["is_before_rekey"] = True
-    if log_notes := snapshot.get("log_notes"):
+    if log_notes:
         record["snapshot"]["log_notes"] = log_notes
     if passed_over := snapshot.get("passed_over"):
         record["snapshot"]["passed_over"] = passed_over

@@ -16,7 +16,7 @@ from ....base.text import count
 from ....report.model import Fix, Note, OpenPoint, Remark, load_remark
 from ....vault_api.products import OPENBAO
 from ...catalog import passed_over
-from ...snapshot.chosen import PassedOver
+from ...snapshot.chosen import PassedOver, describe_uncertainty
 from .next_steps import read_steps
 from .record import COMMAND_STEP, RECOVERED, REDUNDANCY_STEP, REPAIR, RecoveryRecord
 from .summary import BEGIN_RESTORE, get_detail, has_earlier_shares, is_lossless
@@ -99,10 +99,15 @@ def _iter_steps(record: RecoveryRecord) -> Iterator[Remark]:
         yield Note("Forced restore: yes, so the server has not checked the snapshot with its seal")
 
 
-def _iter_snapshot(record: RecoveryRecord) -> Iterator[Note]:
+def _iter_snapshot(record: RecoveryRecord) -> Iterator[Remark]:
     snapshot = record["snapshot"]
+    uncertainty = describe_uncertainty(snapshot["replay"]) if "replay" in snapshot else ""
+    if uncertainty:
+        advice = "Find the request of that time in the audit log, and compare its result with the recovered data."
+        yield OpenPoint(uncertainty, Fix(advice))
     for text in passed_over.omit_described(snapshot.get("log_notes", ()), snapshot):
-        yield Note(f"Archived log: {text}")
+        if text != uncertainty:
+            yield Note(f"Archived log: {text}")
     if has_earlier_shares(record):
         yield Note("Key shares: those from the time of the snapshot apply again, even if a rekey has withdrawn them")
     if flagged := (snapshot["manifest"] or {}).get("flagged"):
