@@ -126,7 +126,9 @@ def _read_for_pod(read: FileReader, path: str) -> bytes:
     """A pod archives no Raft log, exports no metrics, writes no kit and restores nothing. It has no room for that."""
     if path.startswith(("vault/raft_log/", "vault/backup/log_", "vault/catalog/log_", "vault/catalog/roll_forward.py")):
         raise FileNotFoundError(path)
-    if path in ("pki/vault_deadlines.py", "vault/backup/recovery_kit.py", "vault/catalog/tampering.py"):
+    if path in ("pki/vault_deadlines.py", "vault/backup/recovery_kit.py"):
+        raise FileNotFoundError(path)
+    if path in ("vault/catalog/tampering.py", "base/disk/owned_files.py"):
         raise FileNotFoundError(path)
     if path == "vault/catalog/edition.py":
         return b"READS_LOG = False\nREADS_PKI = False\nWRITES_KIT = False\n"
