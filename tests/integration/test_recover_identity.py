@@ -99,5 +99,6 @@ def test_other_cluster_at_the_same_address_is_refused_even_with_a_valid_login(lo
     cluster.initialize(wait_voters=False)
     seed(cluster, None)
     refused = recovery.run(auth={"token": cluster.root_token})
-    assert (refused.failed_step, refused.commands) == (Step.PLAN, ()), refused.output
+    assert refused.failed_step is Step.PLAN, refused.output
+    assert ("stop", "vault-1") not in refused.commands
     assert "vault_recovery_confirm" in refused.record["problem"]

@@ -95,7 +95,8 @@ def run_release_until(release, origin, directory, step, moment):
     fields.update(cluster=cluster, seed=asdict(origin.seed))
     given = {"origin": fields, "directory": directory, "step": step, "moment": moment}
     subprocess.run(
-        [sys.executable, "-c", RUN_UNTIL_KILLED],
+        # The lock of the directory names the parent process, so that must end too.
+        ["sh", "-c", '"$@"; exit $?', "sh", sys.executable, "-c", RUN_UNTIL_KILLED],
         input=json.dumps(given, default=str),
         env={**os.environ, "PYTHONPATH": os.pathsep.join(release)},
         cwd=directory,

@@ -30,7 +30,7 @@ from lab.processes import wait_for
 from lab.recovery import Recovery, kill
 from lab.vault import VaultNode, audit_stanza
 
-WRONG_SHARES = [base64.b64encode(letter * 33).decode() for letter in (b"v", b"w")]
+WRONG_SHARES = [base64.b64encode(letter * 33).decode() for letter in (b"v", b"x")]
 KILLS = (Step.STOP_EMPTY, Step.HALT, Step.START_DOWN, Step.WRITE, Step.HALT, Step.WITHDRAW, Step.START_WRITTEN)
 """Each run is killed at the next of these steps, when the hosts have done its work."""
 
