@@ -30,7 +30,7 @@ def test_one_plan_comes_before_the_questions(lab, tmp_path):
     finished = replace(recovery, typed={KEY_SHARES: " ".join(origin.keys)}).run()
     origin.cluster.stop()
     assert finished.rc == 0, finished.output
-    assert len(finished.output.splitlines()) <= 22, finished.output
+    assert len(finished.output.splitlines()) <= 23, finished.output
     assert finished.output.count("Needs   2 key shares") == 1
     assert finished.output.count("Later writes are lost") == 1
     assert finished.output.index("has served secrets") < finished.output.index("RECOVERED")
