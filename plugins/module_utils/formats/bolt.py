@@ -24,7 +24,7 @@ from .bolt_layout import (
     MAGIC,
     META,
     PAGE,
-    VERSION,
+    REVISION,
     Meta,
     compute_checksum,
 )
@@ -132,7 +132,7 @@ class _Tree:
         if len(data) < META.size:
             return None
         meta = Meta(*META.unpack(data))
-        is_known = (meta.magic, meta.version) == (MAGIC, VERSION)
+        is_known = (meta.magic, meta.version) == (MAGIC, REVISION)
         return meta if is_known and meta.checksum == compute_checksum(data) else None
 
     def _find(self, page: int | None, key: bytes) -> _Span | None:

@@ -9,7 +9,7 @@ import struct
 from functools import lru_cache
 from typing import NamedTuple
 
-MAGIC, VERSION = 0xED0CDAED, 2
+MAGIC, REVISION = 0xED0CDAED, 2
 BRANCH, LEAF, META_PAGE, FREELIST = 1, 2, 4, 16
 """The types of a page."""
 IS_BUCKET = 1

@@ -26,7 +26,7 @@ from .bolt_layout import (
     META,
     META_PAGE,
     PAGE,
-    VERSION,
+    REVISION,
     Meta,
     compute_checksum,
 )
@@ -110,7 +110,7 @@ class _Pages:
         freelist = self._append(FREELIST, [], [])
         self._output.seek(0)
         for number in range(_META_PAGES):
-            meta = Meta(MAGIC, VERSION, PAGE_SIZE, root, freelist, self._count, transaction=number, checksum=0)
+            meta = Meta(MAGIC, REVISION, PAGE_SIZE, root, freelist, self._count, transaction=number, checksum=0)
             meta = meta._replace(checksum=compute_checksum(META.pack(*meta)))
             page = PAGE.pack(number, META_PAGE, 0, 0) + META.pack(*meta)
             self._write(page.ljust(PAGE_SIZE, b"\0"))

@@ -20,6 +20,7 @@ from typing import Any, NamedTuple
 
 from ...base.errors import ConfigError
 from ...base.times import parse_timestamp
+from ...base.untrusted import load_json
 from .manifest import Manifest
 
 FORMAT = 1
@@ -95,7 +96,8 @@ NO_KEYS = Keyring()
 
 def _compute_tags(manifest: Mapping[str, Any], key: str) -> dict[str, str]:
     # A reader sees the values as JSON has stored them, such as a number as the name of a field.
-    fields = json.loads(json.dumps({name: value for name, value in manifest.items() if name not in _ADDED_LATER}))
+    text = json.dumps({name: value for name, value in manifest.items() if name not in _ADDED_LATER})
+    fields = load_json(text, max_bytes=len(text), surrogates=True, nan=True)
     # A reader escapes and shortens the reason of a flag.
     fields["flagged"] = bool(fields.get("flagged"))
     public = {name: fields.get(name) for name in _PUBLIC_FIELDS}

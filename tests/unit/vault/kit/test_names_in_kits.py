@@ -28,7 +28,15 @@ PLACES = {
 """The file that Ansible loads for each kind of reference."""
 
 
+def follow_redirects(text):
+    routing = yaml.safe_load((ROOT / "meta/runtime.yml").read_text())["plugin_routing"]
+    for name, route in routing["callback"].items():
+        text = text.replace(f"custodes.security_dr.{name}", route["redirect"])
+    return text
+
+
 def list_needed_files(text):
+    text = follow_redirects(text)
     needed = {place.format(name) for pattern, place in PLACES.items() for name in re.findall(pattern, text)}
     assert set(re.findall(NAME, text)) <= {re.split("[/.]", file)[-2] for file in needed}, "PLACES lacks a kind"
     return needed

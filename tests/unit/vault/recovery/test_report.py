@@ -38,6 +38,7 @@ DATA: dict[str, Any] = {
         "store": "s3://backups/prod",
         "taken_at": "2026-11-24T02:00:00+00:00",
         "index": 4711,
+        "vouched_by": "key",
         "sha256": "9f86",
         "size": 48211,
         "restore_test": None,
