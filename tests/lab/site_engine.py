@@ -80,7 +80,7 @@ class Failover:
     Attributes:
         options: variables of the role vault_recovery, without their prefix.
         on_line, on_moment: get each line of the output, and each moment. `on_moment` may raise Killed.
-        on_prompt: makes the run ask for the confirmation, and is called before the answer.
+        on_prompt: makes the run ask for the confirmation, and is called before the answer. Without it, nobody answers.
     """
 
     controller: Controller
@@ -173,6 +173,8 @@ class _Run:
         return result
 
     def _confirm(self, question):
+        if not self._failover.on_prompt:
+            return None
         assert "the active site" in question, question
         self._failover.on_prompt()
         return "yes"
