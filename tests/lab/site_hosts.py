@@ -88,4 +88,6 @@ def perform(connection, variables, function, /, *, check, **arguments):
     task = build_task(variables, check_mode=check, connection=connection)
     task.run_command = lambda command, **_options: connection.ask(command=command)
     task.call = lambda name, options: connection.ask(name=name, options={**options, "_ansible_check_mode": check})
+    # The hosts have the code mounted, so no removal is due.
+    task.forget_code = lambda: None
     return run_task(task, function, **arguments)
