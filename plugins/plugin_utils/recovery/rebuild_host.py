@@ -115,5 +115,5 @@ class RebuildHost:
         key = given.key if given else ""
         # The journal of a server that does not start can quote a secret.
         secrets = [secret for secret in (key, *self._read_secrets(plan).values()) if secret.strip()]
-        job = StartJob(plan["server"], secrets, plan["join_ca_file"], chain, options["ca"], key)
+        job = StartJob(plan["server"], secrets, plan["join_ca_file"], chain, options["ca"], key, **options["origin"])
         return self._call("vault.node.server_tasks.start", job)

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -56,6 +57,7 @@ class StartJob:
     Attributes:
         secrets: the values that no message may show.
         private_key: that of the operator's certificate, or "" if the host has created its own.
+        origin_urls, origin_ca: the nodes of the source cluster, which the host asks meanwhile, and their CAs.
     """
 
     server: SavedServer
@@ -64,3 +66,5 @@ class StartJob:
     chain: str = ""
     ca: str = ""
     private_key: str = ""
+    origin_urls: Sequence[str] = ()
+    origin_ca: str | None = None

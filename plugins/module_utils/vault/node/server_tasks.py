@@ -15,6 +15,7 @@ from typing import Any, cast
 from ...base.errors import CustodesError
 from ...door.marks import EMPTY, Private, on_host
 from ...door.tasks import HostTask
+from ...net.deadline import start_in_thread
 from .agent.environment import SYSTEM_PYTHON, describe_python
 from .lock import lock_node
 from .new_host import blank_host
@@ -94,12 +95,14 @@ def start(task: HostTask, job: Private[StartJob]) -> Result:
     _mask_secrets(task, job.secrets)
     if task.check_mode:
         return {"changed": True}
+    origin = start_in_thread(query_nodes, job.origin_urls, job.origin_ca, _ORIGIN_SECONDS)
     server = job.server
     if server["tls"]:
         files = blank_host.locate_tls(server, job.join_ca_file)
         tls_files.write_certificate(files, job.chain, job.ca, job.private_key)
     blank_host.start(task.run_program, server["service"], server["port"])
-    return {"changed": True, "python": describe_python(SYSTEM_PYTHON, task.run_program)}
+    python = describe_python(SYSTEM_PYTHON, task.run_program)
+    return {"changed": True, "python": python, "origin_responses": origin.result()}
 
 
 @on_host

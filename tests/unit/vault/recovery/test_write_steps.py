@@ -15,6 +15,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.run import Failure
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import (
+    host_steps,
     preflight_steps,
     write_steps,
 )
@@ -262,3 +263,17 @@ def test_missing_audit_stanzas_are_a_risk_before_the_write(begin, manifest, vers
     checks = [{"item": name, "audit_stanzas": []} for name in "abc"]
     texts = [risk.text for risk in preflight_steps._check_audit_stanzas(context, checks)]
     assert [problem in text for text in texts] == ([True] if problem else [])
+
+
+def test_only_the_first_inspection_takes_the_responses_from_the_start_of_new_servers(begin, monkeypatch):
+    monkeypatch.setattr(host_steps, "note_host_locks", Mock())
+    context = begin(written="", restore=None, states=(EMPTY, EMPTY, EMPTY))
+    progress = context.journal.get(RestoreRun)
+    progress.origin_responses = dict.fromkeys("abc", LIVING)
+    answers = {f"inspect {host}": {"origin_responses": []} for host in "abc"}
+
+    first = perform(context, Step.INSPECT, answers)
+    assert (first["inspect a"]["options"]["origin_urls"], progress.reports["a"]["origin_responses"]) == ([], LIVING)
+
+    second = perform(context, Step.INSPECT, answers)
+    assert (second["inspect a"]["options"]["origin_urls"], progress.reports["a"]["origin_responses"]) == ([SOURCE], [])

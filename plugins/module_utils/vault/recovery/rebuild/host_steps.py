@@ -12,9 +12,10 @@ from ...node.server.saved import select
 from ...stores.spec import read_stores
 from ..common import lock_steps
 from ..engine.context import Context
-from ..engine.operations import get_host, list_problems, on_hosts
+from ..engine.operations import get_host, list_problems, on_hosts, read_ca
 from ..engine.run import Operation
 from ..restore.host_steps import START_SECONDS
+from ..restore.progress import RestoreRun
 from ..restore.snapshot_choice import make_downloads
 from . import certificate_steps
 from .progress import RebuildRun
@@ -73,16 +74,17 @@ def accept_install(context: Context) -> dict[str, list[str]]:
 
 
 def request_start(context: Context) -> list[Operation]:
-    """Ask each host to write its certificate, and to start its server."""
+    """Ask each host to write its certificate, and to start its server. Meanwhile, it looks for the source cluster."""
     packages = None
     if context.takes_over:
         stores = read_stores([store for store in context.settings.stores if store])
         packages = {"needs_optional": any(store.needs_optional_packages for store in stores)}
+    origin = {"origin_urls": context.journal.get(RestoreRun).origin_urls, "origin_ca": read_ca(context)}
     operations = []
     for host, plan in context.journal.get(RebuildRun).plans.items():
         certificate = certificate_steps.describe_certificate(context, host)
         operations += on_hosts(
-            context, [host], "rebuild", step="start", plan=plan, early_packages=packages, **certificate
+            context, [host], "rebuild", step="start", plan=plan, early_packages=packages, origin=origin, **certificate
         )
     return operations
 
@@ -91,6 +93,8 @@ def note_start(context: Context) -> None:
     """Wait for the nodes of a recovery, which can also do without the seal."""
     advice = "" if context.run.is_shamir else _SEAL_ADVICE
     await_start(context, advice)
+    responses = {get_host(answer): answer["origin_responses"] for answer in context.answers}
+    context.journal.get(RestoreRun).origin_responses = responses
 
 
 def await_start(context: Context, advice: str = "") -> None:

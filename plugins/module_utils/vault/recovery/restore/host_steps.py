@@ -54,7 +54,10 @@ def note_empty_nodes(context: Context) -> None:
 def request_inspection(context: Context) -> list[Operation]:
     """Ask each host to lock itself, and to report its space, its server and whether it reaches the source cluster."""
     settings = context.settings
-    origin_urls = context.journal.get(RestoreRun).origin_urls
+    progress = context.journal.get(RestoreRun)
+    # Each query waits for the lost machines.
+    has_asked = set(context.run.hosts.values()).issubset(progress.origin_responses)
+    origin_urls = [] if has_asked else progress.origin_urls
     options = {
         "holder": context.run.holder,
         "force_unlock": settings.force_unlock,
@@ -79,6 +82,10 @@ def note_inspection(context: Context) -> None:
     names = ("lock", "server", "data_directory", "membership", "has_agent", "origin_responses", "stop_problem", "error")
     inspected = [answer for answer in context.answers if answer["item"]["name"] == "inspect"]
     reports = {get_host(answer): {name: answer.get(name) for name in names} for answer in inspected}
+    for host, report in reports.items():
+        if not report["origin_responses"] and host in progress.origin_responses:
+            report["origin_responses"] = progress.origin_responses[host]
+    progress.origin_responses = {}
     progress.reports = reports
     changed = [host for host, report in reports.items() if (report["server"] or {}).get("changed")]
     if changed and not context.run.check_mode:
