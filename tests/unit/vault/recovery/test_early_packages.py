@@ -13,7 +13,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery impo
 
 @pytest.mark.parametrize("takes_over", [True, False, None])
 def test_only_a_takeover_requests_them(monkeypatch, takes_over):
-    context = Mock(takes_over=takes_over, settings=SimpleNamespace(stores=[{}]))
+    context = Mock(takes_over=takes_over, settings=SimpleNamespace(ca_cert="", stores=[{}]))
     context.journal.get().plans = {"new-1": {}}
     monkeypatch.setattr(host_steps.certificate_steps, "describe_certificate", lambda *_: {})
     monkeypatch.setattr(host_steps, "on_hosts", lambda *_, **options: [options])
