@@ -82,7 +82,9 @@ def list_offers(
     offers = []
     for store in stores:
         archive = open_archive(store, accept_unauthenticated=True)
-        if store.label in unreachable or not _is_in_use(archive):
+        # The key also authenticates the snapshots of a backup without a log.
+        expects_log = archive.is_authenticated and (found.manifest or {}).get("archives_log") is not False
+        if store.label in unreachable or not (expects_log or _has_notes(archive)):
             continue
         try:
             with isolate_store(store):
@@ -91,7 +93,7 @@ def list_offers(
             lead = f"Skipped the archived log in {store.label}, which may have later writes."
             findings.reject(State(found.title, store.label, is_log=True), Reason.LOG_UNUSABLE, str(error), lead=lead)
             continue
-        if not own and archive.is_authenticated:
+        if not own and expects_log:
             findings.notes.append(f"No archived log in {store.label} continues {found.copy.entry.name}.")
         offers += own
     offers.sort(key=lambda offer: not offer.archive.is_authenticated)
@@ -118,10 +120,10 @@ def check_rival_log(found: FetchResult) -> None:
     found.doubts.append(message)
 
 
-def _is_in_use(archive: Archive) -> bool:
-    """A store without a key and without a log costs one request, and may refuse it."""
+def _has_notes(archive: Archive) -> bool:
+    """A store that should have no log costs one request, and may refuse it."""
     with suppress(FileError), isolate_store(archive.segments.store):
-        return archive.is_authenticated or bool(archive.segments.list_notes())
+        return bool(archive.segments.list_notes())
     return False
 
 

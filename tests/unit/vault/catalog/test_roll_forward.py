@@ -312,3 +312,12 @@ def test_nothing_is_forced_if_the_seal_refuses_the_base(cluster, seal_type):
     with mock.patch.multiple(data_steps, check_seal=check, upload=upload), pytest.raises(VaultApiError):
         data_steps._upload(context, mock.Mock(), [], None)
     assert (check.call_args.args[1:3], upload.restore.called) == ((found.base.path, found.base.info.sha256), False)
+
+
+@pytest.mark.parametrize("archives_log", [True, False])
+def test_only_a_backup_that_archives_its_log_can_lack_one(tmp_path, archives_log):
+    cluster = Cluster(tmp_path / "store")
+    name = cluster.back_up(named=False)
+    cluster.store.write_manifest(name, {**cluster.store.read_manifest(name), "archives_log": archives_log})
+
+    assert any("No archived log" in note for note in cluster.fetch().log_notes) == archives_log
