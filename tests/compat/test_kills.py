@@ -117,7 +117,9 @@ def recover(origin, recovery, kills):
         print(f"{kill if killed else 'no kill'}: status {finished.rc}")
         if killed:
             kills.pop(0)
-        if finished.rc == 0:
+        # A node that dies after the last read leaves an open point, but the recovery is complete.
+        is_killed_late = killed and kill.victim != CONTROLLER and kill.moment in VERIFY[1:]
+        if finished.rc == 0 or (is_killed_late and finished.record["status"] == "recovered"):
             break
         if not killed:
             pytest.fail(explain(cluster, finished))

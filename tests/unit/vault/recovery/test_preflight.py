@@ -499,6 +499,12 @@ DIED = member(URL, 429, "id-2", leader=None)
         pytest.param([member(URL, shares=0, threshold=0)], LOST_KEYS, [URL], id="died before it made key shares"),
         pytest.param([fresh_node(), fresh_node(OTHER)], LOST_KEYS, [URL], id="died with only a Raft configuration"),
         pytest.param([DIED, *MAJORITY], SPLIT, [URL, OTHER, THIRD], id="the leader died during the restore"),
+        pytest.param(
+            [fresh_node(), member(OTHER, 429)],
+            {**LOST_KEYS, "unusable_cluster_id": "temporary"},
+            [URL, OTHER],
+            id="a killed run has emptied only the first node",
+        ),
     ],
 )
 def test_data_that_only_this_recovery_has_written_is_set_aside(nodes, facts, urls):
@@ -521,6 +527,7 @@ def test_data_that_only_this_recovery_has_written_is_set_aside(nodes, facts, url
         pytest.param([member(URL), sealed_member(OTHER)], LOST_KEYS, id="another node is sealed"),
         pytest.param([fresh_node(), member(OTHER, leader=OTHER)], LOST_KEYS, id="another node was initialized"),
         pytest.param([member(URL, 429, leader="https://other:8200")], LOST_KEYS, id="follows another leader"),
+        pytest.param([fresh_node(), member(OTHER)], {**LOST_KEYS, "unusable_cluster_id": "other"}, id="a later one"),
         pytest.param([member(URL, 429, leader=None)], LOST_KEYS, id="has no leader"),
         pytest.param([member(URL, cluster_id="id-2")], LOST_KEYS, id="the source cluster"),
         pytest.param([member(URL), member(OTHER, 429, "id-3")], LOST_KEYS, id="two clusters"),

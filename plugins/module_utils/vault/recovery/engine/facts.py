@@ -117,6 +117,7 @@ class State(TypedDict, total=False):
         unchecked_pods: nodes that were absent, until the recovery has seen that they have no data of their own.
         initializing: this recovery has sent, or is about to send, the request that initializes the first node.
         init_shares: number of key shares and threshold in that request. None once the initialization has succeeded.
+        unusable_cluster_id: the temporary cluster whose data a run has begun to set aside.
         restore: ``begun``, ``done`` or None.
         restarted: every node has started, or has joined, since the restore.
         taken_over_from: the restored snapshot, once the new nodes may have stored a newer one.
@@ -146,6 +147,7 @@ class State(TypedDict, total=False):
     init_shares: int | None
     temporary_cluster_id: str | None
     temporary_cluster_name: str | None
+    unusable_cluster_id: str | None
     safety_snapshot: str
     keeps_safety_snapshot: bool
     snapshot: ChosenSnapshot | None
@@ -175,6 +177,7 @@ NEW_NODES: State = {
     "init_shares": None,
     "temporary_cluster_id": None,
     "temporary_cluster_name": None,
+    "unusable_cluster_id": None,
     "snapshot": None,
     "restore": None,
     "replaced_cluster_id": None,

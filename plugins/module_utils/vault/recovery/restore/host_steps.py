@@ -10,7 +10,7 @@ from contextlib import suppress
 
 from ....base.errors import Code, RecoveryError, VaultError
 from ....base.waiting import poll
-from ....vault_api.nodes.cluster import wait_for
+from ....vault_api.nodes.cluster import read_cluster, wait_for
 from ....vault_api.nodes.health import read_health
 from ....vault_api.nodes.join import HAS_RAFT_STATE
 from ....vault_api.server_log import HALF_INITIALIZED
@@ -125,6 +125,14 @@ def note_start(context: Context) -> None:
         with suppress(VaultError):
             wait_for(context.pollers(urls), "reachable", min(START_SECONDS, context.settings.wait_timeout))
         context.record("Start the nodes that were down", {"readable_at": None}, nodes=urls)
+
+
+def intend_set_aside(context: Context) -> None:
+    """Record a cluster without keys. Once its first node is empty, nothing else shows whose data the others have."""
+    if context.state.get("init_shares"):
+        nodes = read_cluster(context.pollers(context.journal.get(RestoreRun).plan.set_aside)).nodes
+        cluster_id = next((node.cluster_id for node in nodes if node.cluster_id), None)
+        context.save({"unusable_cluster_id": context.clean(cluster_id)})
 
 
 def request_set_aside(context: Context) -> list[Operation]:

@@ -167,6 +167,7 @@ def _add_leftovers(inputs: PlanInputs, leftovers: _Leftovers) -> PlanInputs:
         has_restarted=bool(facts.get("restarted")),
         restore_keeps_keys=bool(facts.get("restore_keeps_keys")),
         temporary_cluster_id=facts.get("temporary_cluster_id"),
+        unusable_cluster_id=facts.get("unusable_cluster_id"),
         replaced_cluster_id=facts.get("replaced_cluster_id"),
         restored_cluster_id=facts.get("restored_cluster_id"),
         restored_sha256=sent_snapshot.get("sha256") if leftovers.restore else None,

@@ -90,7 +90,9 @@ class Step(BaseStep):
         2, preflight_steps.note_origin, OnHosts("Query the source cluster again", preflight_steps.request_origin)
     )
     SET_ASIDE = Work(
-        2, host_steps.note_set_aside, OnHosts("Set the data of the interrupted run aside", host_steps.request_set_aside)
+        2,
+        host_steps.note_set_aside,
+        OnHosts("Set the data of the interrupted run aside", host_steps.request_set_aside, host_steps.intend_set_aside),
     )
     RECHECK = Work(2, recheck_steps.check_data, title="Read the canaries")
     DISCARD = Work(2, end_steps.discard)

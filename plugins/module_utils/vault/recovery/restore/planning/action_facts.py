@@ -175,7 +175,8 @@ def _has_only_keyless_cluster(inputs: PlanInputs) -> bool:
     if not nodes:
         return True
     if not inputs.nodes[0]["initialized"]:
-        return False
+        known_id = inputs.unusable_cluster_id
+        return bool(known_id) and all(node["cluster_id"] == known_id for node in nodes)
     # The other nodes can have joined only a first node that was unsealed.
     if len(nodes) > 1 and not find_leader(nodes):
         return False

@@ -31,6 +31,7 @@ class PlanInputs:
         has_restarted: whether every node has started, or has joined, since that restore.
         restore_keeps_keys: whether the snapshot of that restore has the same keys as the cluster that it replaces.
         temporary_cluster_id: ID of the cluster that a previous run initialized, or None if not recorded.
+        unusable_cluster_id: ID of a cluster without keys that a previous run has begun to set aside, or None.
         replaced_cluster_id: ID of the cluster whose data a previous run started to replace, or None if not recorded.
         restored_cluster_id: ID of the cluster after a previous run's restore, or None if not recorded.
         restored_sha256: checksum of the snapshot that a previous run restored.
@@ -62,6 +63,7 @@ class PlanInputs:
     has_restarted: bool = False
     restore_keeps_keys: bool = False
     temporary_cluster_id: str | None = None
+    unusable_cluster_id: str | None = None
     replaced_cluster_id: str | None = None
     restored_cluster_id: str | None = None
     restored_sha256: str | None = None
