@@ -41,17 +41,28 @@ class UnavailableError(LabError):
 
 def free_port() -> int:
     """Return a free TCP port of 127.0.0.1 that this process has not returned before."""
-    for port in random.sample(_PORTS, 200):
-        if port in _used_ports:
-            continue
-        with socket.socket() as probe:
-            try:
-                probe.bind(("127.0.0.1", port))
-            except OSError:
-                continue
-        _used_ports.add(port)
-        return port
-    raise LabError(f"no free port on 127.0.0.1 among 200 tried in {_PORTS.start}-{_PORTS.stop - 1}")
+    return free_ports(1)[0]
+
+
+def _is_free(port: int) -> bool:
+    if port in _used_ports or port not in _PORTS:
+        return False
+    with socket.socket() as probe:
+        try:
+            probe.bind(("127.0.0.1", port))
+        except OSError:
+            return False
+    return True
+
+
+def free_ports(count: int) -> range:
+    """Return consecutive ports, each as `free_port` would."""
+    for first in random.sample(_PORTS, len(_PORTS)):
+        ports = range(first, first + count)
+        if all(map(_is_free, ports)):
+            _used_ports.update(ports)
+            return ports
+    raise LabError(f"no free port on 127.0.0.1 in {_PORTS.start}-{_PORTS.stop - 1}")
 
 
 def wait_for(what: str, condition: Callable[[], bool], timeout: float = 60.0) -> None:

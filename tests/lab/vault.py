@@ -29,7 +29,7 @@ from urllib3.util import create_urllib3_context
 from .binaries import server
 from .cloud import Moto
 from .pki import FAST_CURVE, Authority, write_private
-from .processes import LabError, Server, free_port, wait_for
+from .processes import LabError, Server, free_ports, wait_for
 
 # The sys/health status codes of an available node: active, standby, performance standby.
 _SERVING = (200, 429, 473)
@@ -63,7 +63,8 @@ class VaultNode(Server):
     """One Vault server. It is ready when its API answers, sealed or not."""
 
     def __init__(self, name: str, directory: Path, binary: Path, ca_file: Path, env: dict[str, str]) -> None:
-        self.port, self.cluster_port = free_port(), free_port()
+        # A recovery derives the API address of a member from this default distance.
+        self.port, self.cluster_port = free_ports(2)
         self.address = f"https://127.0.0.1:{self.port}"
         self.data = directory / "data"
         self.config_file = directory / "vault.json"

@@ -134,6 +134,7 @@ def choose(context: Context) -> None:
     restore = context.journal.get(RestoreRun)
     # The fence replaces the search for the source cluster, which would wait for every lost host.
     restore.origin_urls = []
+    restore.origin_members = {}
     # The store may be lost with the old site.
     restore.locks_store = False
     # The plan of a restore announces the loss of writes.

@@ -28,7 +28,11 @@ def describe_living_source(finding: str) -> Risk:
 
 
 def check_origin(
-    responses: Sequence[Mapping[str, Any]], origin_urls: Sequence[str], cluster_id: str | None, isolated: bool
+    responses: Sequence[Mapping[str, Any]],
+    origin_urls: Sequence[str],
+    cluster_id: str | None,
+    isolated: bool,
+    unasked: Sequence[str] = (),
 ) -> tuple[str, str]:
     """Determine whether the source cluster is running. Return a result (PASSED, FAILED or NOT_CHECKED) and a sentence.
 
@@ -37,6 +41,7 @@ def check_origin(
         origin_urls: addresses of the source cluster, except the addresses of the nodes to recover.
         cluster_id: ID of the source cluster, or None if the manifest has none.
         isolated: a drill has shown that the nodes to recover cannot reach the source cluster.
+        unasked: the members of the source cluster that have no known API address.
     """
     alive = [response for response in responses if cluster_id and response["cluster_id"] == cluster_id]
     if alive:
@@ -49,15 +54,16 @@ def check_origin(
         )
     if not origin_urls and not cluster_id:
         return (NOT_CHECKED, "Cannot check whether the source cluster is running: no manifest records its cluster ID")
-    if not origin_urls:
+    if not origin_urls and not unasked:
         return PASSED, "The source cluster has no known address other than the nodes being recovered"
-    if not responses:
+    if origin_urls and not responses:
         return NOT_CHECKED, f"{', '.join(origin_urls)} could not be queried"
     reasons = {
         f"{response['url']} {'is sealed' if response['sealed'] else response['problem'] or 'reports no ID'}"
         for response in responses
         if response["reachable"] and (response["problem"] or not response["cluster_id"])
     }
+    reasons.update(f"the member {member} has no API address that this run can query" for member in unasked)
     explanation = "; ".join(sorted(reasons)) or ("" if cluster_id else "the manifest has no cluster ID")
     sentences = [f"Cannot check whether the source cluster is running: {explanation}"] if explanation else []
     # This is normal for a rebuilt cluster, so it does not stop the recovery. However, the manifest may have a false ID.

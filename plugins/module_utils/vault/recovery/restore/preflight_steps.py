@@ -6,7 +6,6 @@
 
 from __future__ import annotations
 
-import re
 import time
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack, suppress
@@ -18,6 +17,7 @@ from ....base.errors import CustodesError, RecoveryError, SnapshotError
 from ....base.hiding.redaction import hide_url
 from ....base.text import count
 from ....base.times import format_utc
+from ....net.addresses import split_host_port
 from ....report.model import Fact, Fix, OpenPoint
 from ....report.risks import Risk, Setting, load_risk
 from ....vault_api.login import generate_root
@@ -51,6 +51,7 @@ from .identity import identify
 from .nodes import needs_restart
 from .observation import plan_recovery
 from .origin import check_origin, describe_living_source
+from .origin_addresses import derive_urls, get_cluster_address, read_node_url
 from .plan import NOTHING, REPLACE, VERIFY
 from .planning import plan_summary
 from .planning.refusals import REPLACE_CLUSTER
@@ -80,7 +81,7 @@ def choose(context: Context) -> None:
     _report_evidence(context, found)
     chosen = context.clean(describe_found(context, found))
     manifest = chosen.get("manifest") or Manifest()
-    progress.origin_urls = _list_origin_urls(context, manifest.get("node") or "")
+    _note_origin_addresses(context, manifest.get("node") or "", get_passport(chosen)["nodes"])
     progress.lacks_login = _lacks_login(context)
     progress.lacks_target_token = _lacks_target_token(context)
     context.record(
@@ -123,15 +124,29 @@ def _check_prefixes(context: Context) -> None:
             context.note(text)
 
 
-def _list_origin_urls(context: Context, manifest_node: str) -> list[str]:
-    """Return the addresses of the manifest and of the inventory, without the nodes that are recovered."""
+def _note_origin_addresses(context: Context, manifest_node: str, members: Sequence[str]) -> None:
+    """Keep the addresses of the manifest, the inventory and the members, without the nodes that are recovered."""
+    progress = context.journal.get(RestoreRun)
+    node_url = read_node_url(manifest_node)
     urls = [host.url for host in context.settings.production if host.url]
-    # The manifest is untrusted, so only the scheme, the host and the port of its address are used.
-    source = re.match(r"(?i)(https?://)(?:[^/]*@)?((?:\[[0-9a-f:.]+\]|[\w.-]+)(?::[0-9]+)?)", manifest_node)
-    if source and manifest_node.rstrip("/") not in context.nodes:
-        urls.insert(0, "".join(source.groups()))
+    if node_url and manifest_node.rstrip("/") not in context.nodes:
+        urls.insert(0, node_url)
+    progress.origin_members = _locate_members(context, members, node_url)
+    for derived in progress.origin_members.values():
+        urls += spelled_as(derived, urls)
     urls = spelled_as(urls, context.nodes)
-    return [url for url in dict.fromkeys(urls) if url not in context.nodes]
+    progress.origin_urls = [url for url in dict.fromkeys(urls) if url not in context.nodes]
+
+
+def _locate_members(context: Context, members: Sequence[str], node_url: str) -> dict[str, list[str]]:
+    if len(members) == 1 and node_url:
+        # The manifest's address leads to the only member.
+        return {}
+    if not context.run.kubernetes:
+        return derive_urls(members, node_url)
+    # Only the controller could ask, and the members' addresses are valid only inside their Kubernetes cluster.
+    pods = {split_host_port(url)[0].partition(".")[0] for url in context.nodes}
+    return {member: [] for member in members if get_cluster_address(member).partition(".")[0] not in pods}
 
 
 def _read_product(context: Context) -> str | None:
@@ -291,6 +306,9 @@ def _make_plan(context: Context, chosen: ChosenSnapshot, *, is_preview: bool = F
     progress = context.journal.get(RestoreRun)
     reports = [{"item": host, **report} for host, report in progress.reports.items()]
     responses = _ask_origin(context, reports)
+    recovered = _list_recovered_members(context)
+    unasked = [member for member, urls in progress.origin_members.items() if not urls and member not in recovered]
+    origin_urls = [url for url in progress.origin_urls if url not in _list_own_urls(context)]
     free_bytes = {lock["item"]: lock["free_bytes"] for lock in run.locks if lock.get("free_bytes", -1) >= 0}
     with_directory = {url for url, host in run.hosts.items() if progress.reports[host]["data_directory"]}
     return plan_recovery(
@@ -302,7 +320,7 @@ def _make_plan(context: Context, chosen: ChosenSnapshot, *, is_preview: bool = F
         free_bytes,
         settle_timeout=30.0,
         writes=not (run.check_mode or is_preview),
-        origin=check_origin(responses, progress.origin_urls, _get_origin_id(context), settings.is_drill),
+        origin=check_origin(responses, origin_urls, _get_origin_id(context), settings.is_drill, unasked),
         login_options=settings.login,
         login_method=settings.auth.get("auth_method") or "token",
         verify_with_key_shares=not (settings.login or is_preview),
@@ -334,9 +352,28 @@ def _get_origin_id(context: Context) -> str | None:
 def _ask_origin(context: Context, reports: list[dict[str, Any]]) -> list[dict[str, Any]]:
     """Return the responses that the hosts got. They may reach the source cluster even if the controller does not."""
     if answered := [report for report in reports if report.get("origin_responses") is not None]:
-        return [{**one, "from": report["item"]} for report in answered for one in report["origin_responses"]]
+        responses = [{**one, "from": report["item"]} for report in answered for one in report["origin_responses"]]
+        return [response for response in responses if not _is_from_own_node(context, response)]
     responses = query_nodes(context.journal.get(RestoreRun).origin_urls, read_ca(context), _QUERY_SECONDS)
     return [{**response, "from": "the controller"} for response in responses]
+
+
+def _list_recovered_members(context: Context) -> list[str]:
+    """Return the members whose cluster address belongs to a node of this run. Its API address may have another name."""
+    progress = context.journal.get(RestoreRun)
+    addresses = [report["membership"]["address"] for report in progress.reports.values() if report.get("membership")]
+    return [member for member in progress.origin_members if get_cluster_address(member) in addresses]
+
+
+def _list_own_urls(context: Context) -> list[str]:
+    members = context.journal.get(RestoreRun).origin_members
+    return [url for member in _list_recovered_members(context) for url in members[member]]
+
+
+def _is_from_own_node(context: Context, response: dict[str, Any]) -> bool:
+    """A cloned node may be configured with a living member's address, so the source's ID counts until the restore."""
+    is_source = response["cluster_id"] == _get_origin_id(context) and not context.state.get("restore")
+    return response["url"] in _list_own_urls(context) and not is_source
 
 
 def _check_transit(context: Context) -> None:

@@ -62,6 +62,7 @@ class RestoreRun(Stored):
 
     Attributes:
         origin_urls: addresses at which the source cluster may still run.
+        origin_members: the addresses that were derived for each member in the snapshot. Without one, it is not asked.
         origin_responses: what hosts have just got from those addresses, by host. The next inspection takes them.
         locks_store, shows_plan: a failover turns these parts of the preflight off.
         reports: answers to the operation ``inspect``, by host.
@@ -87,6 +88,7 @@ class RestoreRun(Stored):
 
     origin_urls: list[str] = field(default_factory=list)
     origin_responses: dict[str, list[dict[str, Any]]] = field(default_factory=dict)
+    origin_members: dict[str, list[str]] = field(default_factory=dict)
     locks_store: bool = True
     shows_plan: bool = True
     reports: dict[str, dict[str, Any]] = field(default_factory=dict)
