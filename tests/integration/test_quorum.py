@@ -325,6 +325,25 @@ def test_a_wrong_typed_share_is_asked_for_again(shamir: QuorumLoss, tmp_path: Pa
     shamir.assert_recovered()
 
 
+def test_a_lost_node_with_newer_data_stops_the_recovery(lab: Lab, tmp_path: Path) -> None:
+    loss = start(lab, "quorum-lag", awskms=False)
+    origin, cluster = loss.origin, loss.origin.cluster
+    try:
+        loss.survivor.stop()
+        cluster.client(loss.lost[1], origin.root_token).write_data("kv1/dr/late", data={"written": "on two nodes"})
+        for node in loss.lost:
+            node.kill()
+        loss.survivor.start()
+        pid = loss.survivor.pid
+        refused = loss.recovery(tmp_path, *loss.lost).run()
+        assert refused.rc == 2, refused.output
+        assert f"{loss.names(loss.lost[1])[0]} is declared lost, but has newer data" in refused.flat_output
+        loss.assert_untouched(pid)
+        assert list(cluster.directory.glob("*/data/custodes-backup-*")) == loss.locks() == []
+    finally:
+        cluster.stop()
+
+
 def test_failures_on_hosts_stop_the_recovery_before_the_next_change(lab: Lab, tmp_path: Path) -> None:
     loss = start(lab, "quorum-faults", awskms=False)
     first, second = sorted(loss.lost, key=loss.origin.cluster.nodes.index)

@@ -35,6 +35,8 @@ _PAGE_SIZES = [1024 << shift for shift in range(15)]
 _MAX_DEPTH = 32
 _MAX_BYTES = 1 << 20
 _ATTEMPTS = 100
+_HIGHEST_KEY = b"\xff" * 32768
+"""bbolt allows no longer key."""
 
 
 class _Span(NamedTuple):
@@ -58,6 +60,11 @@ def read_leaf(descriptor: int, bucket: bytes, key: bytes) -> dict[bytes, bytes]:
     One page is little enough to be read between two transactions of a busy server.
     """
     return _read_consistently(descriptor, lambda tree: tree.read_leaf(bucket, key))
+
+
+def read_last(descriptor: int, bucket: bytes) -> tuple[bytes, bytes] | None:
+    """Return the highest key of a bucket with its value, or None if it has none. Raises the errors of `read_values`."""
+    return _read_consistently(descriptor, lambda tree: tree.read_last(bucket))
 
 
 def has_keys(descriptor: int, bucket: bytes) -> bool:
@@ -102,6 +109,13 @@ class _Tree:
             if size >= _MAX_BYTES // 4:
                 break
         return values
+
+    def read_last(self, bucket: bytes) -> tuple[bytes, bytes] | None:
+        elements = list(self._iter_leaf(self._find_bucket(bucket), _HIGHEST_KEY))
+        if not elements:
+            return None
+        key, value = elements[-1]
+        return key, self._read(*value)
 
     def has_keys(self, bucket: bytes) -> bool:
         page = self._find_bucket(bucket)

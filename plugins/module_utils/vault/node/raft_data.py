@@ -3,8 +3,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Inspect the Raft data directory of a node, and move, copy or delete its data.
 
-Layout (Vault's physical/raft): ``vault.db`` is a bbolt file, ``raft/`` holds the log and ``peers.json``. bbolt
-holds an exclusive lock on a file that it has open.
+Layout (Vault's physical/raft): ``vault.db`` is a bbolt file, ``raft/`` holds the log (``raft.db`` or ``wal/``),
+the snapshots and ``peers.json``, and ``node-id`` has a generated ID. bbolt holds an exclusive lock on a file that it
+has open.
 """
 
 from __future__ import annotations
@@ -29,8 +30,11 @@ from ...base.waiting import poll
 from ...formats.bolt import read_values
 from ...net.ports import probe_ports
 from ...vault_api.sites.stored_votes import CONFIGURATION, parse_configuration
+from .raft_position import LOG, find_applied, find_logged, read_position
 
 DATABASE, PEERS = "vault.db", Path("raft", "peers.json")
+SERVER_ENTRIES = ("node-id", "raft", DATABASE)
+"""The server's own entries. The directory may also hold the operator's files, such as certificates and plugins."""
 BACKUP_PREFIX, PARTIAL_SUFFIX = "custodes-backup-", ".partial"
 EARLIER_PREFIX = "aside-"
 """Prefix of the backup directories of the first releases."""
@@ -88,6 +92,8 @@ def is_in_use(database: Path) -> bool:
 def inspect_data(path: Path) -> dict[str, Any]:
     """Return the Raft peers, the sizes and the state of Vault's data directory. An empty directory is valid.
 
+    ``index`` belongs to the list of peers. ``applied`` and ``logged`` are the last entries of the database and the log.
+
     Raises:
         FileError: The directory does not exist or cannot be read.
     """
@@ -101,7 +107,7 @@ def inspect_data(path: Path) -> dict[str, Any]:
         free = shutil.disk_usage(path).free
         if DATABASE not in names:
             empty_state = {"present": False, "in_use": False, "index": 0, "peers": [], "data_bytes": 0}
-            return {**empty_state, "free_bytes": free, "backups": backups}
+            return {**empty_state, "applied": None, "logged": None, "free_bytes": free, "backups": backups}
     except OSError as error:
         raise FileError(f"Cannot read Vault's data directory {path}: {explain(error)}.") from error
     index, peers = read_peers(path / DATABASE)
@@ -110,6 +116,8 @@ def inspect_data(path: Path) -> dict[str, Any]:
         "in_use": is_in_use(path / DATABASE),
         "index": index,
         "peers": peers,
+        "applied": read_position(path / DATABASE, find_applied),
+        "logged": read_position(path / LOG, find_logged),
         "data_bytes": size,
         "free_bytes": free,
         "backups": backups,
@@ -132,8 +140,20 @@ def reachable_addresses(peers: Sequence[Mapping[str, Any]], urls: Sequence[str])
 
 
 def _filter_vault_entries(names: Sequence[str]) -> list[str]:
-    """Return the names of Vault's own entries, excluding backup directories and ``lost+found``."""
-    return [name for name in names if not name.startswith(BACKUP_PREFIXES) and name != "lost+found"]
+    """Return the names of Vault's own entries."""
+    return [name for name in names if name in SERVER_ENTRIES]
+
+
+def _check_is_data_directory(path: Path, names: Sequence[str]) -> None:
+    """Raise QuorumError if the directory has files, but no sign that a server has ever used it."""
+    files = [name for name in names if name != "lost+found"]
+    was_used = any(name in SERVER_ENTRIES or name.startswith(BACKUP_PREFIXES) for name in files)
+    if files and not was_used:
+        raise QuorumError(
+            f"Cannot find Vault's Raft data in {path}: the directory contains {', '.join(files[:3])}. Nothing was "
+            "moved or copied. Use the 'path' value from the storage stanza in Vault's configuration. If the path is "
+            "right and the data is lost, create the empty directory 'raft' there."
+        )
 
 
 def _measure(directory: Directory, names: Sequence[str], depth: int = 0) -> int:
@@ -172,7 +192,7 @@ def wait_until_closed(
 
 
 def back_up_data(path: Path, timestamp: str, move: bool, writes: bool = True) -> tuple[bool, Path]:
-    """Copy or move Vault's data in `path` to the subdirectory ``custodes-backup-TIMESTAMP``.
+    """Copy or move Vault's data in `path` to the subdirectory ``custodes-backup-TIMESTAMP``. Other files stay.
 
     A move stays on the same file system. If an earlier run was killed, a move continues with the remaining files,
     and a copy starts from the beginning.
@@ -190,15 +210,10 @@ def back_up_data(path: Path, timestamp: str, move: bool, writes: bool = True) ->
             existing_names = data_directory.names()
             if f"{EARLIER_PREFIX}{timestamp}" in existing_names:
                 backup_name = f"{EARLIER_PREFIX}{timestamp}"
+            _check_is_data_directory(path, existing_names)
             entries = _filter_vault_entries(existing_names)
             if not entries or (backup_name in existing_names and not move):
                 return False, path / backup_name
-            if not {DATABASE, PEERS.parts[0], backup_name}.intersection(existing_names):
-                raise QuorumError(
-                    f"Cannot find Vault's Raft data in {path}: the directory contains {', '.join(entries[:3])}. "
-                    "Nothing was moved or copied. Use the 'path' value from the storage stanza in Vault's "
-                    "configuration."
-                )
             if writes and move:
                 move_entries(data_directory, backup_name, entries)
             elif writes:

@@ -138,7 +138,7 @@ def test_size_of_the_data_excludes_link_targets(attacker: Attacker) -> None:
     attacker.run("touch vault.db; mkdir raft; echo 1234 > raft/raft.db")
     attacker.run("ln -s ../private a; ln -s ../../private/file raft/b")
     assert inspect_data(attacker.home)["data_bytes"] == 5
-    attacker.run(f"mkdir -p {'d/' * 40}")
+    attacker.run(f"mkdir -p raft/{'d/' * 40}")
     with pytest.raises(FileError, match="levels of subdirectories"):
         inspect_data(attacker.home)
 

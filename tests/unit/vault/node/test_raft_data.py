@@ -150,7 +150,26 @@ def test_directory_without_vault_data_is_not_changed(tmp_path: Path, move: bool)
         directory.back_up_data(tmp_path, "s", move=move)
     # An interrupted run has already moved the database.
     (tmp_path / "custodes-backup-s").mkdir()
-    assert directory.back_up_data(tmp_path, "s", move=move)[0] is move
+    assert directory.back_up_data(tmp_path, "s", move=move)[0] is False
+    assert (tmp_path / "passwd").exists()
+
+
+@pytest.mark.parametrize("move", [False, True])
+def test_only_the_entries_of_the_server_are_set_aside(data: Path, move: bool) -> None:
+    (data / "node-id").write_bytes(b"generated")
+    (data / "raft" / "wal").mkdir()
+    (data / "raft" / "wal" / "wal-meta.db").write_bytes(b"wal")
+    of_server = read_files(data)
+    of_operator = {"tls/tls.key": b"key", "plugins/engine": b"program", "NOTES.txt": b"notes"}
+    for name, content in of_operator.items():
+        (data / name).parent.mkdir(exist_ok=True)
+        (data / name).write_bytes(content)
+    assert directory.inspect_data(data)["data_bytes"] == sum(map(len, of_server.values()))
+    directory.back_up_data(data, "s", move=move)
+    assert read_files(data / "custodes-backup-s") == of_server
+    assert read_files(data).items() >= of_operator.items()
+    # A later recovery accepts the directory, even if only the operator's files are left.
+    assert directory.back_up_data(data, "t", move=move)[0] is not move
 
 
 def test_does_not_follow_a_link_that_replaces_the_backup_directory(data: Path, tmp_path: Path) -> None:

@@ -28,6 +28,8 @@ DATA = {
     "in_use": True,
     "index": 42,
     "peers": PEERS,
+    "applied": {"term": 3, "index": 42},
+    "logged": {"term": 3, "index": 42},
     "data_bytes": 100,
     "free_bytes": 1000,
     "backups": [BACKUP_DIRECTORY],

@@ -64,11 +64,14 @@ def check_lost_nodes_are_down(lost: Sequence[str], nodes: Sequence[Node], *, joi
     by_name, problems = {node.name: node for node in nodes}, []
     by_index = sorted(nodes, key=lambda node: int(node.data.get("index") or 0))
     peers = {str(peer["id"]): peer for node in by_index for peer in node.data.get("peers") or []}
+    living_ids = {find_node_id(node, list(peers.values())) for node in nodes if node.is_alive}
     for name in lost:
         node = by_name.get(name)
         if (node and node.api_reachable) or (joined and not (node and node.connected)):
             continue
-        peer = peers.get((find_node_id(node, list(peers.values())) if node else name) or "")
+        node_id = find_node_id(node, list(peers.values())) if node else name
+        # After a recovery, only the survivors are stored. A lost node at the same IP address then matches one of them.
+        peer = None if node_id in living_ids else peers.get(node_id or "")
         addresses = {node.url if node else None, peer["address"] if peer else None} - list_taken_addresses(nodes)
         evidence = [
             f"{observer.name} can reach {address}"

@@ -13,6 +13,7 @@ from typing import Any, Optional
 from ..engine.stored import Stored
 from .liveness import check_lost_nodes_are_down, check_single_cluster, describe_stopped_survivors, may_have_peers_json
 from .members import Member, advise_with_leader, check_new_list, describe_moves, list_doubts, list_members, match_hosts
+from .newer_data import count_newer_entries
 from .nodes import Node
 
 RECOVER, REJOIN, NOTHING = "recover", "rejoin", "nothing"
@@ -36,6 +37,8 @@ class Plan(Stored):
         to_reset: Host names of the lost nodes whose data must be moved to a backup directory. Their hosts
             are reachable, but Vault does not respond, or is stuck while it joins.
         to_rejoin: Host names of the lost nodes whose host is reachable.
+        newer_entries: The lost nodes that are ahead of every survivor, each with the number of Raft entries.
+        may_have_peers_json: True if an earlier run may have written peers.json.
         peers: The content of peers.json.
         moves: A sentence about the survivors whose ID or address differs from the stored one, or "".
         follow_ups: Follow-up tasks for the operator.
@@ -49,6 +52,8 @@ class Plan(Stored):
     lost: list[str] = field(default_factory=list)
     to_reset: list[str] = field(default_factory=list)
     to_rejoin: list[str] = field(default_factory=list)
+    newer_entries: dict[str, int] = field(default_factory=dict)
+    may_have_peers_json: bool = False
     peers: list[dict[str, Any]] = field(default_factory=list)
     moves: str = ""
     follow_ups: list[str] = field(default_factory=list)
@@ -104,7 +109,12 @@ def plan(
         result.problems = _check_lost_volumes(lost_nodes, len(nodes))
     if result.problems:
         return result
-    result.seal_type = _choose_seal_type([by_name[name] for name in result.survivors], earlier_plan)
+    survivors = [by_name[name] for name in result.survivors]
+    result.seal_type = _choose_seal_type(survivors, earlier_plan)
+    # Once the survivors have a leader, they have their own history, and the indexes cannot be compared.
+    if result.action == RECOVER:
+        result.newer_entries = count_newer_entries(lost_nodes, survivors)
+        result.may_have_peers_json = earlier_plan is not None and may_have_peers_json(nodes, earlier_plan)
     result.to_rejoin = [node.name for node in lost_nodes if node.connected]
     # An empty node that has begun to join waits for a leader that no longer exists.
     joining = [node.name for node in lost_nodes if node.is_empty and node.health.get("initialized")]
@@ -142,7 +152,8 @@ def _describe_volumes(nodes: Sequence[Node]) -> str:
     sentences = []
     for node in nodes:
         if node.data.get("peers"):
-            sentences.append(f"{node.name} has Raft data up to the index {node.data['index']}.")
+            newest = node.data.get("applied") or node.data
+            sentences.append(f"{node.name} has Raft data up to the index {newest['index']}.")
         elif node.data.get("volume"):
             sentences.append(f"{node.name} cannot be inspected, but has its volume ({node.data['volume']}).")
     if not sentences:

@@ -13,14 +13,16 @@ import os
 import re
 import shlex
 import tempfile
-from collections.abc import Mapping
-from typing import Any
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager, suppress
+from typing import IO, Any
 
 from ....base.errors import KubectlError, QuorumError
 from ....base.untrusted import DataError
 from ....net.kubernetes_objects import get_field
 from ....vault_api.pods.statefulset import StatefulSet
-from ...node.raft_data import BACKUP_PREFIX, DATABASE, PARTIAL_SUFFIX, PEERS, find_peers
+from ...node.raft_data import BACKUP_PREFIX, DATABASE, PARTIAL_SUFFIX, PEERS, SERVER_ENTRIES, find_peers
+from ...node.raft_position import LOG, Position, find_applied, find_logged
 
 COPY_TIMEOUT = 900.0
 """Seconds to read or to copy a database."""
@@ -28,7 +30,7 @@ COPY_TIMEOUT = 900.0
 _END = b"end of the database"
 _ENTER = f"""
 cd "$1"
-entries() {{ ls -A | grep -v -e '^{BACKUP_PREFIX}' -e '^lost+found$'; }}
+entries() {{ ls -A | grep -Fx -e {" -e ".join(SERVER_ENTRIES)}; }}
 """
 _INSPECT = f"""{_ENTER}
 ls -A | sed 's/^/entry /'
@@ -64,7 +66,11 @@ def inspect_pods(statefulset: StatefulSet, path: str) -> list[dict[str, Any]]:
     ready, ``probe_remedy`` has the commands that remove the probe.
     """
     data = {pod: _inspect_pod(statefulset, pod, path) for pod in statefulset.urls}
+    # A log can be large, and is needed only for the comparison with the data of a stopped server.
+    has_stopped_server = any(facts.get("applied") and not facts["in_use"] for facts in data.values())
     for pod, facts in data.items():
+        if has_stopped_server and facts.get("in_use"):
+            facts["logged"] = _read_logged(statefulset, pod, path)
         if _restarts_with_probe(statefulset, pod):
             facts["probe_remedy"] = _format_probe_remedy(statefulset)
     ids = _index_by_pod(max(data.values(), key=lambda facts: facts.get("index", 0)))
@@ -113,7 +119,7 @@ def _inspect_pod(statefulset: StatefulSet, pod: str, path: str) -> dict[str, Any
     try:
         lines = statefulset.execute(pod, _INSPECT, path)
         names = re.findall(r"(?m)^entry (.*)$", lines)
-        index, peers = read_peers(statefulset, pod, path) if DATABASE in names else (0, [])
+        index, peers, applied = _read_database(statefulset, pod, path) if DATABASE in names else (0, [], None)
     except KubectlError as error:
         return {"msg": str(error), "volume": statefulset.describe_volume(pod)}
     return {
@@ -122,6 +128,8 @@ def _inspect_pod(statefulset: StatefulSet, pod: str, path: str) -> dict[str, Any
         "in_use": "locked" in lines.splitlines(),
         "index": index,
         "peers": peers,
+        "applied": applied,
+        "logged": None,
         "data_bytes": 1024 * sum(map(int, re.findall(r"(?m)^size (\d{1,18})\s", lines))),
         "free_bytes": max(statefulset.read_free_bytes(pod, path), 0),
         "backups": sorted(name for name in names if re.fullmatch(rf"{BACKUP_PREFIX}\w+", name)),
@@ -130,25 +138,46 @@ def _inspect_pod(statefulset: StatefulSet, pod: str, path: str) -> dict[str, Any
 
 def read_peers(statefulset: StatefulSet, pod: str, path: str) -> tuple[int, list[dict[str, Any]]]:
     """Return the Raft index and the peers in a pod's database. Raises KubectlError, QuorumError."""
+    index, peers, _applied = _read_database(statefulset, pod, path)
+    return index, peers
+
+
+def _read_database(statefulset: StatefulSet, pod: str, path: str) -> tuple[int, list[dict[str, Any]], Position | None]:
+    """Return the result of `find_peers`, and the last applied entry. Raises KubectlError, QuorumError."""
+    try:
+        with _download(statefulset, pod, path, DATABASE) as file:
+            return (*find_peers(file), find_applied(file))
+    except DataError as error:
+        raise KubectlError(
+            f"Cannot read the copy of {DATABASE} from the pod {pod}: {error}. Run this again."
+        ) from error
+
+
+def _read_logged(statefulset: StatefulSet, pod: str, path: str) -> Position | None:
+    """Return None if the log cannot be read, as with raft_wal. The pod then counts with its applied entries only."""
+    with suppress(KubectlError, DataError), _download(statefulset, pod, path, LOG) as file:
+        return find_logged(file)
+    return None
+
+
+@contextmanager
+def _download(statefulset: StatefulSet, pod: str, path: str, name: str) -> Iterator[IO[bytes]]:
+    """Yield a copy of a file in a pod's data directory. Raises KubectlError, QuorumError."""
     try:
         # Not through base/: the file has no name, so no other user can open it. Its secrets are encrypted.
         with tempfile.TemporaryFile() as file:
-            script = f'cat "$1/{DATABASE}"; printf %s "$2"'
+            script = f'cat "$1/{name}"; printf %s "$2"'
             statefulset.execute(pod, script, path, _END.decode(), output=file, timeout=COPY_TIMEOUT)
             # kubectl may end a long stream early and still succeed.
             file.seek(max(0, file.seek(0, os.SEEK_END) - len(_END)))
             if file.read() != _END:
                 raise KubectlError(
-                    f"The copy of {DATABASE} from the pod {pod} is incomplete. Check that TMPDIR on this host has free "
+                    f"The copy of {name} from the pod {pod} is incomplete. Check that TMPDIR on this host has free "
                     "space for twice the size of that file, and run this again."
                 )
-            return find_peers(file)
-    except DataError as error:
-        raise KubectlError(
-            f"Cannot read the copy of {DATABASE} from the pod {pod}: {error}. Run this again."
-        ) from error
+            yield file
     except OSError as error:
-        raise QuorumError(f"Cannot copy {DATABASE} to a temporary file: {error.strerror}. Check TMPDIR.") from None
+        raise QuorumError(f"Cannot copy {name} to a temporary file: {error.strerror}. Check TMPDIR.") from None
 
 
 def recover_pods(statefulset: StatefulSet, plan: Mapping[str, Any], path: str, timestamp: str, timeout: float) -> str:

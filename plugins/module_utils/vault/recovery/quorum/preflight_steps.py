@@ -19,12 +19,15 @@ from ..engine.context import Context
 from ..engine.operations import get_host, get_port, on_nodes
 from ..engine.procedure_options import QuorumOptions
 from ..engine.run import Operation
-from . import pods
+from . import newer_data, pods
 from .observation import check_quorum
 from .plan import NOTHING, RECOVER, Plan
 from .progress import QuorumRun
 
-_DATA = ("present", "in_use", "index", "peers", "data_bytes", "free_bytes", "backups", "reachable_addresses", "place")
+_DATA = (
+    *("present", "in_use", "index", "peers", "applied", "logged"),
+    *("data_bytes", "free_bytes", "backups", "reachable_addresses", "place"),
+)
 
 
 def get_pod_path(context: Context) -> str:
@@ -102,7 +105,9 @@ def plan(context: Context) -> None:
         run.key_threshold = found.key_threshold or 1
     context.save({"product": found.product or context.state.get("product")})
     one_plan.show(context, "Recover the quorum", _describe_plan(found))
-    one_plan.add_key_shares(context)
+    if found.key_threshold:
+        one_plan.add_key_shares(context)
+    context.require(*newer_data.list_risks(found.newer_entries, found.survivors, found.may_have_peers_json))
 
 
 def _describe_plan(found: Plan) -> list[Fact]:
@@ -185,5 +190,6 @@ def _find_change(context: Context, found: Plan) -> str:
         now = _make_plan(context, retries=0)
     except CustodesError as error:
         return str(error)
-    is_same = now.action == found.action and now.to_reset == found.to_reset
+    has_same_steps = now.action == found.action and now.to_reset == found.to_reset
+    is_same = has_same_steps and now.newer_entries == found.newer_entries
     return "" if is_same else "Run the playbook again to check all nodes."
