@@ -16,6 +16,7 @@ from dataclasses import dataclass
 from queue import Empty, SimpleQueue
 from typing import Any
 
+from ansible import constants
 from ansible.playbook.play_context import PlayContext
 from ansible.plugins.loader import become_loader, connection_loader, get_shell_plugin
 
@@ -48,6 +49,16 @@ class _Plugin:
         return plugin
 
 
+def _uses_become(connection: Any) -> bool:
+    """Ansible runs no become method for the user who has logged in, so such a host may have no sudo."""
+    if not connection.become:
+        return False
+    # The local connection has no such option.
+    remote_user = connection.get_options().get("remote_user", getattr(connection, "default_user", None))
+    is_same_user = bool(remote_user) and remote_user == connection.become.get_option("become_user")
+    return constants.BECOME_ALLOW_SAME_USER or not is_same_user
+
+
 @dataclass(frozen=True)
 class Login:
     """The settings with which a task has reached its host."""
@@ -58,7 +69,7 @@ class Login:
     @classmethod
     def describe(cls, connection: Any) -> Login:
         """Return the login of a connection plugin."""
-        become = _Plugin.describe(connection.become) if connection.become else None
+        become = _Plugin.describe(connection.become) if _uses_become(connection) else None
         return cls(_Plugin.describe(connection), become)
 
     @property
