@@ -24,7 +24,7 @@ from ...module_utils.door.marks import Private, on_controller
 from ...module_utils.module import register_secrets
 from ...module_utils.report.model import Note
 from ...module_utils.vault.backup.recovery_kit import drop_backup_options
-from ...module_utils.vault.catalog.request import LATEST
+from ...module_utils.vault.catalog.request import LATEST, Kind
 from ...module_utils.vault.kit.location import find_kit
 from ...module_utils.vault.kit.namespace import read_namespace
 from ...module_utils.vault.recovery import procedures
@@ -33,7 +33,7 @@ from ...module_utils.vault.recovery.engine.context import Context, Terminal, hid
 from ...module_utils.vault.recovery.engine.inventory import Inventory
 from ...module_utils.vault.recovery.engine.procedure_options import ReplaceOptions
 from ...module_utils.vault.recovery.engine.settings import Settings
-from ...module_utils.vault.stores.options import parse_stores
+from ...module_utils.vault.stores.options import lend_authentication, lend_key, parse_stores
 from ...module_utils.vault_api.client import HVAC_IMPORT_ERROR
 from .. import run_state
 from ..ansible_core import Result, evaluate
@@ -79,6 +79,7 @@ def advance(
         if previous is None and "role_name" in task.variables:
             check_role(task)
         settings = read_settings(add_common_store(task, options), task.variables)
+        settings = add_common_key(task, settings)
         settings = replace(settings, escrow_stores=_read_optional_stores(task, "vault_escrow_stores"))
         _register_secrets(settings)
         allow_ssh(task.variables, settings.list_node_hosts())
@@ -139,12 +140,27 @@ def _open_kit(task: Task, directory: str = "") -> CurrentKit:
 def add_common_store(task: Task, options: Mapping[str, Any]) -> Mapping[str, Any]:
     """Return the options with vault_store, which is read only if the recovery needs a store and has none."""
     snapshot = str(options.get("snapshot") or "")
-    if options.get("store") or options.get("quorum") or is_outside_store(snapshot):
+    if options.get("quorum") or is_outside_store(snapshot):
         return options
+    if options.get("store"):
+        return {**options, "snapshot": snapshot or LATEST}
     read = _read_optional_stores if options.get("failover") else _read_stores
     if stores := [drop_backup_options(store) for store in read(task, "vault_store")]:
         return {**options, "store": stores, "has_default_store": True, "snapshot": snapshot or LATEST}
     return options
+
+
+def add_common_key(task: Task, settings: Settings) -> Settings:
+    """Let the ``log_key`` of vault_store also authenticate a directory or a store that another variable names."""
+    if settings.has_default_store or settings.is_quorum or lend_key(settings.stores):
+        return settings
+    if settings.request.kind is Kind.DIRECTORY:
+        return replace(settings, key_stores=_read_optional_stores(task, "vault_store"))
+    if not settings.from_store:
+        return settings
+    lent = lend_authentication(_read_optional_stores(task, "vault_store"), settings.store)
+    given = {name: value for name, value in settings.store.items() if value or name not in lent}
+    return replace(settings, store={**lent, **given})
 
 
 def _read_stores(task: Task, name: str) -> list[dict[str, Any]]:

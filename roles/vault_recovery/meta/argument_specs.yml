@@ -19,7 +19,7 @@ argument_specs:
         default: ""
       vault_recovery_store:
         description: >-
-          Snapshot store as a URL, a path or a dictionary. If empty, the recovery uses C(vault_store), and by default its latest snapshot.
+          Snapshot store as a URL, a path or a dictionary. If empty, the recovery uses C(vault_store). The default snapshot is the latest.
         type: raw
         default: {}
       vault_recovery_nodes:

@@ -166,6 +166,14 @@ def lend_key(known: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
     return next(({KEY_OPTION: store[KEY_OPTION]} for store in known if store.get(KEY_OPTION)), {})
 
 
+def lend_authentication(known: Sequence[Mapping[str, Any]], place: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the options that authenticate the snapshots in a place, which is one of the known stores or a copy."""
+    for store in known:
+        if store.get(KEY_OPTION) and is_same_store(place, store):
+            return {name: store[name] for name in (KEY_OPTION, SINCE_OPTION) if store.get(name)}
+    return lend_key(known)
+
+
 def lend_options(known: Mapping[str, Any], place: Mapping[str, Any]) -> dict[str, Any]:
     """Return the options of a store for a place on its server. The agents may never have written to another place."""
     is_same = bool(known) and is_same_store(place, known)

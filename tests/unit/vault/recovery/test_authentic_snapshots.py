@@ -46,8 +46,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapsho
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.manifest import read_manifest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.options import locate_snapshot
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery import step
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery.options import read_settings
 from lab import archives
 from lab.recovery_settings import make_terminal
+from unit.door.controller import build_task
 from unit.vault.catalog.test_roll_forward import KEY, Cluster, make_context
 
 KEYRING = Keyring((KEY,))
@@ -185,6 +188,33 @@ def test_a_directory_a_time_and_previous_get_no_forged_snapshot(estate, choose):
         assert judge(choose(snapshot=request)) == (first, "key", [f"older_state:{first}"])
     listed = summarize_stores([estate.store], 10, datetime.now(timezone.utc))["snapshots"]
     assert [(one["name"], one["authentic"]) for one in listed] == [(last, True), (first, True), (forged, False)]
+
+
+def read_variables(vault_store, **options):
+    """Return the settings about stores as the playbook reads them."""
+    task = build_task({"vault_store": vault_store})
+    settings = read_settings(step.add_common_store(task, {"directory": "/work", **options}), {"groups": {}})
+    settings = step.add_common_key(task, settings)
+    return {name: getattr(settings, name) for name in ("snapshot", "store", "key_stores")}
+
+
+@pytest.mark.parametrize(("option", "form"), [("snapshot", "{}/"), ("snapshot", "file://{}"), ("store", "{}")])
+def test_the_key_of_vault_store_authenticates_a_place_that_another_variable_names(estate, choose, option, form):
+    authentic, forged = estate.add(), estate.add(OTHER_KEY)
+    options = {option: form.format(estate.path)}
+    assert judge(choose(**read_variables(estate.options, **options))) == (
+        authentic,
+        "key",
+        [f"older_state:{authentic}"],
+    )
+    estate.remember_start()
+    estate.store.delete(authentic)
+    assert judge(choose(**read_variables(estate.options, **options)))[2] == [f"unauthentic_snapshot:{forged}"]
+
+
+def test_the_url_of_a_store_gets_the_key_of_vault_store():
+    store = read_variables({"url": "s3://bucket/prod", "log_key": KEY}, snapshot="s3://bucket/copy")["store"]
+    assert (store["prefix"], store["log_key"]) == ("copy", KEY)
 
 
 def test_a_store_without_a_key_lets_no_forged_snapshot_in(estate, choose, tmp_path):

@@ -51,6 +51,7 @@ def recover(text, variable, store):
     ("text", "variable", "kind", "is_reported"),
     [
         ("", COMMON, Kind.LATEST, False),
+        ("", KIT, Kind.LATEST, False),
         ("latest", COMMON, Kind.LATEST, False),
         ("previous", KIT, Kind.PREVIOUS, False),
         (TIME, KIT, Kind.TIME, False),

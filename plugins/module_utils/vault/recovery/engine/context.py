@@ -354,13 +354,13 @@ def make_connection(
 
 
 def _make_redactor(settings: Settings) -> Redactor:
-    stores = [*settings.stores, *settings.escrow_stores]
+    stores = [*settings.stores, *settings.key_stores, *settings.escrow_stores]
     return Redactor({"stores": stores, "url": settings.transit_url, "command": settings.log_command})
 
 
 def hide_secrets(settings: Settings, message: str) -> str:
     """Return a message without the secrets of the settings, because a server can quote them."""
-    sources = (settings.auth, *settings.previous_auth, *settings.stores, *settings.escrow_stores)
+    sources = (settings.auth, *settings.previous_auth, *settings.stores, *settings.key_stores, *settings.escrow_stores)
     nested = [options.get(name) for options in sources for name in _SECRET_OPTIONS]
     secrets = list_values([settings.shares, settings.target_key_shares, settings.target_token, nested])
     typed_tokens = [settings.typed.get(name) or "" for name in (LOGIN, PKI_TOKEN, PROMOTER, TARGET_TOKEN)]

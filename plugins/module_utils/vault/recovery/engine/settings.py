@@ -72,6 +72,7 @@ class Settings:
         hosts: the hosts that may run the nodes.
         production: the hosts of both sites, on which the source cluster may still run.
         has_default_store: the stores are from vault_store, and not from a variable of the recovery.
+        key_stores: the variable vault_store, if a directory is restored. These stores only lend their ``log_key``.
         escrow_stores: the variable vault_escrow_stores.
         previous_auth: the variable vault_protect_previous_auth.
         takeover: see `Context.takes_over`, which the steps ask instead.
@@ -96,6 +97,7 @@ class Settings:
     store: dict[str, Any] = field(default_factory=dict)
     other_stores: list[dict[str, Any]] = field(default_factory=list)
     has_default_store: bool = False
+    key_stores: list[dict[str, Any]] = field(default_factory=list)
     escrow_stores: list[dict[str, Any]] = field(default_factory=list)
     age_identity: str = ""
     snapshot_candidates: int = CANDIDATES

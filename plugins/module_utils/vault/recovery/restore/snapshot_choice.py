@@ -29,7 +29,7 @@ from ...snapshot.chosen import ChosenSnapshot
 from ...snapshot.passport import get_passport
 from ...stores import STORES_SPEC, open_store
 from ...stores.base import Store
-from ...stores.options import lend_key
+from ...stores.options import lend_authentication
 from ..engine.context import Context
 from .escrow_choice import Opens
 
@@ -169,9 +169,8 @@ def _find(context: Context, first: ChosenSnapshot) -> FetchResult:
 def _open_directory(context: Context) -> Store:
     """The directory may be a copy of a store, such as one on the nodes."""
     settings = context.settings
-    return open_store(
-        {"type": "filesystem", "path": str(Path(settings.snapshot).absolute()), **lend_key(settings.stores)}
-    )
+    directory = {"type": "filesystem", "path": str(Path(settings.snapshot).absolute())}
+    return open_store({**directory, **lend_authentication([*settings.stores, *settings.key_stores], directory)})
 
 
 def replay_while_opened(context: Context, found: FetchResult, request: Request, opens: Opens) -> FetchResult:

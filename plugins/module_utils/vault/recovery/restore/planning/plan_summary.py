@@ -36,7 +36,7 @@ PERMISSIONS = (
 
 
 _VOUCHERS = {
-    Voucher.KEY: "the kit's key authenticates it",
+    Voucher.KEY: "your log_key authenticates it",
     Voucher.STORE: "only the store and its checksum vouch for it",
     Voucher.OPERATOR: "only your choice of the file vouches for it",
     Voucher.LEADER: "this run takes it from the leader",
