@@ -107,6 +107,23 @@ def test_snapshot_is_not_restored_while_its_origin_is_live(origin, target, recov
     assert all(has_newer_secret(origin, member) for member in origin.cluster.nodes)
 
 
+def test_origin_is_found_without_the_node_that_took_the_snapshot(lab, target, tmp_path):
+    source = make_origin(lab, "majority", database=False, wait_voters=True)
+    try:
+        manifest = json.loads(Path(f"{source.snapshot}.json").read_text())
+        (lost,) = (node for node in source.cluster.nodes if node.address == manifest["node"])
+        lost.stop()
+        target.start()
+        new_site = replace(source, inventory=lab.inventory(target))
+        refused = Recovery.of(new_site, tmp_path, nodes=target.addresses).run()
+        assert refused.failed_step is Step.PLAN, refused.output
+        found = [address for address in source.cluster.addresses if f"{address} (queried from" in refused.flat_output]
+        assert found == [address for address in source.cluster.addresses if address != lost.address], refused.output
+        assert target.nodes[0].health() == 501
+    finally:
+        source.cluster.destroy()
+
+
 @pytest.mark.vault
 def test_origin_that_returns_during_the_prompt_stops_the_restore(origin, target, recovery):
     class Operator(dict):
