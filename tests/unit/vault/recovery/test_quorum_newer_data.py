@@ -113,8 +113,8 @@ def test_the_port_of_a_survivor_is_no_sign_of_a_lost_node_at_the_same_ip_address
     assert "vault-2 is not responding to this controller, but may be alive" in problem
 
 
-@pytest.mark.parametrize("accepted", [None, "newer_data:vault-2"])
-def test_the_run_changes_nothing_unless_the_risk_is_accepted(tmp_path: Path, accepted: str | None) -> None:
+def run_until_stop(tmp_path: Path, accepted: str | None) -> tuple[dict[str, Any], set[str]]:
+    """Return the result and the operations of a run in which vault-2 is ahead, and the survivor does not stop."""
     hosts = [Host(f"vault-{n}", f"https://127.0.0.1:{n}") for n in (1, 2, 3)]
     states = {"vault-1": "standby", "vault-2": "dead", "vault-3": "dead"}
     health = [NodeHealth(url=host.url, **{"reachable": True, **STATES[states[host.name]]}) for host in hosts]
@@ -125,22 +125,37 @@ def test_the_run_changes_nothing_unless_the_risk_is_accepted(tmp_path: Path, acc
     def answer(operation: dict[str, Any]) -> dict[str, Any]:
         asked.add(operation["name"])
         host = operation["host"]
+        if (operation["name"], host) == ("stop", "vault-1"):
+            return {"item": operation, "error": "Simulated: the unit does not stop"}
         own = {"in_use": states[host] != "dead", "applied": at(72 if host == "vault-2" else 42)}
         return {"item": operation, **DATA, "place": {}, "locked": True, **own}
 
     with mock.patch.object(observation, "read_cluster") as read:
         read.return_value.check_config.return_value.nodes = health
         result = procedures.advance(opening.start(settings, terminal), 3)
-        while not result.get("failed") and "set_aside" not in asked:
+        while not result.get("failed"):
             operations = result["request"]["operations"]
             result = procedures.advance(opening.resume(settings, terminal, result), 3, list(map(answer, operations)))
+    return result, asked
 
+
+@pytest.mark.parametrize("accepted", [None, "newer_data:vault-2"])
+def test_the_run_changes_nothing_unless_the_risk_is_accepted(tmp_path: Path, accepted: str | None) -> None:
+    result, asked = run_until_stop(tmp_path, accepted)
     if accepted:
         assert "set_aside" in asked
     else:
         assert asked == {"read_data"}
         assert "vault-2 is declared lost, but has newer data than every survivor: 30 Raft entries" in result["msg"]
         assert "Start vault-2 with its data instead" in result["msg"]
+
+
+def test_a_failure_after_a_change_names_no_temporary_cluster(tmp_path: Path, capsys: Any) -> None:
+    result, _asked = run_until_stop(tmp_path, "newer_data:vault-2")
+    shown = " ".join(capsys.readouterr().out.split())
+    assert "Cannot stop the survivors" in result["msg"]
+    assert "The journal is in" in shown
+    assert "key share" not in shown
 
 
 def simulate_pods(directory: Path) -> mock.Mock:

@@ -69,6 +69,7 @@ def describe_situation(context: Context) -> Situation:
         directory="" if is_usual_directory else str(context.directory),
         resume_directory=str(context.directory) if context.keeps_locks else "",
         lock_id=context.run.holder["id"] if has_locked_nodes else "",
+        is_quorum=settings.is_quorum,
     )
 
 

@@ -32,6 +32,7 @@ class Situation:
         directory: that of the record, if review_lost_window would not find it.
         resume_directory: the only directory in which a failed recovery can continue, or "" if it starts again.
         lock_id: the ID of the locks that a failed recovery leaves on the nodes, or "".
+        is_quorum: the run recovers a quorum, and so has no temporary cluster.
     """
 
     is_in_kit: bool = False
@@ -42,6 +43,7 @@ class Situation:
     directory: str = ""
     resume_directory: str = ""
     lock_id: str = ""
+    is_quorum: bool = False
 
 
 def plan_steps(
@@ -117,10 +119,8 @@ def iter_resumption(situation: Situation) -> Iterator[Fix]:
     """Yield the steps after a failure."""
     advice = "Fix the cause, then run the same command again."
     if situation.resume_directory:
-        advice += (
-            " The recovery continues from this step. The journal and the keys of the temporary cluster, if one was "
-            f"initialized, are in {situation.resume_directory}."
-        )
+        keys = "is" if situation.is_quorum else "and the keys of the temporary cluster, if one was initialized, are"
+        advice += f" The recovery continues from this step. The journal {keys} in {situation.resume_directory}."
     yield Fix(advice)
     if situation.lock_id:
         yield Fix(
