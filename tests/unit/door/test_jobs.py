@@ -69,5 +69,5 @@ def test_a_new_host_gets_its_installation(rebuild, monkeypatch):
 
 def test_a_new_host_starts_without_a_certificate(rebuild, monkeypatch):
     monkeypatch.setattr(server_tasks, "describe_python", lambda *_given: {})
-    assert rebuild({"step": "start", "plan": PLAN, "chain": "", "ca": ""})["changed"]
+    assert rebuild({"step": "start", "plan": PLAN, "chain": "", "ca": "", "origin": {}})["changed"]
     assert server_tasks.blank_host.start.call_args.args[1:] == ("vault", 8200)
