@@ -17,7 +17,7 @@ from ....snapshot.chosen import ChosenSnapshot
 from .plan_inputs import PlanInputs
 
 LARGE_BYTES = 256 * 2**20
-"""From this size on, all nodes are written. tests/benchmarks/README.md has the measurements."""
+"""From this size on, all nodes are written. A joining node would need 1 GiB of memory, and more time than it saves."""
 
 
 class WrittenNode(TypedDict):
