@@ -811,7 +811,8 @@ def test_the_kit_can_have_its_own_key(user):
 def test_an_empty_answer_copies_no_credentials_of_the_controller(user):
     result = user.prepare(["kit", "kit", ""])
     assert user.credentials["secret_key"] not in json.dumps(result)
-    assert result["hosts"][user.host.name]["agent"]["settings"]["credentials"] == {}
+    [credential] = result["hosts"][user.host.name]["agent"]["settings"]["credentials"]
+    assert credential.endswith("log-key")
 
 
 @pytest.mark.extra
