@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import os
 import shutil
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
@@ -21,7 +22,7 @@ from .agent.status import find_agent
 from .checks import inspect_server
 from .lock import RECOVERY_LOCK, lock_node
 from .origin_query import query_nodes
-from .raft_data import UPLOAD_DIRECTORY
+from .raft_data import PEERS, UPLOAD_DIRECTORY
 from .server.config import read_configuration
 from .server.identity import read_identity
 from .server.process import ServerProcess, find_data_directory, find_server, read_main_pid
@@ -38,6 +39,7 @@ class Membership(TypedDict):
     Attributes:
         id, address: its node ID, and the host and the port of its cluster address.
         has_wal, is_non_voter: its settings raft_wal and retry_join_as_non_voter.
+        peers_file: the path of a peers.json in its data directory.
         upload_bytes: the free space for an uploaded snapshot.
     """
 
@@ -45,6 +47,7 @@ class Membership(TypedDict):
     address: str
     has_wal: bool
     is_non_voter: bool
+    peers_file: str
     upload_bytes: int
 
 
@@ -117,10 +120,13 @@ def _read_membership(server: ServerProcess) -> Membership | None:
         return None
     identity, options = read_identity(server, config), config.raft_options
     has_variable = bool(read_variable(server.environment, "RAFT_RETRY_JOIN_AS_NON_VOTER"))
+    peers_file = Path(identity.open_path, PEERS)
+    has_peers_file = bool(identity.open_path) and os.path.lexists(peers_file)
     return Membership(
         id=identity.node_id,
         address=identity.cluster_address,
         has_wal=is_true(options.get("raft_wal")),
         is_non_voter=has_variable or is_true(options.get("retry_join_as_non_voter")),
+        peers_file=str(peers_file) if has_peers_file else "",
         upload_bytes=upload_bytes,
     )

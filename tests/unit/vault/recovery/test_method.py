@@ -19,7 +19,7 @@ LARGE = {**SMALL, "state_size": LARGE_BYTES}
 
 
 def make_members(url=None, **changes):
-    usual = {"has_wal": False, "is_non_voter": False, "upload_bytes": LARGE_BYTES}
+    usual = {"has_wal": False, "is_non_voter": False, "peers_file": "", "upload_bytes": LARGE_BYTES}
     members = {one: {"id": f"n{number}", "address": f"n{number}:8201", **usual} for number, one in enumerate(URLS)}
     if url:
         members[url].update(changes)
@@ -66,7 +66,6 @@ def test_each_reason_for_the_api_is_named(changes, reason):
         ({}, 3),
         ({"snapshot": {"manifest": {"size": LARGE_BYTES}}}, 3),
         ({"members": make_members(THIRD, is_non_voter=True)}, 1),
-        ({"members": make_members(THIRD, id="n0")}, 1),
         ({"members": make_members(THIRD, address="n0:8201")}, 1),
         ({"members": make_members(THIRD, upload_bytes=0)}, 1),
         ({"movable": [URL, OTHER]}, 1),
@@ -97,3 +96,17 @@ def test_the_plan_for_empty_nodes_has_no_temporary_cluster():
 def test_no_node_is_written_if_one_has_data(changes, method):
     result = plan(make_inputs(nodes=[*make_nodes()[:2], serving_node(THIRD)], **changes))
     assert (result.written_nodes, result.method) == ([], method)
+
+
+@pytest.mark.parametrize(
+    ("changes", "expected"),
+    [
+        ({"id": "n0"}, f"{URL} and {THIRD} have the same node ID n0"),
+        ({"peers_file": "/data/raft/peers.json"}, f"{THIRD} has the file /data/raft/peers.json"),
+    ],
+)
+def test_nodes_that_cannot_form_one_cluster_are_refused(changes, expected):
+    result = plan(make_inputs(members=make_members(THIRD, **changes)))
+    [problem] = result.problems
+    assert result.action is None
+    assert expected in problem

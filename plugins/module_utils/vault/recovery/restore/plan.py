@@ -133,6 +133,8 @@ def _run_checks(inputs: PlanInputs, source: Source, outcome: Action | Refusal) -
     add(requirements.check_responses(inputs.nodes, source, after_restore=bool(inputs.restore)))
     add(requirements.check_version(nodes, source.manifest, source.newest_version))
     problems += requirements.find_storage_problems(nodes)
+    if outcome == INITIALIZE:
+        problems += requirements.find_member_problems(inputs.members)
     add(requirements.check_seal(nodes, source.seal_type))
     add(requirements.check_space(inputs.free_bytes, inputs.snapshot.get("state_size")))
     if outcome is not Refusal.UNREACHABLE_NODE:

@@ -91,13 +91,12 @@ def _find_obstacle_of_node(inputs: PlanInputs, url: str) -> str:
 
 
 def _can_write_all(inputs: PlanInputs, urls: list[str]) -> bool:
-    """A node that must not vote, or that has the identity of another one, is left to the server's own join."""
+    """A node that must not vote, or that has the address of another one, is left to the server's own join."""
     if any(_find_obstacle_of_node(inputs, url) for url in urls):
         return False
     members = [inputs.members[url] for url in urls]
-    ids = {member["id"] for member in members}
     addresses = {member["address"] for member in members}
-    are_distinct = len(ids) == len(addresses) == len(urls)
+    are_distinct = len(addresses) == len(urls)
     return are_distinct and not any(member["is_non_voter"] for member in members)
 
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Mapping, Sequence
-from typing import Any, NamedTuple, Optional
+from typing import TYPE_CHECKING, Any, NamedTuple, Optional
 
 from .....report.model import Fix
 from .....report.risks import Risk, Setting
@@ -22,6 +22,9 @@ from ....snapshot.chosen import ChosenSnapshot
 from ....snapshot.manifest import Manifest, known_product, known_seal_type
 from ....snapshot.passport import get_passport
 from ...report.diagnosis import REMOVED_BY_ORIGIN
+
+if TYPE_CHECKING:
+    from ....node.inspection import Membership
 
 FREE_SPACE_FACTOR = 3
 """Required free space, as a multiple of the database size.
@@ -143,6 +146,24 @@ def find_storage_problems(nodes: Nodes) -> list[str]:
         seal = node["seal"] or {}
         if problem := describe_other_storage(node["url"], seal.get("storage_type")):
             problems.append(problem)
+    return problems
+
+
+def find_member_problems(members: Mapping[str, Membership]) -> list[str]:
+    """Return why empty nodes cannot form one cluster. `members` is by the node's address."""
+    urls_by_id: dict[str, list[str]] = {}
+    for url, member in members.items():
+        urls_by_id.setdefault(member["id"], []).append(url)
+    problems = [
+        f"{' and '.join(urls)} have the same node ID {node_id}. Give each node its own node_id, and restart Vault."
+        for node_id, urls in urls_by_id.items()
+        if node_id and len(urls) > 1
+    ]
+    for url, member in members.items():
+        if member["peers_file"]:
+            problems.append(
+                f"{url} has the file {member['peers_file']}, with which it could form a second cluster. Remove it."
+            )
     return problems
 
 
