@@ -21,7 +21,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.ra
     back_up_data,
     wait_until_closed,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery import data_tasks, procedures
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery import (
+    data_tasks,
+    node_tasks,
+    procedures,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import opening
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Host, Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.step import BaseStep
@@ -183,6 +187,8 @@ class Recovery:
                 return inspect_node(
                     Inspection(**options, **own), lambda _command: (127, ""), terminal.report, not check
                 )
+            if name == "check_audit":
+                return node_tasks.check_audit(mock.Mock(run_program=lambda _command: (127, "")), **options)
             if name == "check_backup":
                 return {"has_agent": False}
             if name == "query":

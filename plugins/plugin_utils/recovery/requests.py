@@ -123,6 +123,10 @@ def _inspect(task: Task, host: HostSettings, options: Options) -> Result:
     return {**result, "stop_problem": stop_problem}
 
 
+def _check_audit(task: Task, host: HostSettings, options: Options) -> Result:
+    return call_with(task, "vault.recovery.node_tasks.check_audit", options, service=host.service)
+
+
 def _check_stop(task: Task, command: str) -> str:
     """Return why the stop command cannot work, without running it. Of another command, only the login is known."""
     if not command:
@@ -210,6 +214,7 @@ _OPERATIONS: dict[str, _Operation] = {
     "check_backup": _forward_to("vault.protection.tasks.check_recovered_backup"),
     "query": _forward_to("vault.recovery.node_tasks.query_origin"),
     "inspect": _inspect,
+    "check_audit": _check_audit,
     "lock": _lock,
     "stop": _stop,
     "start": _start,

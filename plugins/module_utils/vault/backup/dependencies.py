@@ -12,12 +12,11 @@ import json
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any
-from urllib.parse import urlsplit
 
 from ...base.errors import VaultError
 from ...base.times import parse_time
 from ...base.untrusted import MAX_ITEMS, sanitize
-from ...vault_api.mounts.audit import MARKER
+from ...vault_api.mounts.audit import MARKER, read_options
 from ...vault_api.survey import Survey
 from ..snapshot.manifest import DEPENDENCIES
 from ..snapshot.passport import Passport, is_root_lease_path, secret_leases
@@ -63,16 +62,11 @@ def read_dependencies(survey: Survey, passport: Passport, recovery_role: str | N
 
 
 def _describe_device(survey: Survey, path: str, device: Mapping[str, Any]) -> dict[str, Any]:
-    options = dict(device.get("options") or {})
-    if options.get("uri"):
-        # The rest of an HTTP device's URI may contain a secret.
-        uri = urlsplit(options["uri"])
-        options["address"] = f"{uri.hostname}:{uri.port or (443 if uri.scheme == 'https' else 80)}"
+    options = read_options(device)
     # The policy of an older installation does not allow this request.
     with suppress(VaultError):
         options["marker_hash"] = survey.write(f"sys/audit-hash/{path.rstrip('/')}", input=MARKER).get("hash")
-    # `path` is the old name of the option file_path.
-    return {"file_path": options.get("path"), **options, "path": path, "type": device["type"]}
+    return {**options, "path": path, "type": device["type"]}
 
 
 def _read_plugins(survey: Survey) -> list[dict[str, Any]]:

@@ -11,15 +11,17 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any
 
-from ...base.errors import QuorumError
+from ...base.errors import QuorumError, RecoveryError
 from ...door.marks import FilePath, Flat, Seconds, on_host
 from ...door.tasks import HostTask
 from ...vault_api.server_log import search_log
 from ..node import peers_json, raft_data
+from ..node.checks import check_node
 from ..node.inspection import QUERY_SECONDS, Inspection, inspect_node
 from ..node.lock import RECOVERY_LOCK, lock_node
 from ..node.membership import inspect_member
 from ..node.origin_query import query_nodes
+from ..node.server.process import find_server, read_main_pid
 
 
 @dataclass(frozen=True)
@@ -47,6 +49,19 @@ def lock(
 def inspect(task: HostTask, inspection: Flat[Inspection]) -> dict[str, Any]:
     """Lock and inspect the host in one call, because each call takes seconds over a slow connection."""
     return inspect_node(inspection, task.run_program, task.report, writes=not task.check_mode)
+
+
+@on_host
+def check_audit(
+    task: HostTask, devices: list[dict[str, Any]], service: str | None = None, port: int = 8200
+) -> dict[str, Any]:
+    """Check whether the server can log to these audit devices. A server that cannot be inspected is a result."""
+    try:
+        server = find_server(read_main_pid(task.run_program, service), port)
+        checks = check_node(server, "", {"audit_devices": devices, "plugins": []})
+    except RecoveryError as error:
+        return {"server": {"msg": str(error)}}
+    return {"server": {"audit_devices": checks["audit_devices"]}}
 
 
 @on_host

@@ -5,7 +5,9 @@
 
 from __future__ import annotations
 
-from typing import Optional
+from collections.abc import Mapping
+from typing import Any, Optional
+from urllib.parse import urlsplit
 
 from ...base.errors import VaultApiError, VaultConfigError
 from ..client import VaultClient
@@ -69,3 +71,14 @@ def read_declared_devices(client: VaultClient) -> Optional[list[str]]:
         return sorted(f'audit "{device["type"]}" "{device["path"].strip("/")}"' for device in devices)
     except (AttributeError, LookupError, TypeError):
         return None
+
+
+def read_options(device: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the options of an entry of sys/audit, with its target in ``file_path`` or ``address``."""
+    options = dict(device.get("options") or {})
+    if options.get("uri"):
+        # The rest of an HTTP device's URI may contain a secret.
+        uri = urlsplit(options["uri"])
+        options["address"] = f"{uri.hostname}:{uri.port or (443 if uri.scheme == 'https' else 80)}"
+    # `path` is the old name of the option file_path.
+    return {"file_path": options.get("path"), **options}

@@ -18,6 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     CANARY_STEP,
     read_record,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import audit_steps, decide
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.mounts.dead import NO_BACKEND
 from lab.recovery_settings import make_terminal
 from unit.vault.recovery.test_report import DATA
@@ -65,6 +66,10 @@ def begin(start, vault, monkeypatch):
 def finish(context):
     """Return whether the run has failed, and the open points in its record."""
     canary_steps.postcheck(context)
+    return write_record(context)
+
+
+def write_record(context):
     end_steps.finish(context)
     record = read_record(next(context.directory.glob("recovery-*.json")))
     assert (record["status"], (context.directory / JOURNAL_FILE).exists()) == ("recovered", False)
@@ -120,3 +125,43 @@ def test_missing_votes_are_open_only_if_the_run_could_get_them(begin, nodes, tim
     context.run.nodes = [URL] * nodes
     record_redundancy(context, 1, "the number of voters is 1")
     assert finish(context)[0] is is_open
+
+
+FILE_DEVICE = {"data": {"file/": {"type": "file", "options": {"file_path": "/log/a"}}}}
+
+
+@pytest.mark.parametrize(
+    ("server", "open_point", "limit"),
+    [
+        ({"audit_devices": [""]}, "", ""),
+        ({"audit_devices": ["/log does not exist"]}, "file/ cannot log to /log/a on a: /log does not exist.", ""),
+        ({"msg": "No server."}, "", "a (No server)"),
+        (None, "", "the nodes (not in the inventory)"),
+    ],
+)
+def test_the_hosts_check_the_audit_devices_that_no_manifest_lists(begin, vault, server, open_point, limit):
+    change(vault, "GET", "sys/audit", FILE_DEVICE, 200)
+    context = begin()
+    context.state["snapshot"]["manifest"] = None
+    context.run.hosts = {URL: "a"} if server else {}
+    canary_steps.postcheck(context)
+    [step] = decide.check_audit(context.journal)
+    operations = audit_steps.request_check(context)
+    assert [one["options"]["devices"][0]["file_path"] for one in operations] == (["/log/a"] if server else [])
+    context.answers = [{"item": one, "server": server} for one in operations]
+    step.perform(context)
+    limits = [f"whether the audit device file/ can log to /log/a on {limit}"] if limit else []
+    assert context.state["postcheck"]["unchecked"] == limits
+    has_failed, open_points = write_record(context)
+    assert has_failed == bool(open_point)
+    assert [open_point in text for text in open_points] == ([True] if open_point else [])
+
+
+@pytest.mark.parametrize(
+    "snapshot", [{"key_counts": {}}, {"manifest": {"dependencies": {"audit_devices": [{"path": "file/"}]}}}]
+)
+def test_listed_audit_devices_and_a_snapshot_without_a_salt_need_no_further_step(begin, snapshot):
+    context = begin()
+    context.state["snapshot"].update(snapshot)
+    canary_steps.postcheck(context)
+    assert list(decide.check_audit(context.journal)) == []

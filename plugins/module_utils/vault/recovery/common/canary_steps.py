@@ -27,10 +27,12 @@ class Findings(Stored):
     Attributes:
         canary_code: the `errors.Code` of the first canary that was not readable.
         unchecked: subjects that the steps before it could not check.
+        unlisted_devices: the audit devices that `postcheck` has found, and that no host has checked before the restore.
     """
 
     canary_code: str | None = None
     unchecked: list[str] = field(default_factory=list)
+    unlisted_devices: list[dict[str, str]] = field(default_factory=list)
 
 
 def read_canaries(context: Context) -> None:
@@ -122,6 +124,7 @@ def _check_dependencies(context: Context) -> PostcheckResult:
     except CustodesError as error:
         found = {"problems": [], "leases": [], "unchecked": [f"all dependencies: {context.hide(error)}"]}
     found = context.clean(found)
+    context.journal.get(Findings).unlisted_devices = found.get("unlisted_devices", [])
     return {
         "problems": [context.hide(problem) for problem in found["problems"]],
         "fixes": found.get("fixes", []),

@@ -13,8 +13,10 @@ from typing import Any
 
 from ....base.errors import VaultApiError, VaultError, VaultPermissionError, VaultProxyError
 from ....base.times import parse_time
+from ....base.untrusted import sanitize
 from ....report.model import Fix
 from ....vault_api.client import VaultClient
+from ....vault_api.mounts.audit import read_options
 from ....vault_api.mounts.consistency import avoid_standby_reads
 from ....vault_api.mounts.dead import is_dead
 from ....vault_api.nodes.cluster import read_cluster
@@ -25,7 +27,7 @@ from ....vault_api.products import OPENBAO
 from ....vault_api.server_log import hide_credentials
 from ....vault_api.survey import Survey
 from ...snapshot.chosen import ChosenSnapshot
-from ...snapshot.manifest import known_dependencies
+from ...snapshot.manifest import DEPENDENCIES, known_dependencies
 from ...snapshot.passport import get_passport, is_root_lease_path, secret_leases
 
 STATIC_ROLES = {"database": "static-roles", "ldap": "static-role", "openldap": "static-role"}
@@ -52,6 +54,7 @@ class Postcheck:
         leases: lease counts for each path: ``in_snapshot``, ``revoked``, and ``not_revoked`` (expired, but still
             present).
         static_roles: the path that rotates each static role. Its password is that of the snapshot.
+        unlisted_devices: the audit devices, in the form of a manifest, if the snapshot's manifest lists none.
     """
 
     def __init__(self, survey: Survey, snapshot: ChosenSnapshot, pod_program: str = "") -> None:
@@ -63,6 +66,7 @@ class Postcheck:
         self.limits: list[str] = []
         self.leases: list[dict[str, Any]] = []
         self.static_roles: list[str] = []
+        self.unlisted_devices: list[dict[str, str]] = []
 
     def run(self, started_at: int, namespaces: bool, databases: bool) -> dict[str, Any]:
         """Run all checks, and return the attributes.
@@ -95,7 +99,7 @@ class Postcheck:
                 self._check_connections(path)
         for mount in mounts if databases and self._snapshot else ():
             self._list_static_roles(mount["path"], mount["type"])
-        fields = ("problems", "fixes", "unchecked", "limits", "leases", "static_roles")
+        fields = ("problems", "fixes", "unchecked", "limits", "leases", "static_roles", "unlisted_devices")
         return {name: getattr(self, name) for name in fields}
 
     def _list_static_roles(self, mount: str, kind: str) -> None:
@@ -118,12 +122,16 @@ class Postcheck:
             add(f"{subject} (permission denied: {str(error).partition(' at ')[0]})")
         except VaultError as error:
             self.unchecked.append(f"{subject} ({hide_credentials(str(error))})")
-        except (LookupError, TypeError, ValueError) as error:
+        except (LookupError, TypeError, AttributeError, ValueError) as error:
             self.unchecked.append(f"{subject} (the response is invalid: {type(error).__name__})")
 
     def _check_audit_devices(self) -> None:
+        devices = self._survey.read("sys/audit")
+        if self._snapshot and not known_dependencies(self._snapshot.get("manifest") or {})["audit_devices"]:
+            found = [{**read_options(one), "path": path, "type": one.get("type")} for path, one in devices.items()]
+            self.unlisted_devices = sanitize(found, DEPENDENCIES["audit_devices"])
         # sys/audit also lists the devices that failed to start. Only a running device can compute a hash.
-        for path in self._survey.read("sys/audit"):
+        for path in devices:
             try:
                 self._survey.write(f"sys/audit-hash/{path}", input="check")
             except VaultApiError as error:

@@ -120,6 +120,7 @@ def _hand_over(journal: Journal, settings: Settings, observe: Observe, case: Han
         yield from (Step.BLOCK_CLIENTS, Step.LAST_SNAPSHOT, Step.FENCE)
     yield from restore.restore_and_verify(journal, settings)
     yield from _MOVE_CLIENTS
+    yield from restore.check_audit(journal)
     yield Step.WAIT_REDUNDANT
 
 
@@ -134,6 +135,7 @@ def _restore_staged(journal: Journal, settings: Settings, observe: Observe) -> I
     yield from restore.prepare(journal, settings, observe)
     yield from restore.restore_and_verify(journal, settings)
     yield from _MOVE_CLIENTS
+    yield from restore.check_audit(journal)
     yield Step.WAIT_REDUNDANT
 
 

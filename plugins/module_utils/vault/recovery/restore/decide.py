@@ -13,6 +13,7 @@ from collections.abc import Iterator
 
 from ....base.errors import CustodesError
 from ...snapshot.passport import get_passport
+from ..common.canary_steps import Findings
 from ..common.failure_steps import FailureStep, decide_after_failure, describe_failure
 from ..common.prompts import lacks_key_shares
 from ..engine.context import Context, Observe
@@ -44,6 +45,12 @@ def restore_and_verify(journal: Journal, settings: Settings) -> Iterator[Step]:
     yield from skip_passed(_verify(journal), journal.run.done)
 
 
+def check_audit(journal: Journal) -> Iterator[Step]:
+    """Yield the check of the audit devices that the plan did not know. A failover first moves the clients."""
+    if Step.CHECK_AUDIT.is_ahead(journal.run.done) and journal.get(Findings).unlisted_devices:
+        yield Step.CHECK_AUDIT
+
+
 def decide_after_failed_restore(journal: Journal, failure: Failure) -> BaseStep | None:
     """Return the next step of a run that has failed. The logs are read before the rollback restarts the servers."""
     done = journal.run.done
@@ -69,6 +76,7 @@ def _recover(journal: Journal, settings: Settings, observe: Observe) -> Iterator
     yield from _prepare_nodes(journal)
     yield from _restore(journal, settings)
     yield from _verify(journal)
+    yield from check_audit(journal)
     if not settings.is_drill:
         yield Step.CHECK_BACKUPS
     yield Step.WAIT_REDUNDANT

@@ -10,6 +10,7 @@ from functools import partial
 from ..common import backup_steps, canary_steps, end_steps, prompts
 from ..engine.step import BaseStep, Interview, OnHosts, Work
 from . import (
+    audit_steps,
     data_steps,
     escrow_steps,
     host_steps,
@@ -135,6 +136,7 @@ class Step(BaseStep):
     READ_AGAIN = Work(6, verify_steps.read_again)
     ISSUE_CREDENTIALS = Work(6, canary_steps.issue_credentials)
     POSTCHECK = Work(6, canary_steps.postcheck)
+    CHECK_AUDIT = Work(6, audit_steps.note_check, OnHosts("Check the audit devices", audit_steps.request_check))
     CHECK_BACKUPS = Work(6, backup_steps.note_backups, OnHosts("Check the backup agents", succession.request_backups))
     WAIT_REDUNDANT = Work(6, verify_steps.wait_redundant, title="Wait until the cluster is fault-tolerant")
 

@@ -131,7 +131,7 @@ def check_key_shares(snapshot: ChosenSnapshot, key_shares: Sequence[str]) -> Ite
         yield Risk("key_shares", f"The key shares do not unseal this snapshot. {reason}")
 
 
-def _group_results(hosts: Hosts, section: str, index: int) -> dict[str | None, str]:
+def group_results(hosts: Hosts, section: str, index: int) -> dict[str | None, str]:
     """Group the host names by their problem with one audit device or plugin. The key None means "not checked"."""
     groups: dict[str | None, list[str]] = {}
     for host, result in hosts.items():
@@ -162,7 +162,7 @@ def _check_audit_devices(dependencies: Mapping[str, Any], has_salt: bool, hosts:
     stops = any("" not in result["audit_devices"] for result in failing)
     for index, device in enumerate(dependencies["audit_devices"]):
         target = audit_target(device)
-        for problem, names in _group_results(hosts, "audit_devices", index).items():
+        for problem, names in group_results(hosts, "audit_devices", index).items():
             if problem:
                 message = f"The audit device {device['path']} cannot log to {target} on {names}: {problem}."
                 yield from _report_fault("audit", message, stops=stops)
@@ -192,7 +192,7 @@ def _check_plugins(passport: Passport, dependencies: Mapping[str, Any], hosts: H
         if is_official(plugin):
             requirement += ", and the other files of its release"
             impact = " Without an official plugin, no node becomes active."
-        for problem, names in _group_results(hosts, "plugins", index).items():
+        for problem, names in group_results(hosts, "plugins", index).items():
             if problem:
                 message = f"The plugin {name} cannot start on {names}: {problem}. Install {requirement}.{impact}"
                 yield from _report_fault("plugins", message, stops=is_official(plugin))
