@@ -90,7 +90,8 @@
         dest: "{{ vault_snapshot_dest | custodes.security_dr.controller_path }}"
         max_age: "{{ vault_snapshot_max_age | default(0) }}"
         accept_flagged: "{{ vault_snapshot_accept_flagged | default(false) }}"
-        log_key: "{{ [vault_recovery_store | default([]), vault_store | default([])] | custodes.security_dr._call('inputs.stores.log_key') }}"
+        log_key: >-
+          {{ [vault_recovery_store | default([]), vault_store | default([])] | custodes.security_dr._call('inputs.stores.log_key') | default(omit, true) }}
       register: __vault_snapshot_result
 
     - name: Show the snapshot

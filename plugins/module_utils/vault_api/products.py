@@ -64,7 +64,7 @@ _OPENBAO_WORDS = {
     r"\b((?:[Ss]t(?:art|op)|[Rr]estart|install|If|log of) )Vault\b(?! \d)": r"\1OpenBao",
     r"\bVault(?= (?:is|serves|runs|needs|aborts|seals)\b|'s (?:data|configuration))": "OpenBao",
     r"'vault (?=operator|status|login|audit)": "'bao ",
-    r"^vault (?=write |kv )": "bao ",
+    r"^vault (?=write |kv |login )": "bao ",
 }
 
 
