@@ -90,6 +90,7 @@ class AlertmanagerServer:
         self._request("/-/reload", "POST")
 
     def _request(self, path: str, method: str) -> str:
+        failure = None
         for _attempt in attempts(self._startup_timeout, RETRY_SECONDS, self._sleep, self._monotonic):
             try:
                 status, body = self._http(method, path)
