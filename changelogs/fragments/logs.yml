@@ -5,7 +5,7 @@ breaking_changes:
     To replace that pipeline without a terminal, add ``replace_fluent_bit`` to ``custodes_accept_risks``.
   - >-
     Logs: a run that writes a new configuration stops at options that lose, repeat or misattribute lines, or that have no effect.
-    Correct the option, or add the name from the message to ``custodes_accept_risks``: ``es_api_key``, ``duplicate_lines``,
+    Correct the option, or add the name from the message to ``custodes_accept_risks``: ``duplicate_lines``,
     ``forged_origin``, ``misread_pattern`` or ``ignored_log_option``.
   - >-
     Logs: ``deploy_log_pipeline`` and ``prove_log_pipeline`` fail if a backend cannot be searched. Give it search options in

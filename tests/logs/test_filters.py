@@ -14,6 +14,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import marker
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.config import redact
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window.entries import is_raw, parse_entry
 from lab.local_pipeline import LocalPipeline, send
 from lab.pki import Authority
 from lab.processes import free_port, wait_for
@@ -22,6 +23,7 @@ from lab.receiver import Receiver
 pytestmark = pytest.mark.usefixtures("fluent_bit_path")
 FORMATS = pytest.mark.parametrize("config_format", ["yaml", "classic"])
 RANDOM = "Zq7" * 8
+HMAC = f"hmac-sha256:{'5e' * 32}"
 OWN = {"card": r"\b\d{4}[ -]?\d{4}[ -]?\d{4}[ -]?\d{4}\b", "email": r"[\w.+-]+@[\w.-]+", "pin": r"(?i)pin \$\{(\d+)\}"}
 # Each line contains its secrets between « and ».
 LINES = {
@@ -56,7 +58,7 @@ def before(line: str) -> str:
 @pytest.mark.parametrize("rule", [*redact.RULES, "own"])
 def test_each_rule_before_and_after(tmp_path: Path, rule: str) -> None:
     cases = [(name, line) for name in (OWN if rule == "own" else [rule]) for line in LINES[name]]
-    with LocalPipeline(tmp_path, redact=OWN_RULES if rule == "own" else [rule]) as pipeline:
+    with LocalPipeline(tmp_path, redact=[redact.NO_DEFAULTS, *(OWN_RULES if rule == "own" else [rule])]) as pipeline:
         pipeline.append(*(before(line) for _name, line in cases))
         after = [record["log"] for record in pipeline.wait_records(len(cases))]
     assert after == [re.sub("«.*?»", f"[REDACTED:{name}]", line) for name, line in cases]
@@ -75,6 +77,56 @@ def test_no_secret_reaches_the_queue(tmp_path: Path, config_format: str) -> None
         assert not any(secret in record["log"] for secret in re.findall("«(.{3,}?)»", line)), line
     assert b"[REDACTED:jwt]" in queue
     assert not any(secret.encode() in queue for secret in (*key[1:-1], f"hvs.{RANDOM}", "p@s:s"))
+
+
+def test_the_precise_rules_apply_without_a_setting(tmp_path: Path) -> None:
+    cases = [(name, line) for name in redact.RULES if name != "key_value" for line in LINES[name]]
+    with LocalPipeline(tmp_path) as pipeline:
+        pipeline.append("invalid token: expired", *(before(line) for _name, line in cases))
+        harmless, *after = (record["log"] for record in pipeline.wait_records(len(cases) + 1))
+        queue = pipeline.queued()
+    assert harmless == "invalid token: expired"
+    assert after == [re.sub("«.*?»", f"[REDACTED:{name}]", line) for name, line in cases]
+    assert b"[REDACTED:vault_token]" in queue
+    assert b"hvs." not in queue
+
+
+def format_entry(**request: object) -> str:
+    """Return a simulated audit entry. Vault hashes no path, no name of a field, and no number."""
+    fields = {"client_token": HMAC, "id": "1", "operation": "update", "path": "app/a", **request}
+    entry = {"auth": {"accessor": HMAC}, "request": fields, "time": "2027-01-01T00:00:00Z", "type": "request"}
+    return json.dumps(entry, separators=(",", ":"))
+
+
+def test_a_client_of_vault_cannot_damage_audit_entries(tmp_path: Path) -> None:
+    header = "-----BEGIN PRIVATE KEY-----"
+    kept = [
+        format_entry(data={header: HMAC}),
+        format_entry(data={"authorization": 10**20, "session_token": 10**50}),
+        format_entry(path=f"app/AKIA{'Q7' * 8}", headers={"authorization": [HMAC]}),
+    ]
+    names = [f'{header}"', f"{header}\\", f"\r.{RANDOM}", f"\x1eyJ{RANDOM * 2}", f"authorization:\n{RANDOM}"]
+    lines = [*(format_entry(data={name: HMAC}) for name in names), *kept]
+    with LocalPipeline(tmp_path) as pipeline:
+        pipeline.append(*lines)
+        after = [record["log"] for record in pipeline.wait_records(len(lines))]
+    assert after[len(names) :] == kept
+    for line in after[: len(names)]:
+        entry = json.loads(line)
+        assert list(entry["request"].pop("data").values()) == [HMAC]
+        assert entry == json.loads(format_entry())
+
+
+@pytest.mark.parametrize("rules", [[], ["all"]])
+def test_a_raw_audit_entry_loses_its_secrets_and_is_still_recognized(tmp_path: Path, rules: list[str]) -> None:
+    key = Authority(tmp_path / "ca").issue("server")[1].read_text()
+    with LocalPipeline(tmp_path, redact=rules) as pipeline:
+        pipeline.append(format_entry(client_token=f"hvs.{RANDOM}", data={"pem": key}), format_entry())
+        raw, hashed = (record["log"] for record in pipeline.wait_records(2))
+    assert not any(secret in raw for secret in (RANDOM, *key.splitlines()[1:-1]))
+    assert hashed == format_entry()
+    # VaultAuditLogRaw depends on this answer.
+    assert [is_raw(parse_entry(line)) for line in (raw, hashed)] == [True, False]
 
 
 def test_redaction_precedes_truncation(tmp_path: Path) -> None:
@@ -100,10 +152,11 @@ def test_hostile_lines_do_not_stall_the_pipeline(tmp_path: Path) -> None:
              "-----BEGIN ", "-----BEGIN PRIVATE KEY-----", "A" * 39 + " ", "1111 "]  # fmt: skip
     port = free_port()
     inputs = [{"type": "syslog", "port": port, "framing": "newline"}]
-    with LocalPipeline(tmp_path, inputs=inputs, redact=["all", *OWN_RULES]) as pipeline:
-        for start in ("@ PRIVATE KEY ", "-----BEGIN PRIVATE KEY-----\nauthorization token"):
+    unrotated = {"path": str(tmp_path / "local"), "max_bytes": 50_000_000}
+    with LocalPipeline(tmp_path, inputs=inputs, redact=["all", *OWN_RULES], local_file=unrotated) as pipeline:
+        for start in ("@ PRIVATE KEY ", format_entry(), "-----BEGIN PRIVATE KEY-----\nauthorization token"):
             send(port, "".join(f"{start}{unit * (300_000 // len(unit))}\n" for unit in units).encode())
-        assert len(pipeline.wait_records(3 * len(units))) == 3 * len(units)
+        assert len(pipeline.wait_records(4 * len(units))) == 4 * len(units)
 
 
 def test_a_failing_rule_replaces_the_field_and_logs_an_error(tmp_path: Path) -> None:

@@ -181,7 +181,8 @@ def _prepare_options(params: Mapping[str, Any], secrets: Mapping[str, str], root
     own = options["snippet"] or {}
     sections = fluent_bit.build_sections(options)
     risks = [
-        *preflight.list_output_risks(options["outputs"]),
+        *listeners.list_risks(sections["inputs"]),
+        *s3.list_risks(options["s3"]),
         *position_risks,
         *stored_lines.list_risks(sections, installed, root),
         *type_risks,
@@ -195,8 +196,7 @@ def _prepare_options(params: Mapping[str, Any], secrets: Mapping[str, str], root
         *disk_notes,
         *rotation_notes,
         *stored_lines.list_notes(sections, installed),
-        *listeners.list_notes(options["inputs"]),
-        *s3.list_notes(options["s3"]),
+        *listeners.list_notes(sections["inputs"]),
         *snippet.list_notes(own, sections["inputs"]),
     ]
     if is_for_chart:

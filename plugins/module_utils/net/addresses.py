@@ -69,6 +69,13 @@ def is_address(name: str) -> bool:
     return True
 
 
+def is_loopback(host: str) -> bool:
+    """Return whether a host, without brackets, is localhost or a loopback address. This resolves no name."""
+    with suppress(ValueError):
+        return ipaddress.ip_address(host).is_loopback
+    return host == "localhost"
+
+
 def format_host(host: str) -> str:
     """Return a host as a URL has it, with an IPv6 address in brackets."""
     return f"[{host}]" if ":" in host else host

@@ -14,7 +14,7 @@ fluent_bit_secrets: {}
 # Indices to set up in Elasticsearch or OpenSearch: [{output: secondary, data_stream: true, retention: 30d, user: …, password: …}]
 fluent_bit_indices: []
 
-# Rules that remove secrets from every line before it is queued: [all, {name: card, pattern: '\b[3-6]\d{15}\b'}].
+# Tokens and keys are removed from every line before it is queued. These rules add to that: [all, {name: card, pattern: '\b[3-6]\d{15}\b'}].
 fluent_bit_redact: []
 # Your own parsers, filters and outputs: {filters: [{name: grep, exclude: log healthz}]}. docs/guides/logs.md describes both options.
 fluent_bit_snippet: {}

@@ -21,10 +21,11 @@ argument_specs:
             names to ignore. Each is a list of patterns, or a string with commas between the patterns.
             The role also excludes the names that the host's logrotate configuration gives to rotated files.
           - For V(files), C(content) is V(vault_audit) or V(detection_alerts). Such a file may appear later, and Fluent Bit
-            catches up after its rotation. With V(vault_audit), the redaction rule V(key_value) keeps Vault's HMACs.
+            catches up after its rotation.
           - For V(journal), C(read_from_tail) skips existing journal entries on the first start.
           - V(syslog) and V(opentelemetry) take C(listen) (default V(127.0.0.1)), C(port), C(tls), C(cert_file), C(key_file)
             and C(client_ca_file). V(syslog) requires C(framing), which is V(newline) or V(octet_counting).
+            Beyond loopback, an input without C(client_ca_file) is a risk.
           - If this is not set, a host also reads the alerts of host detection, and a Vault node its audit log.
         type: list
         elements: dict
@@ -55,8 +56,9 @@ argument_specs:
         default: {}
       fluent_bit_redact:
         description:
-          - Rules that remove secrets from every line before it is queued. The built-in rules are V(vault_token),
-            V(aws_key), V(authorization), V(jwt), V(url_password), V(key_value) and V(private_key). V(all) selects them all.
+          - Further rules that remove secrets from every line before it is queued. The rules V(vault_token), V(aws_key),
+            V(authorization), V(jwt), V(url_password) and V(private_key) apply unless the list has V(no_defaults).
+            V(key_value) also replaces some harmless words. V(all) selects all of these.
           - Your own rule is a dictionary with C(name) and C(pattern). C(docs/reference/log-limits.md) describes
             the supported regular expressions.
         type: list
@@ -74,6 +76,7 @@ argument_specs:
           - Bucket for a third copy of every line. C(bucket) and C(region) are required. The other options are C(endpoint),
             C(ca_file), C(prefix) (default V(logs)), C(storage_class) and C(upload_seconds) (default 300).
           - Fluent Bit uses C(AWS_ACCESS_KEY_ID) and C(AWS_SECRET_ACCESS_KEY) from O(fluent_bit_secrets), or the host's role.
+          - Beyond loopback, this copy is a risk, because Fluent Bit does not verify the store's host name.
         type: dict
         default: {}
       fluent_bit_dead_letter_max_bytes:

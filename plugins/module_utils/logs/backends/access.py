@@ -232,7 +232,10 @@ def _describe_login(output: Options, variable: str) -> Options:
     if not output.get("token_env"):
         return {}
     if uses_api_key(output):
-        raise LogsError(f"Only Fluent Bit can use the API key of an output. Set user and password in {variable}.")
+        raise LogsError(
+            "An output sets token_env without user, and an API key is not supported. Give the output a user and its "
+            f"password. To only search its backend, set user and password in {variable}."
+        )
     secret = f"${{{output['token_env']}}}"
     if output.get("user"):
         return {"user": output["user"], "password": secret}

@@ -38,7 +38,6 @@ def build_sections(options: Mapping[str, Any]) -> dict[str, Any]:
     """
     kinds = [source.get("type") for source in options["inputs"]]
     own = options.get("snippet") or {}
-    has_audit_log = any(source.get("content") == inputs.VAULT_AUDIT for source in options["inputs"])
     all_outputs = [*outputs.build_outputs(options), *snippet.build_outputs(options)]
     return {
         "service": {
@@ -70,7 +69,7 @@ def build_sections(options: Mapping[str, Any]) -> dict[str, Any]:
             dict(heartbeat.FILTER),
             *inputs.build_filters(kinds),
             *listeners.build_filters(kinds),
-            *redact.build_filters(options.get("redact") or [], keeps_hmacs=has_audit_log),
+            *redact.build_filters(options.get("redact") or []),
             # Lua rounds large integers, which a parser in the snippet can produce.
             *outputs.build_filters(all_outputs),
             *snippet.build_sections(own, "filters"),

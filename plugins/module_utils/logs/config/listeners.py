@@ -23,8 +23,10 @@ from typing import Any, Optional
 
 from ...base.disk.input_files import open_input
 from ...base.errors import LogsError
+from ...net.addresses import is_loopback
 from ...net.tls import create_tls_context
-from ...report.model import Note
+from ...report.model import Fix, Note
+from ...report.risks import Risk
 from .formats import Section
 from .lua import build_lua_filter
 
@@ -185,17 +187,36 @@ def _build_tls(number: int, spec: Mapping[str, Any], listen: str) -> Section:
     return {**section, "tls.verify": "on", "tls.verify_client_cert": "on", "tls.ca_file": spec["client_ca_file"]}
 
 
-def list_notes(specs: Iterable[Mapping[str, Any]]) -> list[Note]:
-    """Return a note for each OTLP input that accepts every sender."""
+def list_risks(sections: Iterable[Section]) -> list[Risk]:
+    """Return a risk for each input that accepts every sender on the network."""
+    risks = []
+    for section in _select_open(sections, on_loopback=False):
+        text = (
+            f"The input {section['alias']} accepts every sender on {section['listen']}, port {section['port']}. Anyone "
+            "who reaches that port can forge lines, and fill the queues until Fluent Bit drops the lines of all inputs."
+        )
+        crash = " One OTLP request can also crash Fluent Bit." if section["name"] == "opentelemetry" else ""
+        advice = "Set cert_file, key_file and client_ca_file, and give each sender a certificate of that CA."
+        risks.append(Risk(f"open_log_listener:{section['port']}", text + crash, Fix(advice)))
+    return risks
+
+
+def list_notes(sections: Iterable[Section]) -> list[Note]:
+    """Return a note for each OTLP input that accepts every local user."""
     return [
         Note(
-            f"Input {number} accepts OTLP without a client certificate. Anyone who can reach its port, including a "
-            "local user, can crash Fluent Bit with one request, which stops every input. Set client_ca_file to limit "
-            "the senders."
+            f"The input {section['alias']} accepts OTLP without a client certificate. A local user can crash Fluent "
+            "Bit with one request, which stops every input. Set client_ca_file to limit the senders."
         )
-        for number, spec in enumerate(specs)
-        if spec.get("type") == "opentelemetry" and not spec.get("client_ca_file")
+        for section in _select_open(sections, on_loopback=True)
+        if section["name"] == "opentelemetry"
     ]
+
+
+def _select_open(sections: Iterable[Section], *, on_loopback: bool) -> list[Section]:
+    """Return the listeners without client certificates, either those on loopback or the others."""
+    anonymous = (one for one in sections if one["name"] in PORTS and "tls.verify_client_cert" not in one)
+    return [one for one in anonymous if is_loopback(str(one["listen"])) == on_loopback]
 
 
 def build_parsers(kinds: Iterable[Any]) -> list[Section]:

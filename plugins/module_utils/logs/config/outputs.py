@@ -10,7 +10,7 @@ Sources: the Fluent Bit 5.1.1 manual and source code, and tests with that versio
   `opensearch` never drop a bulk request that failed as a whole.
 - If a server accepts only some lines of a bulk request, `es` treats all of them as delivered: the rejected lines are
   lost without an error. `opensearch` retries the whole chunk until every line is accepted. It also works with
-  Elasticsearch, so the type es uses it, except with an API key, which only `es` can send.
+  Elasticsearch, so the type es uses it. It cannot send an API key.
 - Loki rejects a line that is more than an hour older than the newest line of its stream. Fluent Bit retries chunks in
   any order, so it would lose most of a long outage. With HOUR_FILTER, each hour is a stream of its own.
 """
@@ -169,12 +169,10 @@ def _format_token(spec: Mapping[str, Any]) -> str:
 
 def _build_auth(spec: Mapping[str, Any], auth_option: str) -> Section:
     """Return basic authentication options if a user is set. Otherwise, return the output type's token option."""
-    if not spec.get("token_env"):
+    if not spec.get("token_env") or uses_api_key(spec):
         return {}
     if spec.get("user"):
         return {"http_user": spec["user"], "http_passwd": _format_token(spec)}
-    if not auth_option:
-        raise LogsError(f"sets token_env without user. The type {spec['type']} requires both options.")
     return {
         auth_option: f"Authorization Bearer {_format_token(spec)}" if auth_option == "header" else _format_token(spec)
     }
@@ -202,30 +200,23 @@ def _build_http(spec: Mapping[str, Any]) -> Section:
 
 
 def _build_es(spec: Mapping[str, Any]) -> Section:
-    if not uses_api_key(spec):
-        return {"name": "opensearch", **_build_opensearch(spec)}
-    return {**_build_index(spec), **_WHOLE_RESPONSE, **_build_auth(spec, "http_api_key")}
+    return {"name": "opensearch", **_build_opensearch(spec)}
 
 
 def uses_api_key(spec: Mapping[str, Any]) -> bool:
-    """Return whether an output needs the plugin `es`, which loses lines if the server rejects a part of a bulk."""
-    return spec.get("type") == "es" and bool(spec.get("token_env")) and not spec.get("user")
+    """Return whether a search server's output has a secret without a user. The preflight refuses to install it."""
+    return spec.get("type") in ("es", "opensearch") and bool(spec.get("token_env")) and not spec.get("user")
 
 
 def _build_opensearch(spec: Mapping[str, Any]) -> Section:
     # Avoid duplicates when Fluent Bit retries a chunk: the document ID is a hash of the line and its time. The time
-    # needs nanoseconds; otherwise equal lines in the same millisecond become one document. `es`
-    # cannot use these IDs, because it treats "all lines exist already" as an error, and would retry the chunk forever.
+    # needs nanoseconds; otherwise equal lines in the same millisecond become one document.
     ids = {"generate_id": "on", "time_key_nanos": "on"}
-    index = _build_index(spec)
-    dates = index_names.build_date_options(str(index["index"]))
-    return {**index, **dates, **ids, **_WHOLE_RESPONSE, **_build_auth(spec, "")}
-
-
-def _build_index(spec: Mapping[str, Any]) -> Section:
     index = spec.get("index") or "logs"
     index_names.check(str(index))
-    return {"index": index, **_build_subpath(spec), "suppress_type_name": "on", "replace_dots": "on"}
+    section = {"index": index, **_build_subpath(spec), "suppress_type_name": "on", "replace_dots": "on"}
+    dates = index_names.build_date_options(str(index))
+    return {**section, **dates, **ids, **_WHOLE_RESPONSE, **_build_auth(spec, "")}
 
 
 def _build_subpath(spec: Mapping[str, Any]) -> Section:

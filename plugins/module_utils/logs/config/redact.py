@@ -5,6 +5,9 @@
 
 Sources: the Fluent Bit 5.1.1 source code, and tests with that version. After an error in a Lua function, Fluent Bit
 passes the whole batch on unchanged. The filter therefore catches its own errors, and replaces the affected string.
+
+Any client of Vault chooses the paths, field names and numbers of an audit entry, which Vault does not hash. The precise
+rules must leave such an entry valid JSON, and must not let it affect the next entries.
 """
 
 from __future__ import annotations
@@ -25,8 +28,9 @@ _ESCAPES = (r"\\[bfnrt]", r"\\u00\w\w", r"%\w\w", r"[\d\[]m")
 """The escapes of JSON and URLs, and the end of a color code. No word boundary follows them."""
 _PATTERNS = {
     # OpenBao and Vault before 1.10 issue tokens without hv.
-    "vault_token": (r"hv[sbr]\.[\w-]{20,}", r"\b[sr]\.[A-Za-z0-9]{24,}", r"b\.AAAA[\w-]{20,}",
-                    *(rf"{escape}([sr]\.[A-Za-z0-9]{{24,}})" for escape in _ESCAPES)),
+    # One pattern for each letter is faster than [sr], because a line without "s." or "r." is then not searched.
+    "vault_token": (r"hv[sbr]\.[\w-]{20,}", r"b\.AAAA[\w-]{20,}",
+                    *(rf"{start}({kind}\.[A-Za-z0-9]{{24,}})" for start in (r"\b", *_ESCAPES) for kind in "sr")),
     "aws_key": (r"AKIA[A-Z0-9]{16}", r"ASIA[A-Z0-9]{16}", r"(?i)secret_?access_?key[\s\\\"'=:>]+([A-Za-z0-9/+]{40,})",
                 r"(?i)session_?token[\s\\\"'=:>]+(\w[\w/+=%]{40,})", r"(?i)x-amz-security-token[=:] ?([\w/+=%]{40,})"),
     "authorization": (r"(?i)bearer +([\w.~+/=-]{16,})",
@@ -39,6 +43,9 @@ _PATTERNS = {
 }  # fmt: skip
 """The built-in rules. A rule consists of its patterns, and of the function of the same name in _CODE, if any."""
 RULES = tuple(_PATTERNS)
+PRECISE_RULES = tuple(name for name in RULES if name != "key_value")
+"""The rules that apply unless NO_DEFAULTS is set. The rule key_value also replaces harmless words."""
+NO_DEFAULTS = "no_defaults"
 _SECRET_NAMES = (
     "password", "passwd", "passphrase", "secret", "token", "secret_id", "secret-id", "secretid", "_pass",
     *(f"{kind}{joint}key" for kind in ("api", "secret", "access", "private") for joint in ("", "_", "-")),
@@ -48,12 +55,25 @@ _NAME = re.compile(r"[a-z][a-z0-9_]{0,39}")
 _CODE = r"""
 local find, sub, match = string.find, string.sub, string.match
 
+-- Every version of Vault and OpenBao writes these fields, through a file, the journal or a container's output.
+local function is_audit_entry(text)
+  return find(text, '"request":{', 1, true) and find(text, '"type":"re[qs]')
+end
+
+-- A span can begin inside a JSON escape, as with the r of \r. The rest of that escape would make the JSON invalid.
+local function find_escape_start(text, first, limit)
+  local start = first - #(match(sub(text, math.max(limit, first - 5), first - 1), "\\(u%x?%x?%x?)$") or "")
+  while start > limit and text:byte(start - 1) == 92 do start = start - 1 end
+  return start
+end
+
 -- Replace each span that search(text, position) returns: its first position, the position after it, and its quotes.
 local function replace(text, label, search)
   local first, after, quote = search(text, 1)
   if not first then return text end
   local parts, position = {}, 1
   while first do
+    first = find_escape_start(text, first, position)
     parts[#parts + 1] = sub(text, position, first - 1) .. (quote or "") .. label .. (quote or "")
     position = after
     first, after, quote = search(text, after)
@@ -67,6 +87,20 @@ local function search_pattern(pattern)
       local _, last, first, after = find(text, pattern, position)
       if not last or after > first then return first, after end
       position = last + 1
+    end
+  end
+end
+
+-- In an audit entry, a number has no quotes, and the ID of an AWS key tells the review which key to revoke.
+local function skip_identifiers(search)
+  return function(text, position)
+    while true do
+      local first, after = search(text, position)
+      if not first then return end
+      local value = sub(text, first, after - 1)
+      local is_key_id = #value == 20 and find(value, "^A[KS]IA")
+      if not is_key_id and not find(value, "^[%d.eE+-]+$") then return first, after end
+      position = after
     end
   end
 end
@@ -134,6 +168,11 @@ local function find_value(text, position)
   return first, after
 end
 
+-- The review of a lost window needs Vault's HMACs. A token that is already replaced shows that a device has log_raw.
+local function is_replaced(value)
+  return value == "[REDACTED:vault_token]" or #value == 76 and find(value, "^hmac%-sha256:%x+$")
+end
+
 function functions.key_value(text, lower, label, record, key)
   for _, name in ipairs(NAMES) do
     if key and sub(key, -#name) == name then return label end
@@ -143,7 +182,10 @@ function functions.key_value(text, lower, label, record, key)
           local _, last = find(lower, name, position, true)
           if not last then return end
           local first, after, quote = find_value(text, last + 1)
-          if first and after > first then return first, after, quote end
+          local has_value = first and after > first
+          if has_value and not is_replaced(sub(text, first, math.min(after - 1, first + 76))) then
+            return first, after, quote
+          end
           position = last + 1
         end
       end)
@@ -156,15 +198,31 @@ end
 -- A key in a file arrives as one record per line. Remember the sources whose key has begun.
 local open_keys, open_count = {}, 0
 local search_base64 = search_pattern("%f[%w+/=]()" .. string.rep("[%w+/=]", 40) .. "+()")
+local KEY_HEADER = "%-%-%-%-%-BEGIN [%u%d ]*PRIVATE KEY[%u ]?%u?%u?%u?%u?%u?%-%-%-%-%-"
 
 local function search_key(text, position)
-  local _, last = find(text, "%-%-%-%-%-BEGIN [%u%d ]*PRIVATE KEY[%u ]?%u?%u?%u?%u?%u?%-%-%-%-%-", position)
+  local _, last = find(text, KEY_HEADER, position)
   if last then return last + 1, find(text, "-----END ", last, true) or #text + 1 end
+end
+
+-- In an audit entry, a key ends with its JSON string at the latest.
+local function search_key_in_entry(text, position)
+  while true do
+    local _, last = find(text, KEY_HEADER, position)
+    if not last then return end
+    local after = last
+    repeat after = find(text, '["-]', after + 1) or #text + 1
+    until text:byte(after) ~= 45 or find(text, "^%-%-%-%-%-END ", after)
+    after = find_escape_start(text, after, last + 1)
+    if after > last + 1 then return last + 1, after end
+    position = after
+  end
 end
 
 function functions.private_key(text, lower, label, record, key)
   local has_header = find(text, "PRIVATE KEY", 1, true)
   if not has_header and open_count == 0 then return text end
+  if is_audit_entry(text) then return replace(text, label, search_key_in_entry) end
   local source = tostring(record.file or record.PID or record.source)
   local state = (key == "log" or key == "message") and open_keys[source]
   if state then
@@ -190,6 +248,8 @@ end
 for _, rule in ipairs(RULES) do
   rule.label = "[REDACTED:" .. rule.name .. "]"
   rule.apply = rule.pattern and search_pattern(rule.pattern)
+  local finds_identifiers = rule.name == "aws_key" or rule.name == "authorization"
+  rule.apply_in_entry = finds_identifiers and rule.apply and skip_identifiers(rule.apply)
 end
 
 local function redact(text, record, key)
@@ -203,7 +263,7 @@ local function redact(text, record, key)
     if not rule.apply then
       result = functions[rule.name](text, lower, rule.label, record, key)
     elseif find(lower, rule.hint, 1, true) then
-      result = replace(text, rule.label, rule.apply)
+      result = replace(text, rule.label, is_audit_entry(text) and rule.apply_in_entry or rule.apply)
     end
     if result ~= text then text, lower = result, result:lower() end
   end
@@ -234,34 +294,26 @@ function filter(tag, timestamp, record)
 end
 """
 
-# Vault has already replaced these secrets, and the review of a lost window needs their HMACs.
-_KEEP_HMACS = r"""
-local find_any_value = find_value
-find_value = function(text, position)
-  local first, after, quote = find_any_value(text, position)
-  local is_hmac = first and after - first == 76 and match(text, "^hmac%-sha256:%x+()", first) == after
-  if not is_hmac then return first, after, quote end
-end
-"""
 
-
-def build_filters(rules: Sequence[Any], *, keeps_hmacs: bool = False) -> list[Section]:
-    """Return the filter, or [] without rules.
+def build_filters(rules: Sequence[Any]) -> list[Section]:
+    """Return the filter, or [] if no rule applies.
 
     Args:
-        rules: names in RULES, ``all``, and dictionaries with `name` and `pattern`.
-        keeps_hmacs: whether the rule key_value keeps a value that is an HMAC of Vault's audit log.
+        rules: names in RULES, ``all``, and dictionaries with `name` and `pattern`. They add to PRECISE_RULES, unless
+            the list has NO_DEFAULTS.
 
     Raises LogsError.
     """
     entries = []
     names = [rule for rule in rules if not isinstance(rule, Mapping)]
     for number, rule in enumerate(rules):
-        if not isinstance(rule, Mapping) and rule not in ("all", *RULES):
+        if not isinstance(rule, Mapping) and rule not in ("all", NO_DEFAULTS, *RULES):
             raise LogsError(
-                f"Redaction rule {number} is unknown. Use all, {', '.join(RULES)}, or a dictionary with name and "
-                "pattern. Nothing was changed."
+                f"Redaction rule {number} is unknown. Use all, {NO_DEFAULTS}, {', '.join(RULES)}, or a dictionary "
+                "with name and pattern. Nothing was changed."
             )
+    if NO_DEFAULTS not in names:
+        names += PRECISE_RULES
     # Private keys come first, because another rule could replace the first line of a key.
     for name in sorted((name for name in RULES if name in names or "all" in names), key="private_key".__ne__):
         entries += [_format_rule(name, regex) for regex in _PATTERNS[name]]
@@ -273,8 +325,7 @@ def build_filters(rules: Sequence[Any], *, keeps_hmacs: bool = False) -> list[Se
     secret_names = ", ".join(f'"{name}"' for name in _SECRET_NAMES)
     header = f"local RULES = {{{', '.join([*entries, *own])}}}\nlocal NAMES = {{{secret_names}}}"
     marker = f'local MARKER = "{format_message(PREFIX)}"'
-    code = _CODE + _KEEP_HMACS if keeps_hmacs else _CODE
-    return [build_lua_filter("redact", "*", f"{header}\n{marker}{code}")]
+    return [build_lua_filter("redact", "*", f"{header}\n{marker}{_CODE}")]
 
 
 def _format_rule(name: str, regex: str) -> str:

@@ -7,7 +7,8 @@ Sources: the Fluent Bit 5.1.1 source code, and tests with that version. The plug
 
 - It copies each chunk to a queue of its own, and counts the lines as delivered before it uploads them.
 - It treats unlimited retries as five retries.
-- It verifies the certificate chain, but ignores `tls.verify_hostname`.
+- It verifies the certificate chain, but never the host name. It creates its own TLS context, to which it does not
+  pass `tls.verify_hostname`.
 """
 
 from __future__ import annotations
@@ -16,10 +17,13 @@ import re
 from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any
+from urllib.parse import urlsplit
 
 from ...base.durations import parse_duration
 from ...base.errors import LogsError
-from ...report.model import Note
+from ...net.addresses import is_loopback
+from ...report.model import Fix
+from ...report.risks import Risk
 from .formats import Section
 from .inputs import get_storage_path
 
@@ -66,13 +70,16 @@ def build_outputs(options: Mapping[str, Any]) -> list[Section]:
     return [section]
 
 
-def list_notes(spec: Mapping[str, Any]) -> list[Note]:
-    """Return a note if any public certificate would be accepted for the endpoint."""
-    if not spec or spec.get("ca_file") or str(spec.get("endpoint")).startswith("http:"):
+def list_risks(spec: Mapping[str, Any]) -> list[Risk]:
+    """Return a risk if the uploads leave the host, because another server can then pose as the store."""
+    endpoint = urlsplit(spec.get("endpoint") or "")
+    if not spec or is_loopback(endpoint.hostname or ""):
         return []
-    message = (
-        "Fluent Bit's s3 output does not verify the host name in the server's certificate. An attacker on the network "
-        "path with any trusted certificate can read the uploads. Set ca_file to a CA that issues certificates only "
-        "to you, or use a private network path to the bucket."
-    )
-    return [Note(message)]
+    if endpoint.scheme == "http":
+        cause = "The endpoint of the S3 copy has no TLS. Anyone"
+    else:
+        issuer = "a CA in ca_file" if spec.get("ca_file") else "a public CA"
+        cause = f"Fluent Bit does not verify the host name of an S3 server. Anyone with any certificate of {issuer}"
+    text = f"{cause} who is on the network path can read the copy's lines, and discard them unnoticed."
+    advice = "Accept this only if you trust that path, such as a private network. Otherwise, remove fluent_bit_s3."
+    return [Risk("unverified_s3_copy", text, Fix(advice))]

@@ -72,20 +72,6 @@ def problems(
     return errors
 
 
-def list_output_risks(outputs: Mapping[str, Mapping[str, Any]]) -> list[Risk]:
-    """Return the risks of outputs that can lose lines. See fluent_bit.build_sections() for `outputs`."""
-    return [
-        Risk(
-            "es_api_key",
-            f"The {alias} output has the type es and an API key. Fluent Bit then silently drops lines that the server "
-            "rejects because of a field type conflict or overload.",
-            Fix("Set user, and use a password instead of the API key."),
-        )
-        for alias, output in outputs.items()
-        if uses_api_key(output)
-    ]
-
-
 def list_proxy_risks(environment: Mapping[str, str]) -> list[Risk]:
     """Return the risks of proxy variables that Fluent Bit 5.1.1 reads differently from other programs."""
     by_name = {name.upper(): value for name, value in environment.items()}
@@ -126,6 +112,12 @@ def _check_output(alias: str, output: Mapping[str, Any], resolve: Resolve) -> It
         return
     if not 0 < int(output["port"]) < 65536:
         yield f"The {alias} output's port is {output['port']}. Set a port from 1 to 65535."
+    if uses_api_key(output):
+        yield (
+            f"The {alias} output sets token_env without user, but the type {output['type']} needs a user and a "
+            "password. With an API key, Fluent Bit would lose the lines that the server rejects, and count them as "
+            "delivered. Set user, and put its password in that secret."
+        )
     if output["type"] == "http" and re.search(r"/loki/api/v\d+/push\b", str(output.get("uri", ""))):
         yield (
             f"The {alias} output has the type http, but its uri is Loki's push path. Loki would return 400, and "

@@ -22,7 +22,7 @@ STEPS = ("mark", "find", "count", "search", "compare")
 
 _SEARCH_TYPES = {"loki": ("loki",), "opensearch": ("opensearch", "elasticsearch")}
 """By Fluent Bit's plugin, the searches that return its lines with their exact times."""
-_ONLY_MILLISECONDS = "with an API key, the output stores only milliseconds, which cannot tell lines apart"
+_API_KEY = "the installed output has an API key and can lose lines, so run deploy_log_pipeline with a password"
 _NO_LOCAL_COPY = "the host has no pipeline of this collection, and so no local copy"
 
 
@@ -143,7 +143,7 @@ class Prover:
             return "no output of the host has its name or its address"
         plugin = self._proof.pipeline["backends"][alias]["type"]
         if plugin == "es":
-            return _ONLY_MILLISECONDS
+            return _API_KEY
         if backend["type"] not in _SEARCH_TYPES.get(plugin, ()):
             return f"a search of the type {backend['type']} cannot list the lines of a {plugin} output"
         return ""

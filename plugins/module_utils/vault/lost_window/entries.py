@@ -111,8 +111,9 @@ def digest(value: str) -> str:
 
 
 def is_raw(entry: Entry) -> bool:
-    """Return whether the entry has its token in clear text."""
-    return get_digest(entry.request, "client_token").startswith("clear:")
+    """Return whether Vault wrote the entry's token in clear text. The log pipeline may have replaced it since."""
+    is_replaced = str(entry.request.get("client_token")).startswith("[REDACTED:vault_token]")
+    return is_replaced or get_digest(entry.request, "client_token").startswith("clear:")
 
 
 def is_docker_record(record: Mapping[str, Any]) -> bool:

@@ -148,7 +148,6 @@ def test_presets(preset: dict[str, Any], expected: dict[str, Any]) -> None:
         ({"preset": "splunk"}, "has the unknown preset 'splunk'. Valid presets: grafana_cloud, axiom, better_stack"),
         ({"preset": "axiom", "token_env": "T"}, "does not set dataset, which the preset axiom requires"),
         ({"preset": "better_stack", "host": "x"}, "does not set token_env, which the preset better_stack requires"),
-        ({"type": "opensearch", "host": "x", "port": 1, "token_env": "T"}, "sets token_env without user"),
         ({"type": "loki", "host": "x", "port": 1, "labels": {"a": "b,c=d"}}, "has the label a with the value 'b,c=d'"),
     ],
 )
@@ -186,15 +185,6 @@ def test_opensearch_does_not_duplicate_repeated_chunks() -> None:
     section = build_output("secondary", {"type": "opensearch", "host": "x", "port": 1})
     # If timestamps had millisecond precision, identical lines in the same millisecond would become one document.
     assert (section["generate_id"], section["time_key_nanos"]) == ("on", "on")
-    # The `es` output would retry a chunk forever if all of its lines were already stored.
-    assert "generate_id" not in build_output("secondary", {"type": "es", "host": "x", "port": 1, "token_env": "KEY"})
-
-
-def test_es_with_an_api_key_is_a_risk() -> None:
-    outputs = {"primary": {"type": "es", "user": "u", "token_env": "A"}, "secondary": {"type": "es", "token_env": "B"}}
-    (risk,) = preflight.list_output_risks(outputs)
-    assert risk.text.startswith("The secondary output has the type es")
-    assert "use a password" in risk.fix.advice
 
 
 @pytest.mark.parametrize(

@@ -14,12 +14,13 @@ import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import pipeline
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.config import listeners, redact
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import ACCEPT, Consent
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import ACCEPT, Consent, RiskError
 from lab.pki import Authority
 
 ROOT = Path(__file__).resolve().parents[4]
 GUIDE = (ROOT / "docs/guides/logs.md").read_text()
 SYSLOG = {"type": "syslog", "framing": "newline"}
+POD = {"inputs": [{"type": "containers"}], "manifest": "/a.yaml"}
 SECRET = "hunter2"
 TOKEN = "Zq7" * 8
 
@@ -59,6 +60,11 @@ REFUSED = [
     ({"inputs": [{**SYSLOG, "path": "/a"}]}, "sets path, which the type syslog does not support"),
     ({"inputs": [{"type": "journal", "port": 1}]}, "sets port, which the type journal does not support"),
     ({"manifest": "/a.yaml"}, "No other pod can reach"),
+    *(
+        ({"secondary": {"type": kind, "host": "10.0.0.2", "port": 1, "token_env": "SET"}, **where}, "With an API key")
+        for kind in ("es", "opensearch")
+        for where in ({}, POD)
+    ),
     ({"redact": ["vault"]}, "rule 0 is unknown"),
     ({"redact": [{"name": "a b", "pattern": "a"}]}, "needs exactly two keys"),
     *((rule(pattern), "could stall") for pattern in ("a.*b", r"\w+\d", r"\d*x", r"k=[^&]+&", "a?ab", r"a\w+\b")),
@@ -136,7 +142,7 @@ def test_the_examples_in_the_guide_are_valid(tmp_path: Path, config_format: str)
 
 def test_the_role_documents_every_option_and_rule() -> None:
     documented = re.findall(r"[CV]\((\w+)\)", (ROOT / "roles/fluent_bit/meta/argument_specs.yml").read_text())
-    assert {*listeners.OPTIONS, *listeners.FRAMINGS, *redact.RULES} <= set(documented)
+    assert {*listeners.OPTIONS, *listeners.FRAMINGS, *redact.RULES, redact.NO_DEFAULTS} <= set(documented)
 
 
 def test_an_otlp_input_without_client_certificates_gets_a_note(tmp_path: Path) -> None:
@@ -144,7 +150,67 @@ def test_an_otlp_input_without_client_certificates_gets_a_note(tmp_path: Path) -
     mutual = {"type": "opentelemetry", "port": 1, "cert_file": "/a.pem", "key_file": "/a.key"}
     inputs = [SYSLOG, {**mutual, "client_ca_file": "/ca.pem"}, {"type": "opentelemetry"}]
     notes = configure(tmp_path, inputs=inputs)["remarks"]
-    assert [note.text[:7] for note in notes if "client_ca_file" in note.text] == ["Input 2"]
+    assert [note.text.split()[2] for note in notes if "client_ca_file" in note.text] == ["opentelemetry.2"]
+
+
+def list_risks(directory: Path, **changed: Any) -> list[str]:
+    try:
+        configure(directory, **changed)
+    except RiskError as error:
+        return [risk.name for risk in error.risks]
+    return []
+
+
+@pytest.mark.parametrize("manifest", [None, "/a.yaml"])
+@pytest.mark.parametrize("kind", [SYSLOG, {"type": "opentelemetry"}])
+def test_a_listener_beyond_loopback_needs_client_certificates(tmp_path, kind, manifest) -> None:
+    Authority(tmp_path).issue("a")
+    tls = {"cert_file": "/a.pem", "key_file": "/a.key"}
+    listening = [
+        {"listen": "0.0.0.0", "tls": False},
+        {"listen": "10.0.0.3", **tls},
+        {"listen": "::", **tls},
+        {"listen": "0.0.0.0", **tls, "client_ca_file": "/ca.pem"},
+        {"listen": "127.0.0.2"},
+        {"listen": "::1"},
+    ]
+    inputs = [{**kind, "port": port, **options} for port, options in enumerate(listening, 1)]
+    risks = list_risks(tmp_path, inputs=inputs, manifest=manifest, queue_max_bytes=20_000_000)
+    assert risks == [f"open_log_listener:{port}" for port in (1, 2, 3)]
+
+
+@pytest.mark.parametrize("where", [{}, POD])
+@pytest.mark.parametrize(
+    ("options", "is_risk"),
+    [
+        ({}, True),
+        ({"endpoint": "https://10.0.0.3", "ca_file": "/ca.pem"}, True),
+        ({"endpoint": "http://10.0.0.3:9000"}, True),
+        ({"endpoint": "http://127.0.0.1:9000"}, False),
+        ({"endpoint": "https://localhost"}, False),
+    ],
+)
+def test_a_copy_in_s3_beyond_loopback_is_a_risk(tmp_path, where, options, is_risk) -> None:
+    Authority(tmp_path)
+    risks = list_risks(tmp_path, s3={"bucket": "logs", "region": "eu", **options}, **where)
+    assert risks == (["unverified_s3_copy"] if is_risk else [])
+
+
+@pytest.mark.parametrize(
+    ("rules", "expected"),
+    [
+        ([], set(redact.PRECISE_RULES)),
+        ([{"name": "own", "pattern": "a"}], {*redact.PRECISE_RULES, "own"}),
+        (["all"], set(redact.RULES)),
+        (["no_defaults", "jwt"], {"jwt"}),
+        (["no_defaults"], set()),
+    ],
+)
+def test_the_listed_rules_add_to_the_precise_ones_for_every_line_of_a_pod(tmp_path, rules, expected) -> None:
+    config = yaml.safe_load(configure(tmp_path, redact=rules, **POD)["config_map"])["data"]["fluent-bit.yaml"]
+    filters = [one for one in yaml.safe_load(config)["pipeline"]["filters"] if one.get("alias") == "redact"]
+    assert [one["match"] for one in filters] == (["*"] if expected else [])
+    assert {name for one in filters for name in re.findall(r'{name = "(\w+)"', one["code"])} == expected
 
 
 def test_an_otlp_input_narrows_only_the_outputs_that_match_every_tag() -> None:

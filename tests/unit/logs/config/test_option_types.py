@@ -23,7 +23,7 @@ def primary(kind, **options):
 
 
 def render(directory, **changed):
-    result = configure(directory, "es_api_key,forged_origin", **{"inputs": [FILES], "manifest": "/a.yaml", **changed})
+    result = configure(directory, "forged_origin", **{"inputs": [FILES], "manifest": "/a.yaml", **changed})
     return yaml.safe_load(yaml.safe_load(result["config_map"])["data"]["fluent-bit.yaml"])["pipeline"]
 
 
@@ -129,7 +129,7 @@ def test_only_the_operator_can_set_the_host_name(tmp_path, own, is_renamed):
     assert ("hostname untrusted_hostname" in renames) == is_renamed
 
 
-@pytest.mark.parametrize("output", [{"kind": "opensearch"}, {"kind": "es"}, {"kind": "es", "token_env": "SET"}])
+@pytest.mark.parametrize("output", [{"kind": "opensearch"}, {"kind": "es"}])
 @pytest.mark.parametrize(("uri", "path"), [("a/b/", "/a/b"), ("/search/_bulk", "/search"), ("/_bulk", None)])
 def test_the_uri_of_a_search_server_is_its_subpath(tmp_path, output, uri, path):
     assert render(tmp_path, **primary(**output, uri=uri))["outputs"][0].get("path") == path

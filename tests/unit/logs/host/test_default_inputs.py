@@ -128,12 +128,6 @@ def test_a_missing_derived_file_does_not_fail_the_proof(tmp_path):
     assert [(row.files, row.is_wrong, bool(row.problem)) for row in rows] == [(0, True, True), (0, False, False)]
 
 
-def test_only_an_audit_input_changes_the_redaction():
-    plain = {"type": "files", "path": "/var/log/vault/audit.log"}
-    assert "hmac" not in render([plain], redact=["all"])
-    assert "hmac" in render([{**plain, "content": "vault_audit"}], redact=["all"])
-
-
 @pytest.mark.parametrize("spec", [{"type": "files", "content": "audit"}, {**JOURNAL, "content": "vault_audit"}])
 def test_a_wrong_content_is_refused(spec):
     with pytest.raises(LogsError, match="content"):

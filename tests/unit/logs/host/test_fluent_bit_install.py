@@ -123,7 +123,7 @@ def test_a_ca_file_comes_from_the_controller_unless_the_host_has_its_absolute_pa
     with_key.write_text(certificate + key_file.read_text())
     outputs = {
         "primary": {**host.options["primary"], "ca_file": name},
-        "s3": {"bucket": "logs", "region": "eu", "ca_file": name},
+        "s3": {"bucket": "logs", "region": "eu", "endpoint": "https://127.0.0.1", "ca_file": name},
     }
     options = {**outputs, "ca_certificates": ca_files.read_certificates(outputs, lambda _path: str(with_key))}
     assert host.configure(check_mode=True, **options)["changed_files"] == host.configure(**options)["changed_files"]
@@ -346,21 +346,19 @@ def test_read_from_tail_can_be_a_string(host: Host) -> None:
 
 def test_notes_about_accepted_options(host: Host) -> None:
     assert host.configure(check_mode=True)["remarks"] == []
-    (note,) = host.configure(check_mode=True, s3={"bucket": "logs", "region": "eu-central-1"})["remarks"]
-    assert "does not verify the host name" in note.text
     assert host.configure(state="absent", primary=None, secondary=None, inputs=[])["remarks"] == []
 
 
 def test_an_option_is_a_risk_only_in_a_run_that_changes_the_configuration(host: Host) -> None:
-    secondary = {"type": "es", "host": "10.0.0.2", "port": 9200, "token_env": "LOKI_TOKEN"}
-    with pytest.raises(RiskError, match="custodes_accept_risks=es_api_key"):
-        host.configure(secondary=secondary)
+    s3 = {"bucket": "logs", "region": "eu-central-1"}
+    with pytest.raises(RiskError, match="custodes_accept_risks=unverified_s3_copy"):
+        host.configure(s3=s3)
     assert not host.files()
-    host.consent = Consent(read={ACCEPT: "es_api_key"}.get)
-    host.configure(secondary=secondary)
+    host.consent = Consent(read={ACCEPT: "unverified_s3_copy"}.get)
+    host.configure(s3=s3)
     host.consent = Consent()
-    (note,) = host.configure(secondary=secondary, secrets={"LOKI_TOKEN": "rotated"})["remarks"]
-    assert (type(note), "API key" in note.text) == (Note, True)
+    (note,) = host.configure(s3=s3, secrets={"LOKI_TOKEN": "rotated"})["remarks"]
+    assert (type(note), "does not verify the host name" in note.text) == (Note, True)
 
 
 def test_the_configuration_is_not_validated_if_fluent_bit_is_missing(host: Host) -> None:

@@ -209,7 +209,7 @@ def test_an_unsearched_backend_that_has_refused_everything_fails(hosts, accepted
 
 
 def test_an_output_with_an_api_key_is_not_checked(hosts):
-    """Only the es output can send an API key."""
+    """Version 1.5.0 has installed the es plugin for an API key."""
     hosts.installed.outputs["secondary"]["name"] = "es"
     proof = hosts.prove(ACCOUNT)
     assert (list(proof.unchecked), list(proof.accounts), proof.list_failures()) == (["secondary"], ["primary"], [])
