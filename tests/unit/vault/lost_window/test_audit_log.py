@@ -166,3 +166,12 @@ def test_the_canary_finds_only_its_own_entry(monkeypatch: pytest.MonkeyPatch) ->
     source = simulate_loki(monkeypatch, [(START * 10**9, json.dumps({"log": line})) for line in lines])
     assert canary_audit.check_delivery([source], ["real"]) == {"loki": {"found": True, "log_raw": True, "problem": ""}}
     assert not canary_audit.check_delivery([source], ["mentioned"])["loki"]["found"]
+
+
+# The rule key_value of version 1.5.0 also replaces an HMAC, so its label is no sign of log_raw.
+@pytest.mark.parametrize(("rule", "is_raw"), [("vault_token", True), ("key_value", False)])
+def test_the_canary_reports_log_raw_after_redaction(monkeypatch: pytest.MonkeyPatch, rule: str, is_raw: bool) -> None:
+    monkeypatch.setattr(f"{canary_audit.__name__}.time.time", lambda: START)
+    line = json.dumps(build_entry(id="real", client_token=f"[REDACTED:{rule}]"))
+    source = simulate_loki(monkeypatch, [(START * 10**9, json.dumps({"log": line}))])
+    assert canary_audit.check_delivery([source], ["real"])["loki"] == {"found": True, "log_raw": is_raw, "problem": ""}
