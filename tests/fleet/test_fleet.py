@@ -102,8 +102,13 @@ def test_a_rollout_repairs_a_changed_scanner_and_its_own_units_cause_no_finding(
     inventory["all"]["hosts"]["broken"]["host_detection_memory_max"] = "200M"
     fleet.inventory.write_text(json.dumps(inventory))
     fleet.sh("keyed", "systemctl stop exporter")
-    result = fleet.deploy("--limit=!dead", host_detection_batches=["100%"])
+    # Another controller lacks the key of the digests, and takes it from the hosts.
+    key = (fleet.directory / "digest.key").read_text().strip()
+    (fleet.directory / "digest.key").unlink()
+    result = fleet.deploy("--limit=!dead", "--diff", "-vvv", host_detection_batches=["100%"])
     assert result.rc == 0, result.output
+    assert key == (fleet.directory / "digest.key").read_text().strip()
+    assert key not in result.output
     assert fleet.list_states() == {"broken": "changed", "dead": "unreachable", "keyed": "unchanged", "mined": "changed"}
     for host in fleet.read("summary.json")["hosts"].values():
         assert [one for one in host.get("findings", []) if one["subject"].startswith("/etc/")] == []
@@ -113,7 +118,7 @@ def test_the_view_shows_all_five_and_accepting_the_cron_job_leaves_the_key(fleet
     fleet.sh("keyed", f"mkdir -p /root/.ssh; echo {KEY} > {KEYS}")
     fleet.sh("mined", "cp /bin/sleep /tmp/xmrig; systemd-run --unit=miner -p Type=exec /tmp/xmrig 1000")
     for host in LIVING:
-        fleet.sh(host, f"echo '0 3 * * * root /usr/local/bin/backup' > {CRON}; {SCAN}")
+        fleet.sh(host, f"echo '0 3 * * * root /usr/local/bin/backup --password=x' > {CRON}; {SCAN}")
     fleet.sh("mined", f"systemctl stop miner; rm /tmp/xmrig; {SCAN}")
     fleet.sh("broken", f"chmod 777 /var/log/security; ! {SCAN}")
 

@@ -51,7 +51,7 @@ class Finding(NamedTuple):
 
     @property
     def fingerprint(self) -> str:
-        """16 hexadecimal digits that are the same for the same rule and key in every run and version."""
+        """16 hexadecimal digits that are the same for the same rule and key in every run and version. See keyed.py."""
         import hashlib  # noqa: PLC0415 - a top-level import would delay the network checks
 
         text = json.dumps([self.rule, *self.key], ensure_ascii=True)

@@ -84,6 +84,7 @@ def scan_host(
         has_run: the log shows earlier scans, so a baseline has existed.
     """
     problems: list[str] = []
+    scan_state.use_key(settings.digest_key)
     has_run = has_run or bool(scan_state.scan_count or scan_state.load_error)
     is_new_machine = image.is_prepared(settings)
     old, state, findings = _load_baseline(settings.baseline_file, has_run=has_run and not is_new_machine)

@@ -33,6 +33,7 @@ _OPTIONS: dict[str, Any] = {
     "persistence": (dict, {}),
     "infrastructure": (dict, {}),
     "delivery": (dict, {}),
+    "digest_key": (str, ""),
 }
 
 
@@ -48,6 +49,7 @@ class Settings(NamedTuple):
         accept_package_changes: whether to accept changes that match an installed package.
         allow: entries of the general allowlist that apply today.
         expired: a finding for each expired allowlist entry.
+        digest_key: the fleet's key, see keyed.py. If it is empty, the scanner makes one for this host.
         idle: the memory of a resident process, which starts no child processes. Not part of the configuration.
     """
 
@@ -65,6 +67,7 @@ class Settings(NamedTuple):
     persistence: persistence.Options
     infrastructure: infrastructure.Options
     delivery: delivery.Options
+    digest_key: str
     idle: Optional[IdleProcesses] = None
 
     @property
@@ -109,4 +112,5 @@ class Settings(NamedTuple):
             persistence.Options.from_config(values["persistence"]),
             infrastructure.Options.from_config(values["infrastructure"]),
             delivery.Options.from_config(values["delivery"], version),
+            values["digest_key"],
         )

@@ -22,7 +22,7 @@ from ..base.hiding.secret_patterns import STORE_SECRETS
 CREDENTIAL_SUFFIX = "_credential"
 SECRET_OPTIONS = frozenset(
     {"token", "secret_id", "password", "jwt", "aws_secret_key", "aws_security_token", *STORE_SECRETS}
-    | {"restored_secret_id", "current_key", "previous_key", "client_secret"}
+    | {"restored_secret_id", "current_key", "previous_key", "client_secret", "digest_key"}
 )
 """Options of logins, snapshot stores and seals that are treated as secrets in every section."""
 

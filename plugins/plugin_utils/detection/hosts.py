@@ -17,6 +17,7 @@ from ...module_utils.base.errors import ConfigError, DetectionError
 from ...module_utils.base.hiding.redaction import list_values, mask_values
 from ...module_utils.base.text import escape_result
 from ...module_utils.base.untrusted import load_json
+from ...module_utils.detection import keyed
 from ...module_utils.detection.findings import one_line
 from ...module_utils.detection.fleet import answers, installation
 from ...module_utils.detection.fleet.rollout import CANNOT_NOTIFY
@@ -27,6 +28,7 @@ from .. import run_state
 from ..ansible_core import Result, name_host
 from ..door.task import Task
 from ..terminal.remarks import end_role
+from . import digest_key
 from .period import read_start
 
 
@@ -43,10 +45,14 @@ class Request:
     state: str
     purge: bool
     interpreter: str | None = None
+    digest_key: Secret[str] = ""
 
-    def to_arguments(self) -> dict[str, Any]:
-        """Return the fields that are set."""
-        return {name: value for name, value in asdict(self).items() if value is not None}
+    def to_arguments(self, usual_key: str = "") -> dict[str, Any]:
+        """Return the fields that are set. The configuration gets the operator's key, or else `usual_key`."""
+        fields = {name: value for name, value in asdict(self).items() if value is not None}
+        secret = fields.pop("digest_key")
+        fields["config"]["digest_key"] = digest_key.derive(secret) if secret else usual_key
+        return fields
 
     def identify(self) -> dict[str, str]:
         """Return the arguments with which a host compares itself to this request."""
@@ -95,7 +101,10 @@ def check(task: Task, request: Flat[Request]) -> Result:
         "private_directories": [request.config["state_directory"], request.config["log_directory"]],
         "interpreter": request.interpreter or "",
     }
-    host = _read_answer(task.call("detection.fleet.rollout_tasks.check", {**request.identify(), **needs}))
+    host, installed_key = _inspect(task, "detection.fleet.rollout_tasks.check", {**request.identify(), **needs})
+    if installed_key and needs["installs"] and not request.digest_key:
+        # All checks precede the first batch, so a new host gets this key.
+        digest_key.choose(task, installed_key)
     if _is_done(task, host):
         return _keep(task, request, host)
     return {"needs_change": True, "was_failing": host["was_failing"]}
@@ -113,16 +122,24 @@ def install(task: Task, request: Flat[Request]) -> Result:
 
 def _install(task: Task, request: Request) -> Result:
     identity = request.identify()
-    host = _read_answer(task.call("detection.fleet.rollout_tasks.inspect", identity))
+    host, installed_key = _inspect(task, "detection.fleet.rollout_tasks.inspect", identity)
+    usual_key = "" if request.digest_key else digest_key.choose(task, installed_key)
     if _is_done(task, host):
         return _keep(task, request, host)
-    result = task.call("agent.tasks.ensure_service", request.to_arguments())
+    result = task.call("agent.tasks.ensure_service", request.to_arguments(usual_key))
     if result.get("failed"):
         return result
     if not task.check_mode:
         host = _read_answer(task.call("detection.fleet.rollout_tasks.confirm", {**identity, "verify": request.verify}))
         result.update(host["report"])
     return _conclude(task, request, host, result)
+
+
+def _inspect(task: Task, function: str, arguments: Mapping[str, Any]) -> tuple[dict[str, Any], str]:
+    """Return the host's answer, and the key of its digests or ""."""
+    pad = keyed.create_key()
+    host = _read_answer(task.call(function, {**arguments, "pad": pad}))
+    return host, installation.apply_pad(host.pop("key", ""), pad)
 
 
 def _read_answer(result: Result) -> dict[str, Any]:

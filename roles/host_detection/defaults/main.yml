@@ -22,6 +22,8 @@ host_detection_delivery: {}
 # Secrets, keyed by name. The options above refer to a secret by its name, for example url_credential: NAME.
 # Encrypt the secrets with ansible-vault.
 host_detection_credentials: {}
+# Secret for the digests in findings, equal on all hosts. If empty, a host keeps its key, and a new host gets that of the fleet.
+host_detection_digest_key: ""
 
 # Hours after which an open finding is reported again.
 host_detection_reminder_hours: 24

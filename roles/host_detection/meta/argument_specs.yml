@@ -22,6 +22,13 @@ argument_specs:
         type: dict
         no_log: true
         default: {}
+      host_detection_digest_key:
+        description: >-
+          Secret of at least 32 characters for the digests in findings. It must be equal on all hosts that share an ID.
+          If empty, a host keeps its key, and a new host gets the key of the other hosts of the rollout.
+        type: str
+        no_log: true
+        default: ""
       host_detection_infrastructure:
         description: >-
           Servers and certificates that this host checks. The keys are C(log_store), C(vault), C(prometheus),

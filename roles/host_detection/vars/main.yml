@@ -33,6 +33,7 @@ __host_detection_request:
   interpreter: "{{ host_detection_python | default(omit, true) }}"
   config: "{{ __host_detection_config }}"
   credentials: "{{ host_detection_credentials }}"
+  digest_key: "{{ host_detection_digest_key }}"
   units:
     custodes-detection.service: "{{ lookup('ansible.builtin.template', 'custodes-detection.service') }}"
     custodes-detection.timer: "{{ lookup('ansible.builtin.template', 'custodes-detection.timer') }}"

@@ -226,6 +226,8 @@ def test_acceptances_and_open_findings_outlast_the_upgrade(tmp_path, monkeypatch
     assert scan_state.ScanState.load(host.scan_state).list_open_findings()[0]["id"] == open_id
     findings = [one for one in host.run()["findings"] if one["severity"] != "info"]
     assert [(one["subject"], one["state"]) for one in findings] == [("/etc/cron.d/open", "ongoing")]
+    released = json.loads((RELEASED / commit / "detection/state.json").read_text())
+    assert findings[0]["fingerprint"] in released["scan_state"]["episodes"]
     keys.write_text("ssh-ed25519 AAAA old\n")
     (line,) = host.run()["findings"][0]["evidence"]["lines"]
     assert (line[0], line.split()[-1]) == ("-", "accepted")
@@ -276,7 +278,7 @@ def test_later_versions_are_refused_and_kept(host, monkeypatch):
         job.rebaseline(host.settings, NOW, bool, str(host.root))
     monkeypatch.setattr(scan_state, "FORMAT_VERSION", 0)
     before = read_files(host.state)
-    with pytest.raises(DetectionError, match="version 1"):
+    with pytest.raises(DetectionError, match="version 2"):
         host.run()
     assert read_files(host.state) == before
 

@@ -11,7 +11,7 @@ from collections.abc import Iterable
 from typing import Any, Optional
 
 from ...base.host.budgets import LimitExceededError
-from .. import shown
+from .. import keyed, shown
 from ..findings import Finding, create_finding
 from ..rules import RULES
 from ..scanners import accounts
@@ -20,7 +20,6 @@ from .inventory import Reader
 from .items import Change, Item
 from .known_lines import KnownLines
 from .line_changes import Content
-from .routes import is_permitted
 
 _MAX_MASKED_BYTES = 64 * 2**10
 """The search for secrets reads only the lines that a finding shows, which are fewer bytes than this."""
@@ -112,13 +111,14 @@ class _Evidence:
         if after is not None and self._content is not None:
             self._is_scanned_content = hashlib.sha256(self._content).hexdigest() == after.sha256
             # A user may have replaced a link since the scan, so the hash may belong to another file.
-            self._shows_hash = self._is_scanned_content or not reader.find_users(change.path)
+            is_known_file = self._is_scanned_content or not reader.find_users(change.path)
+            self._shows_hash = is_known_file and self._content.startswith(keyed.PROGRAM_START)
 
     def collect(self, *, is_explained: bool) -> dict[str, Any]:
         change = self._change
         evidence: dict[str, Any] = {"differences": list(change.differences)}
         if change.before is not None:
-            evidence["before"] = self._collect_facts(change.before, shows_hash=self._may_show(change.before))
+            evidence["before"] = self._collect_facts(change.before, shows_hash=False)
         if change.after is not None:
             evidence["after"] = self._collect_facts(change.after, shows_hash=self._shows_hash)
         content = self._read_content(is_explained=is_explained)
@@ -130,18 +130,6 @@ class _Evidence:
         meaning = [_hash_name(change.path), change.differences, item.kind, owners, item.mode, item.note]
         evidence[shown.KEY] = shown.describe([meaning, content.meaning], caveat=content.caveat)
         return evidence
-
-    def _may_show(self, before: Item) -> bool:
-        """Return whether the users who control the path could read the old content.
-
-        That content is gone, so the check uses the recorded owner and mode. For a deleted item, the modes of its
-        directories are unknown.
-        """
-        after = self._change.after
-        if before.kind == "account" or (after is not None and after.sha256 and not self._shows_hash):
-            return False
-        users = self._reader.find_users(self._change.path.rpartition("/")[0])
-        return is_permitted(users, before.uid, before.mode if self._shows_hash else 0, 0o044)
 
     def _collect_facts(self, item: Item, *, shows_hash: bool) -> dict[str, Any]:
         facts = {
@@ -166,8 +154,7 @@ class _Evidence:
         content = self._compare_lines() if has_both or not is_explained else None
         if content:
             return content
-        shows_hash = self._shows_hash if after else self._may_show(item)
-        name = f", with the SHA-256 {item.sha256}" if shows_hash else ""
+        name = f", with the SHA-256 {item.sha256}" if self._shows_hash else ""
         return Content(item.sha256, caveat=f"Not shown, but part of this ID: the content{name}.")
 
     def _compare_lines(self) -> Optional[Content]:

@@ -12,6 +12,7 @@ from __future__ import annotations
 import hashlib
 import json
 import os
+import re
 from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
@@ -21,10 +22,12 @@ from ...base.disk.files import read_own_json, write_json
 from ...base.disk.paths import open_for_reading
 from ...base.errors import FileError
 from ...base.host.exporter import DEFAULT_DIRECTORY, choose_directory
+from .. import keyed
 from ..health import AGENT, FILES, Scanner
 from .rollout import summarize_report
 
 FORMAT = 1
+KEY_PATTERN = "[0-9a-f]{64}"
 _NAME = "installed.json"
 _CREDENTIALS = "/etc/custodes/credentials"
 
@@ -87,7 +90,21 @@ def _digest_host(scanner: Scanner, request: str) -> str:
             facts.append([path, status.st_ino, status.st_ctime_ns])
     directories = (scanner.log_directory, os.path.dirname(str(scanner.config.get("metrics_file"))))
     facts += map(os.path.isdir, directories)
-    return hashlib.sha256(json.dumps(facts).encode()).hexdigest()
+    # The request contains the credentials.
+    return keyed.replace_digest(read_key(scanner), hashlib.sha256(json.dumps(facts).encode()).hexdigest())
+
+
+def read_key(scanner: Scanner) -> str:
+    """Return the key that a rollout has installed, or ""."""
+    key = str(scanner.config.get("digest_key"))
+    return key if re.fullmatch(KEY_PATTERN, key) else ""
+
+
+def apply_pad(key: object, pad: str) -> str:
+    """Encrypt or decrypt a key with a one-time pad, because -vvv prints the answer of a host. No key gives ""."""
+    if not isinstance(key, str) or not re.fullmatch(KEY_PATTERN, key):
+        return ""
+    return f"{int(key, 16) ^ int(pad, 16):064x}"
 
 
 def digest_request(options: Mapping[str, Any]) -> str:

@@ -1,16 +1,20 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Inspect one host of a rollout. `digest` and `directory` are the arguments of `installation.inspect`."""
+"""Inspect one host of a rollout. `digest` and `directory` are the arguments of `installation.inspect`.
+
+`pad` encrypts the host's ``key`` in the answer.
+"""
 
 from __future__ import annotations
 
 import json
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from typing import Any
 
-from ...door.marks import Private, on_host
+from ...door.marks import Private, Secret, on_host
 from ...door.tasks import HostTask
-from ..health import SERVICE
+from ..health import SERVICE, Scanner
 from . import fitness, installation
 from .calls import open_scanner
 
@@ -19,6 +23,7 @@ from .calls import open_scanner
 def check(
     task: HostTask,
     digest: Private[str],
+    pad: Secret[str],
     installs: bool,
     private_directories: Sequence[str],
     directory: str = "",
@@ -30,14 +35,18 @@ def check(
     found = installation.inspect(scanner, digest, directory, record=False)
     if installs and not found["is_current"]:
         fitness.check_installation(scanner, private_directories, interpreter)
-    return {"answer": json.dumps(found)}
+    return _answer_with_key(found, scanner, pad)
 
 
 @on_host
-def inspect(task: HostTask, digest: Private[str], directory: str = "") -> dict[str, str]:
+def inspect(task: HostTask, digest: Private[str], pad: Secret[str], directory: str = "") -> dict[str, str]:
     """Return whether the host needs the installation."""
-    found = installation.inspect(open_scanner(task), digest, directory, record=False)
-    return {"answer": json.dumps(found)}
+    scanner = open_scanner(task)
+    return _answer_with_key(installation.inspect(scanner, digest, directory, record=False), scanner, pad)
+
+
+def _answer_with_key(found: Mapping[str, Any], scanner: Scanner, pad: str) -> dict[str, str]:
+    return {"answer": json.dumps({**found, "key": installation.apply_pad(installation.read_key(scanner), pad)})}
 
 
 @on_host

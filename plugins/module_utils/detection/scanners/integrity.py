@@ -12,7 +12,7 @@ from contextlib import suppress
 from typing import Any
 
 from ...base.host import receipts
-from .. import shown
+from .. import keyed, shown
 from ..changes.inventory import Reader
 from ..changes.packages import Database
 from ..findings import UNCHECKED, Finding, Scan, create_finding
@@ -26,6 +26,7 @@ _LIBRARY_DIRECTORIES = (
 )
 _SYSTEM_DIRECTORIES = ("/bin/", "/sbin/", "/lib", "/usr/bin/", "/usr/sbin/", "/usr/lib")
 _LOCAL_DIRECTORIES = ("/usr/local/bin", "/usr/local/sbin")
+_LINK = "link to "
 _COMMANDS = "cat crontab find id last ls lsof netstat passwd ps ss ssh sshd su sudo systemctl top w who"
 """Commands that see passwords or would reveal an intruder. A file in /usr/local takes their place in PATH."""
 
@@ -60,7 +61,7 @@ def scan(
             content = previous[path][1] if is_unchanged else _describe_content(reader, path) or signature
             notes["programs"][path] = [signature, content]
             if content != reader.run_once(_load_receipts).get(path):
-                findings.append(_make_finding(path, content, verdict.package, database))
+                findings.append(_make_finding(path, content, verdict.package, reader))
     return Scan([finding for finding in findings if finding.fingerprint not in accepted], [])
 
 
@@ -73,7 +74,7 @@ def _describe_content(reader: Reader, path: str) -> str:
     with suppress(OSError):
         status = os.lstat(reader.root + path)
         if stat.S_ISLNK(status.st_mode):
-            return f"link to {os.readlink(reader.root + path)}"
+            return _LINK + os.readlink(reader.root + path)
         return receipts.describe(reader.hash_whole_file(path, "sha256"), status.st_uid, status.st_mode)
     return ""
 
@@ -96,12 +97,22 @@ def _list_libraries(reader: Reader) -> Iterator[tuple[str, float]]:
                         yield f"{parent}/{entry.name}", entry.stat(follow_symlinks=False).st_ctime
 
 
-def _make_finding(path: str, content: str, package: str, database: Database) -> Finding:
+def _may_show(path: str, content: str, reader: Reader) -> bool:
+    """The checksum of a script would let a reader guess a password in it."""
+    with suppress(OSError):
+        return content.startswith(_LINK) or reader.read_bytes(path, len(keyed.PROGRAM_START)) == keyed.PROGRAM_START
+    return False
+
+
+def _make_finding(path: str, content: str, package: str, reader: Reader) -> Finding:
+    database = reader.run_once(Database)
     rule, summary = "file.unpackaged", f"No package owns the new or changed file {path}."
     if package:
         rule, summary = "file.modified", f"{path} differs from the file in the package {package}."
     key = [path, content]
-    caveat = f"Not shown, but part of this ID: the content. Its SHA-256, owner and mode, or its target: {content}"
+    caveat = "Not shown, but part of this ID: the content, the owner and the mode."
+    if _may_show(path, content, reader):
+        caveat = f"Not shown, but part of this ID: the content. Its SHA-256, owner and mode, or its target: {content}"
     evidence: dict[str, Any] = {shown.KEY: shown.describe(key, caveat=caveat)}
     if database.is_busy() or database.problems:
         return create_finding(rule, path, f"{summary} {UNCHECKED}", evidence, key, "low")

@@ -44,11 +44,12 @@ def accept(settings: Settings, ids: Collection[str], operator: str, now: float, 
         )
     seen = {finding.fingerprint for scan in result.scans.values() for finding in scan.findings}
     scan_state.update(result.scans, now, os.uname().nodename, settings.reminder_seconds)
+    opened = {entry.fingerprint: entry.finding for entry in scan_state.open_findings.values()}
     acceptances, findings = [], []
     for shown in scan_state.list_open_findings():
         if shown["id"] not in ids:
             continue
-        finding = scan_state.open_findings[shown["fingerprint"]].finding
+        finding = opened[shown["fingerprint"]]
         _check_acceptable(shown["id"], finding, is_seen=finding.fingerprint in seen)
         is_listener = finding.rule.startswith("listener.")
         acceptance = Acceptance(
@@ -105,6 +106,7 @@ def _lock_between_scans(directory: str) -> ExitStack:
 
 def _record(settings: Settings, acceptances: Sequence[Acceptance], findings: Sequence[Finding]) -> None:
     scan_state = ScanState.load(settings.state_file)
+    scan_state.use_key(settings.digest_key)
     accepted.add(settings.state_directory, acceptances)
     for acceptance, finding in zip(acceptances, findings):
         for path in acceptance.items:

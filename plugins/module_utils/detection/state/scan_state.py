@@ -34,14 +34,15 @@ from ...base.errors import DetectionError, FileError
 from ...base.times import format_utc
 from ...base.untrusted import load_json
 from ...notify.events import RULES_OF_ANY_USER
-from .. import shown
+from .. import keyed, shown
 from ..findings import Finding, Scan, create_finding
 from ..limits.slots import Slots
 from ..rules import RULES, SEVERITIES
 from . import earlier_state
 from .accepted import Acceptance
 
-FORMAT_VERSION = 1
+FORMAT_VERSION = 2
+"""Version 1 has no key, and the receivers know its findings by their plain fingerprints."""
 MAX_STATE_BYTES = 256 * 1024 * 1024
 MAX_PENDING = 10_000
 """Maximum number of events queued while the log is unwritable. Beyond it, old events are dropped."""
@@ -66,6 +67,7 @@ class OpenFinding(NamedTuple):
         reminder_count: number of reminders so far.
         is_one_shot: whether the finding creates only a "new" event.
         state: the state after the last scan (new, ongoing or reminded).
+        fingerprint: the name by which the receivers know the finding. A new key does not change it.
     """
 
     scanner: str
@@ -77,13 +79,15 @@ class OpenFinding(NamedTuple):
     is_one_shot: bool
     state: str
     finding: Finding
+    fingerprint: str
 
 
 class ScanState:
     """The state that a host keeps between runs.
 
     Attributes:
-        open_findings: the findings that are not resolved yet, by fingerprint.
+        open_findings: the findings that are not resolved yet, by Finding.fingerprint.
+        digest_key: the key of the last scan, see keyed.py.
         pending: events that may not be in the log yet.
         delivery: webhook delivery state.
         last_run: report of the last run.
@@ -95,6 +99,7 @@ class ScanState:
 
     def __init__(self, load_error: str = "", damaged_file: Optional[Name] = None) -> None:
         self.open_findings: dict[str, OpenFinding] = {}
+        self.digest_key = ""
         self.pending: list[Event] = []
         self.delivery: dict[str, Any] = {}
         self.last_run: dict[str, Any] = {}
@@ -155,10 +160,9 @@ class ScanState:
             return
         self.notes.update(earlier.notes)
         # An earlier "resolved" must not close a finding that is open again.
+        opened = {entry.fingerprint for entry in self.open_findings.values()}
         self.pending[:0] = [
-            event
-            for event in earlier.pending
-            if event["state"] != "resolved" or event["fingerprint"] not in self.open_findings
+            event for event in earlier.pending if event["state"] != "resolved" or event["fingerprint"] not in opened
         ]
         self.open_findings = {**earlier.open_findings, **self.open_findings}
         self.delivery = earlier_state.merge_spools(earlier.delivery, self.delivery)
@@ -169,7 +173,8 @@ class ScanState:
     @classmethod
     def _from_json(cls, content: Mapping[str, Any]) -> ScanState:
         scan_state = cls()
-        scan_state.open_findings = {name: _parse_open_finding(row) for name, row in content["episodes"].items()}
+        scan_state.open_findings = {name: _parse_open_finding(name, row) for name, row in content["episodes"].items()}
+        scan_state.digest_key = content.get("digest_key", "")
         scan_state.scan_count, scan_state.notes = content["scans"], content.get("notes", {})
         scan_state.pending, scan_state.log_checkpoint = content["pending"], content["log"]
         scan_state.delivery, scan_state.last_run = content["delivery"], content["last_run"]
@@ -194,6 +199,10 @@ class ScanState:
                 remove_file(self._earlier_file)
         self.load_error, self._damaged_files, self._earlier_file = "", [], ""
 
+    def use_key(self, configured: str) -> None:
+        """Take the fleet's key. Without one, keep the previous key, or make one for this host."""
+        self.digest_key = configured or self.digest_key or keyed.create_key()
+
     def update(self, scans: Mapping[str, Scan], now: float, host: str, reminder_seconds: float) -> list[Event]:
         """Record the results of the scanners. Return the resulting events and add them to `pending`.
 
@@ -213,7 +222,7 @@ class ScanState:
         for name in ended_fingerprints - findings.keys():
             entry = self.open_findings.pop(name)
             if not entry.is_one_shot:
-                events.append(_make_event("resolved", entry, timestamp, host))
+                events.append(_make_event("resolved", entry, timestamp, host, self.digest_key))
         events.sort(key=lambda event: str(event["fingerprint"]))
         for name, (scanner, finding) in findings.items():
             entry = self._update_open_finding(
@@ -221,7 +230,7 @@ class ScanState:
             )
             self.open_findings[name] = entry
             if entry.state != "ongoing":
-                events.append(_make_event(entry.state, entry, timestamp, host))
+                events.append(_make_event(entry.state, entry, timestamp, host, self.digest_key))
         self._normalize_open_findings(findings, timestamp)
         of_users = sum(map(_may_be_from_user, self.pending))
         if (excess := max(len(self.pending) + len(events) - MAX_PENDING, of_users - MAX_PENDING_OF_USERS)) > 0:
@@ -242,7 +251,7 @@ class ScanState:
             self.open_findings.values(),
             key=lambda entry: (-SEVERITIES.index(entry.finding.severity), -entry.first_seen),
         )
-        findings = [{"state": entry.state, **_build_event_fields(entry)} for entry in ordered]
+        findings = [{"state": entry.state, **_build_event_fields(entry, self.digest_key)} for entry in ordered]
         for finding in findings:
             finding["id"] = shown.read(finding).id
         return findings
@@ -255,13 +264,15 @@ class ScanState:
             entry = self._update_open_finding(None, "", finding, timestamp, 0)
         elif self.last_run.get("counts", {}).get(entry.finding.severity):
             self.last_run["counts"][entry.finding.severity] -= 1
-        self.pending.append({**_make_event("resolved", entry, timestamp, host), "accepted_by": acceptance.by})
+        event = _make_event("resolved", entry, timestamp, host, self.digest_key)
+        self.pending.append({**event, "accepted_by": acceptance.by})
 
     def _encode_chunks(self) -> Iterator[bytes]:
         """Yield the content as JSON chunks. Encoding thousands of findings in one call needs much more memory."""
         header = {
             "format": FORMAT_VERSION,
             "scans": self.scan_count,
+            "digest_key": self.digest_key,
             "notes": self.notes,
             "delivery": self.delivery,
             "last_run": self.last_run,
@@ -326,8 +337,9 @@ class ScanState:
         """Return the updated entry for an open finding, or a new entry if the finding was not open."""
         if entry is None:
             episode_id = f"{timestamp}.{self.scan_count}"
+            name = keyed.make_fingerprint(self.digest_key, finding)
             return OpenFinding(
-                scanner, episode_id, timestamp, timestamp, timestamp, 0, _is_one_shot(finding), "new", finding
+                scanner, episode_id, timestamp, timestamp, timestamp, 0, _is_one_shot(finding), "new", finding, name
             )
         is_one_shot = entry.is_one_shot and _is_one_shot(finding)
         due = timestamp - entry.last_reported >= reminder_seconds or _rank(finding) > _rank(entry.finding)
@@ -383,18 +395,18 @@ def _rank(finding: Finding) -> int:
     return SEVERITIES.index(finding.severity)
 
 
-def _build_event_fields(entry: OpenFinding) -> dict[str, Any]:
+def _build_event_fields(entry: OpenFinding, key: str) -> dict[str, Any]:
     finding = entry.finding
     # Another version may have had a rule that does not exist in this version.
     rule = RULES.get(earlier_state.RENAMED_RULES.get(finding.rule, finding.rule))
     return {
-        "fingerprint": finding.fingerprint,
+        "fingerprint": entry.fingerprint,
         "rule": finding.rule,
         "severity": finding.severity,
         "technique": rule.technique if rule else "",
         "subject": finding.subject,
         "summary": finding.summary,
-        "evidence": dict(finding.evidence),
+        "evidence": keyed.make_evidence(key, finding),
         "advice": rule.advice if rule else "",
         "first_seen": format_utc(entry.first_seen),
         "last_seen": format_utc(entry.last_seen),
@@ -405,16 +417,17 @@ def _may_be_from_user(event: dict[str, Any]) -> bool:
     return "user_id" in event or event["rule"].startswith(RULES_OF_ANY_USER)
 
 
-def _make_event(state: str, entry: OpenFinding, timestamp: int, host: str) -> Event:
+def _make_event(state: str, entry: OpenFinding, timestamp: int, host: str, key: str) -> Event:
     identity = [
         host,
-        entry.finding.fingerprint,
+        entry.fingerprint,
         entry.episode_id,
         state,
         entry.reminder_count if state == "reminded" else 0,
     ]
     event_id = hashlib.sha256(json.dumps(identity).encode()).hexdigest()[:32]
-    event = {"id": event_id, "time": format_utc(timestamp), "state": state, "host": host, **_build_event_fields(entry)}
+    fields = _build_event_fields(entry, key)
+    event = {"id": event_id, "time": format_utc(timestamp), "state": state, "host": host, **fields}
     return {**event, "user_id": entry.finding.user} if entry.finding.user else event
 
 
@@ -422,11 +435,9 @@ def _encode_json(value: Any) -> bytes:
     return json.dumps(value, separators=(",", ":")).encode()
 
 
-def _parse_open_finding(row: Mapping[str, Any]) -> OpenFinding:
-    finding = row["finding"]
-    return OpenFinding(
-        **{**row, "finding": Finding(**{**finding, "key": tuple(finding["key"]), "unless_packaged": ()})}
-    )
+def _parse_open_finding(name: str, row: Mapping[str, Any]) -> OpenFinding:
+    finding = Finding(**{**row["finding"], "key": tuple(row["finding"]["key"]), "unless_packaged": ()})
+    return OpenFinding(**{"fingerprint": name, **row, "finding": finding})
 
 
 def back_up_damaged_file(path: str) -> None:

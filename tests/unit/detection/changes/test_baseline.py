@@ -247,7 +247,7 @@ def test_each_job_change_is_a_separate_finding_with_old_and_new_state(host: Host
     first = host.get_single_finding()
     for value in ("changed (content, mode)", "/etc/cron.d/old", get_test_user_name(), "0666"):
         assert value in first.summary
-    assert first.evidence["before"]["sha256"] != first.evidence["after"]["sha256"]
+    assert "sha256" not in {*first.evidence["before"], *first.evidence["after"]}
     assert first.evidence["before"]["mode"] == "0644"
     assert host.get_single_finding().fingerprint == first.fingerprint
     fingerprints = {first.fingerprint}

@@ -20,7 +20,8 @@ from unit.detection.tree import Tree
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root can change the owner of a file")
 
 UNITS = "/home/ada/.config/systemd/user"
-CONTENT = "ExecStart=/bin/private\n"
+CONTENT = "\x7fELF\nExecStart=/bin/private\n"
+"""Only a compiled program is shown with its hash."""
 DIGEST = hashlib.sha256(CONTENT.encode()).hexdigest()
 
 

@@ -31,7 +31,7 @@ class Host(Tree):
         self.file("/proc/sys/net/ipv4/ip_local_port_range", "32768\t60999\n")
         self.file("/etc/cron.d/old", "0 1 * * * root old\n")
         self.file("/var/lib/dpkg/status", "Package: base\n")
-        self.config = {"state_directory": f"{root}/state", "log_directory": f"{root}/log"}
+        self.config = {"state_directory": f"{root}/state", "log_directory": f"{root}/log", "digest_key": "0" * 64}
         self.install(health.CONFIG, json.dumps(self.config))
         for path in set(health.FILES) - {health.CONFIG}:
             self.install(path, "[Timer]\nOnCalendar=*:0/5\nRandomizedDelaySec=30s\n")

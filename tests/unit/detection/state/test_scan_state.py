@@ -354,7 +354,7 @@ class TestFile:
     def test_file_of_another_shape_is_damaged(self, path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         invalid_memory = ScanState()
         invalid_memory.open_findings = {
-            "a": module.OpenFinding("x", "1.1", 1, 1, 1, 0, False, "new", make_finding("a"))
+            "a": module.OpenFinding("x", "1.1", 1, 1, 1, 0, False, "new", make_finding("a"), "a")
         }
         monkeypatch.setattr(module.OpenFinding, "_asdict", lambda _self: {"odd": 1})
         invalid_memory.save(path)

@@ -1,0 +1,10 @@
+security_fixes:
+  - >-
+    host_detection - the fingerprint, the ID and the evidence of a finding no longer let a reader guess a weak password in a changed file. The rollout gives
+    all hosts one key for these digests, and keeps it in ``host-detection-rollout/digest.key``. Open findings keep their fingerprints, and acceptances stay.
+    Change a weak password that was in the file of an earlier finding.
+breaking_changes:
+  - >-
+    host_detection - a finding has the SHA-256 only of a compiled program, and never that of the earlier content. For another file, run ``sha256sum`` on the host.
+    The ID of an open finding with a hidden part changes once, so run ``assess_hosts`` again before you accept it.
+    With ``ansible-pull``, or if AWX installs new hosts in a job of their own, set ``host_detection_digest_key``.
