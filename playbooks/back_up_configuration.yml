@@ -105,6 +105,12 @@
               left out: "{{ __configuration_archive.omitted }}"
               changed during the copy: "{{ __configuration_archive.unstable }}"
 
+        - name: Read the key that authenticates the snapshot
+          custodes.security_dr._call:
+            on_host: vault.backup.servers.configuration_tasks.read_key
+          register: __configuration_agent
+          no_log: true
+
         - name: Encrypt and store the archives of all hosts
           custodes.security_dr._call:
             on_host: vault.backup.servers.configuration_tasks.store
@@ -112,7 +118,7 @@
               {{ ((vault_recovery_store | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_recovery_store', controller=true)
               or vault_store | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_store', controller=true))
               + vault_recovery_other_stores | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_recovery_other_stores', controller=true))
-              | map('combine', __configuration_keys) }}
+              | map('combine', __configuration_keys) | list | custodes.security_dr._call('inputs.stores.with_key', __configuration_log_keys) }}
             directory: "{{ __configuration_local.path }}"
           check_mode: "{{ ansible_check_mode }}"
           delegate_to: localhost
@@ -121,6 +127,7 @@
           when: inventory_hostname == ansible_play_batch[0]
           vars:
             ansible_python_interpreter: "{{ ansible_playbook_python }}"
+            __configuration_log_keys: "{{ ansible_play_hosts | map('extract', hostvars, ['__configuration_agent', 'key']) | list }}"
           register: __configuration_stored
 
         - name: Show the current snapshot

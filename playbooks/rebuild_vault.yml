@@ -87,11 +87,20 @@
         msg: "Cannot decrypt: the input has no complete key that starts with AGE-SECRET-KEY-1. Nothing was changed. Run this again."
       when: __rebuild_identity is not search('AGE-SECRET-KEY-1[0-9A-Z]{58}')
 
+    - name: Create the private directory of the recovery, and find the log_key
+      custodes.security_dr._call:
+        on_controller: server.configuration.prepare
+        directory: "{{ vault_recovery_directory | default('vault-recovery') }}"
+      register: __rebuild_prepared
+      no_log: true
+
     - name: Fetch, decrypt and verify the configuration
       custodes.security_dr.configuration_snapshot_fetch:
-        stores: "{{ __rebuild_stores | map('combine', {'age_identity': __rebuild_identity}) }}"
+        stores: >-
+          {{ __rebuild_stores | map('combine', {'age_identity': __rebuild_identity}) | list
+          | custodes.security_dr._call('inputs.stores.with_key', [__rebuild_prepared.key]) }}
         name: "{{ configuration_snapshot | default('latest') }}"
-        dest: "{{ vault_recovery_directory | default('vault-recovery') | custodes.security_dr.controller_path }}"
+        dest: "{{ __rebuild_prepared.dest }}"
       register: __rebuild_saved
       # The saved options can contain a secret. The next task reports a failure.
       no_log: true
@@ -118,11 +127,17 @@
         nodes: "{{ __rebuild_saved.hosts | dict2items | selectattr('value.variables') | map(attribute='key') }}"
       when: __rebuild_hosts | difference(nodes) | length > 0
 
+    - name: Check that the configuration is authentic
+      custodes.security_dr._call:
+        on_controller: server.configuration.confirm
+        hosts: "{{ __rebuild_hosts }}"
+      register: __rebuild_confirmed
+
     - name: Pass the saved options to the recovery
       ansible.builtin.set_fact:
         vault_recovery_age_identity: "{{ __rebuild_identity }}"
         vault_recovery_snapshot: "{{ vault_recovery_snapshot | default('latest') }}"
-        vault_recovery_ca_cert: "{{ vault_recovery_ca_cert | default(saved.vault_server_ca_cert) | default('') }}"
+        vault_recovery_ca_cert: "{{ vault_recovery_ca_cert | default(__rebuild_confirmed.ca_cert) }}"
         vault_product: "{{ vault_product | default(saved.vault_product) }}"
       vars:
         saved: "{{ __rebuild_saved.hosts[__rebuild_hosts | first].variables }}"
@@ -196,7 +211,7 @@
             name: custodes.security_dr.vault_server
           when: __rebuild_is_bare
 
-- name: Note the remaining work
+- name: Clean up, and note the remaining work
   hosts: localhost
   strategy: ansible.builtin.linear
   gather_facts: false
@@ -204,10 +219,11 @@
     - name: Note what the rebuild leaves to the operator
       custodes.security_dr._call:
         on_controller: terminal.remarks.note
-        text: "{{ item }}"
-      loop:
-        - THE NEW HOSTS HAVE NO BACKUP. Run protect_vault, and deploy the monitoring and the log pipeline again.
-        - "The decrypted files are in {{ __rebuild_saved.path | dirname }}/configuration-*. Delete them after the incident."
+        text: THE NEW HOSTS HAVE NO BACKUP. Run protect_vault, and deploy the monitoring and the log pipeline again.
+
+    - name: Delete the decrypted files
+      custodes.security_dr._call:
+        on_controller: server.configuration.clean
 
 - name: Recover the cluster
   ansible.builtin.import_playbook: recover_vault.yml

@@ -12,6 +12,7 @@ short_description: Fetch, decrypt and verify the configuration of all hosts
 version_added: 1.0.0
 description:
   - Unpacks a snapshot of the playbook C(back_up_configuration). Each store needs C(age_identity).
+  - Check RV(authentic) before you install the files.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.store
@@ -34,6 +35,7 @@ options:
   name:
     description:
       - V(latest), or the name of a configuration snapshot.
+      - V(latest) is the newest snapshot that the C(log_key) of a store authenticates, or else the newest one.
     type: str
     default: latest
 """
@@ -57,6 +59,26 @@ store:
   returned: success
   type: str
   sample: s3://example/prod/configuration
+sha256:
+  description: Checksum of the decrypted snapshot.
+  returned: success
+  type: str
+  sample: 9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08
+  version_added: 2.0.0
+authentic:
+  description: Whether the C(log_key) of a store authenticates the snapshot. If not, a writer of the store can have
+    forged it.
+  returned: success
+  type: bool
+  sample: true
+  version_added: 2.0.0
+newer:
+  description: Names of at most ten newer snapshots that are not authentic.
+  returned: success
+  type: list
+  elements: str
+  sample: []
+  version_added: 2.0.0
 path:
   description: Directory with C(HOST/files/PATH) and C(HOST/index.json).
   returned: success

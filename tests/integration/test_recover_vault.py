@@ -217,7 +217,6 @@ def steps(total: TotalLossRecovery) -> list[str]:
 def test_skips_and_reports_the_damaged_snapshot(total: TotalLossRecovery) -> None:
     record, fetched = total.finished.record, total.finished.directory / "downloads" / total.origin.snapshot.name
     assert record["snapshot"]["path"] == str(fetched)
-    assert fetched.stat().st_mode & 0o777 == 0o600
     [rejected] = record["rejected_snapshots"]
     assert rejected["path"] == f"s3://{BUCKET}/prod/{damaged_snapshot_name(total.origin)}"
     assert "state.bin" in rejected["problem"] or "gzip" in rejected["problem"], rejected
@@ -280,11 +279,11 @@ def test_record_is_private_and_has_a_markdown_version(total: TotalLossRecovery) 
     assert str(page.with_suffix("")) in total.finished.flat_output
 
 
-def test_leaves_only_the_snapshot_and_the_record(total: TotalLossRecovery) -> None:
+def test_leaves_only_the_record(total: TotalLossRecovery) -> None:
     remaining_files = {file.name for file in total.finished.directory.rglob("*")}
-    record, snapshot = total.finished.record_file, total.origin.snapshot.name
+    record = total.finished.record_file
     records = {file.name for file in total.finished.directory.glob(f"{record.stem}.*")}
-    assert remaining_files == {"recovery.lock", "downloads", snapshot, f"{snapshot}.json"} | records
+    assert remaining_files == {"recovery.lock"} | records
 
 
 def test_output_logs_and_files_contain_no_secrets(total: TotalLossRecovery) -> None:
@@ -326,7 +325,7 @@ def test_total_loss_on_vault(total: TotalLossRecovery) -> None:
     test_every_node_reports_the_cluster_id_of_the_manifest(total)
     test_record_has_all_steps_and_checks(total)
     test_record_has_every_canary(total)
-    test_leaves_only_the_snapshot_and_the_record(total)
+    test_leaves_only_the_record(total)
     test_output_logs_and_files_contain_no_secrets(total)
 
 
@@ -338,7 +337,7 @@ def test_the_api_hides_and_removes_the_keys_of_its_temporary_cluster(
     by_api = recover_total_loss(lab, origin, tmp_path, store, vault_recovery_method="api")
     assert "Method the server's API, because vault_recovery_method is api" in by_api.checked.flat_output
     test_recovers_all_secrets_of_a_lost_cluster(by_api)
-    test_leaves_only_the_snapshot_and_the_record(by_api)
+    test_leaves_only_the_record(by_api)
     test_output_logs_and_files_contain_no_secrets(by_api)
     with pytest.raises(hvac.exceptions.Forbidden):
         origin.cluster.client(token=by_api.temporary_secrets[0]).read("auth/token/lookup-self")

@@ -8,8 +8,8 @@
 - data: "[snapshot manifest](snapshot-manifest.md), configuration snapshot"
   file: "`NAME.snap.json`"
   constant: vault.snapshot.manifest.FORMAT
-- data: "[authentication of a manifest](snapshot-stores.md#authentic-snapshots)"
-  file: "`authentication` in `NAME.snap.json`"
+- data: "[authentication of a manifest or a test result](snapshot-stores.md#authentic-snapshots)"
+  file: "`authentication` in its file"
   constant: vault.snapshot.authentication.FORMAT
 - data: "[archived Raft log](snapshot-stores.md#the-archived-log)"
   file: "each object in `log/`"

@@ -26,7 +26,7 @@
 - name: Save the configuration
   ansible.builtin.import_playbook: ../../../playbooks/back_up_configuration.yml
   vars:
-    vault_recovery_store: "{{ lab_bucket_store }}"
+    vault_recovery_store: "{{ lab_bucket_store | combine({'log_key': '11' * 32}) }}"
     configuration_age_recipients: "{{ hostvars['localhost'].age.stdout.split()[1:] }}"
 
 - name: Destroy the cluster
@@ -64,7 +64,7 @@
         mode: "0600"
       vars:
         variables:
-          vault_recovery_store: "{{ lab_bucket_store }}"
+          vault_recovery_store: "{{ lab_bucket_store | combine({'log_key': '11' * 32}) }}"
           vault_recovery_age_identity: "{{ age.stdout.split()[0] }}"
           vault_recovery_directory: "{{ lab_directory }}/recovery"
           vault_key_shares: "{{ (lookup('ansible.builtin.file', lab_directory ~ '/init.json') | from_json).recovery_keys_b64 }}"
@@ -81,6 +81,12 @@
       ansible.builtin.command:
         argv: "{{ command + ['--extra-vars', keys] }}"
       changed_when: true
+
+    - name: Verify that no decrypted file and no download remains
+      ansible.builtin.assert:
+        that:
+          - (lab_directory ~ '/recovery/unpacked') is not exists
+          - (lab_directory ~ '/recovery/downloads') is not exists
 
 - name: Verify the plugin
   hosts: vault

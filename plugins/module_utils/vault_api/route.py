@@ -11,14 +11,15 @@ import re
 import socket
 from collections.abc import Callable, Sequence
 from functools import partial
-from typing import Any, Optional
+from typing import TYPE_CHECKING, Any, Optional
 from urllib.parse import SplitResult, urlsplit
 
 from ..base.errors import KubectlError, VaultConfigError, VaultError, VaultUnreachableError
 from ..net.addresses import format_host_port
-from ..net.kubectl import PortForward
 from .connection import Connection
-from .pods.statefulset import make_kubectl, read_statefulset
+
+if TYPE_CHECKING:
+    from ..net.kubectl import PortForward
 
 _ADDRESS = r"(\[[0-9a-fA-F:.]+\]|[\w.-]+):([0-9]{1,5})"
 
@@ -125,6 +126,8 @@ class Route:
         """Return the addresses of all nodes that the options make reachable. Raises VaultError."""
         if not self._kubernetes:
             return [f"{self._url.scheme}://{format_host_port(host, port)}" for host, port in self._resolve]
+        from .pods.statefulset import make_kubectl, read_statefulset  # noqa: PLC0415 - the agent for pods lacks this file
+
         try:
             return list(read_statefulset(make_kubectl(self._kubernetes), self._kubernetes["statefulset"]).urls.values())
         except KubectlError as error:
@@ -142,6 +145,9 @@ class Route:
             return self._custom_connect(timeout)
         if not self._kubernetes:
             return socket.create_connection(self._resolve[self._address], timeout)
+        from ..net.kubectl import PortForward  # noqa: PLC0415 - the agent for pods lacks these files
+        from .pods.statefulset import make_kubectl  # noqa: PLC0415
+
         try:
             # Each connection has its own kubectl, because a port forward does not survive a restart of the pod.
             self._forward = PortForward(make_kubectl(self._kubernetes), self._pod, self._address[1])

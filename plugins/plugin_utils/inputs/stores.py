@@ -7,9 +7,14 @@ from __future__ import annotations
 
 import os
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from typing import Any
 
+from ansible.errors import AnsibleError
+from ansible.template import Templar
+
 from ...filter.controller_path import controller_path
+from ...module_utils.base.errors import CustodesError
 from ...module_utils.door.marks import as_filter
 from ...module_utils.report.model import Note
 from ...module_utils.vault.catalog.sources import find_source
@@ -17,6 +22,7 @@ from ...module_utils.vault.snapshot.authentication import KEY_OPTION
 from ...module_utils.vault.stores.options import lend_key, parse_stores
 from ...module_utils.vault.stores.prefixes import describe_stray_character
 from .. import run_state
+from ..ansible_core import evaluate
 
 
 @as_filter
@@ -34,6 +40,21 @@ def log_key(values: Sequence[object]) -> str:
     """Return the first log_key in the values of some store variables, or ""."""
     known = [store for value in values for store in parse_stores(value, "vault_store")]
     return str(lend_key(known).get(KEY_OPTION, ""))
+
+
+def find_key(templar: Templar) -> dict[str, Any]:
+    """Return the option log_key of the usual variables, or {}. They may refer to secrets that this playbook lacks."""
+    known = []
+    for name in ("vault_recovery_store", "vault_store"):
+        with suppress(AnsibleError, CustodesError):
+            known += parse_stores(evaluate(templar, f"{name} if {name} is defined else []"), name)
+    return lend_key(known)
+
+
+@as_filter
+def with_key(stores: Sequence[Mapping[str, Any]], others: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
+    """Return the stores, each with its own log_key, or else with the first one of these and the other options."""
+    return [{**store, **lend_key([store, *stores, *others])} for store in stores]
 
 
 @as_filter

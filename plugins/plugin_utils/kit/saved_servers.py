@@ -88,7 +88,7 @@ def write(task: Task, hosts: Sequence[str]) -> Result:
     try:
         saved = saved_servers.combine(results, recall_servers(kit.path))
         saved, record = saved_servers.complete(saved, plan["connection"], may_log_in=not check_mode)
-        options = {**plan["kit"], "servers": saved}
+        options = {**_choose_kit(plan, variables), "servers": saved}
         written = kit.write(plan["kit_password"], options, check_mode=check_mode)
         if len(record["nodes"]) > len(hosts):
             # The kit does not describe a node that the inventory lacks, so it must not count as current.
@@ -109,6 +109,13 @@ def write(task: Task, hosts: Sequence[str]) -> Result:
     for gap in saved.list_gaps():
         run_state.report(Note(f"The saved servers are not complete. A recovery leaves this step to you: {gap}"))
     return {"changed": written["changed"], "notes": written["notes"], "record": record}
+
+
+def _choose_kit(plan: dict[str, Any], variables: Mapping[str, Any]) -> dict[str, Any]:
+    """A takeover goes on without a snapshot, and its kit must then not expect an authentic one."""
+    is_takeover = "kit_after_snapshot" in plan
+    has_snapshot = is_takeover and any(Registered.INSTALL.read(variables, one).get("snapshot") for one in plan["hosts"])
+    return dict(plan["kit_after_snapshot" if has_snapshot else "kit"])
 
 
 def _note_moves(plan: dict[str, Any], record: dict[str, Any]) -> dict[str, Any]:

@@ -8,6 +8,7 @@ The decisions are in module_utils/vault/protection/takeover.py. playbooks/tasks/
 
 from __future__ import annotations
 
+import time
 from collections.abc import Mapping
 from dataclasses import asdict, replace
 from functools import partial
@@ -17,6 +18,7 @@ from ansible.errors import AnsibleError
 from ansible.utils.display import Display
 
 from ...module_utils.base.errors import CustodesError, ProtectionError
+from ...module_utils.base.times import format_utc
 from ...module_utils.door.marks import on_controller
 from ...module_utils.report.model import OpenPoint
 from ...module_utils.vault.kit import namespace
@@ -24,6 +26,7 @@ from ...module_utils.vault.kit.copies import Edition
 from ...module_utils.vault.kit.staleness import advise_after_takeover, check_staleness
 from ...module_utils.vault.protection import takeover
 from ...module_utils.vault.protection.access import SPARE
+from ...module_utils.vault.protection.destinations import store_key
 from ...module_utils.vault.protection.observation import LOGINS
 from ...module_utils.vault.protection.pods import record as pod_record
 from ...module_utils.vault.protection.pods import takeover as pod_takeover
@@ -106,6 +109,7 @@ def _plan_hosts(task: Task, request: Mapping[str, Any]) -> dict[str, Any]:
         "changed": updated["changed"],
         "hosts": {name: to_plain(asdict(plan)) for name, plan in work.hosts.items()},
         "kit": work.kit,
+        "kit_after_snapshot": store_key.note_snapshot(work.kit, format_utc(time.time())),
         "kit_directory": str(kit.path),
         "kit_password": password,
         "connection": {**run.admin, **login},
@@ -130,6 +134,7 @@ def _take_over_pods(task: Task, request: Mapping[str, Any]) -> dict[str, Any]:
     # If the user has changed the kit's password, all files must follow.
     options["private_files"] = {**private, **options["private_files"]}
     updated = _update(task, kit, password, options, archives_log=False)
+    started_at = format_utc(time.time())
     try:
         if gaps := takeover.list_gaps(variables, has_writing_key="store_credentials" in request):
             raise ProtectionError(" ".join(gap.value for gap in gaps))
@@ -137,6 +142,11 @@ def _take_over_pods(task: Task, request: Mapping[str, Any]) -> dict[str, Any]:
     except CustodesError as error:
         problem = hide(str(error), request, [objects[0]["stringData"]])
         return {**updated, "problem": f"{problem} {updated['problem']}".strip()}
+    noted = store_key.note_snapshot(options, started_at)
+    # The saved CronJob can have the agent of an earlier release.
+    if noted != options and store_key.is_authentic(options["variables"], snapshot):
+        problem = _update(task, kit, password, noted, archives_log=False)["problem"]
+        updated = {**updated, "problem": problem}
     if not updated["problem"]:
         problems = _record_pods(options, read_edition(kit.path), request, objects[0]["metadata"]["namespace"])
         run_state.report(*(OpenPoint(hide(problem, request, [objects[0]["stringData"]])) for problem in problems))

@@ -56,6 +56,7 @@ from ..door.task import Task
 from ..hosts.uploads import uploaded
 from ..inputs.paths import operator_path
 from ..inputs.ssh_hosts import allow_ssh
+from ..inputs.stores import find_key, with_key
 from ..terminal.share_questions import run_with_key_shares
 from ..values import (
     hide,
@@ -146,6 +147,7 @@ def create_escrow(task: Task, options: Private[Options], defaults: Private[Optio
     """Create an escrow snapshot. Without key shares, ask for `key_threshold` of them. 0 means an unknown number."""
     operation = _Escrow.locate(task)
     given = {**defaults, **options}
+    given["stores"] = with_key(given["stores"], [find_key(task.templar)])
     if "vault_escrow_binary" not in task.variables:
         given = operation.add_program(given)
     given = operation.resolve(given)

@@ -23,6 +23,7 @@ from ...module_utils.settings.parsers import to_bool
 from ...module_utils.vault.catalog.request import LATEST
 from ...module_utils.vault.kit.location import find_kit
 from ...module_utils.vault.kit.servers import SavedServers, recall_servers
+from ...module_utils.vault.objects.confirmation import refuse_forged
 from ...module_utils.vault.objects.path_lists import split_paths
 from ...module_utils.vault.objects.rescue import check_destination, rescue
 from ...module_utils.vault.objects.rescue_program import provide_program
@@ -79,6 +80,7 @@ def _rescue(task: Task, stack: ExitStack, variables: Options, secrets: list[Any]
     node, settings = _read_node(task.variables, variables), _read_settings(variables)
     work = stack.enter_context(workspace(node.directory))
     context, wanted = download_state(settings, work, Terminal(Display().display, run_state.report))
+    refuse_forged(wanted)
 
     def equip(options: NodeOptions) -> NodeOptions:
         _require_sandbox()

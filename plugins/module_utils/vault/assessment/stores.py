@@ -17,7 +17,7 @@ from ...base.errors import CustodesError, FileError, MixedClustersError, S3Error
 from ..catalog.choice import CANDIDATES
 from ..catalog.clusters import read_keys
 from ..catalog.copies import order, sort_newest_first
-from ..catalog.escrows import Escrow, find_best, list_escrows, locate_escrow
+from ..catalog.escrows import Escrow, copy_marks, find_best, list_escrows, locate_escrow
 from ..catalog.fetch import FetchResult, preview
 from ..catalog.inventory import take_inventory
 from ..catalog.kit_record import KitRecord, read_kit_record
@@ -80,7 +80,18 @@ def _observe_with_escrow(options: Mapping[str, Any], cluster: Cluster, now: floa
     escrow = _observe(folder, cluster, now, _choose_escrow(escrows, cluster, own.backups.trials, now))
     if escrows and isinstance(unusable := escrow.backups.snapshot, NoSnapshot):
         return [own._replace(backups=replace(own.backups, rejected=[*own.backups.rejected, unusable.reason]))]
-    return [own, escrow] if _may_have_escrow(escrow.backups) else [own]
+    return [own, _apply_trust(escrow, escrows)] if _may_have_escrow(escrow.backups) else [own]
+
+
+def _apply_trust(observed: _Observed, escrows: Sequence[Escrow]) -> _Observed:
+    """An escrow snapshot from before the key is no sign of tampering. The listing knows which marks to believe."""
+    backups, snapshot = observed.backups, observed.backups.snapshot
+    if not (observed.found and isinstance(snapshot, Snapshot)):
+        return observed
+    listed = {escrow.copy.entry.name: escrow.manifest for escrow in escrows}
+    manifest = copy_marks(listed.get(snapshot.name, {}), snapshot.manifest)
+    snapshot = replace(snapshot, manifest=manifest, tampering=observed.found.tampering)
+    return observed._replace(backups=replace(backups, snapshot=snapshot))
 
 
 def _choose_escrow(escrows: Sequence[Escrow], cluster: Cluster, trials: Sequence[Trial], now: float) -> Request:

@@ -20,6 +20,7 @@ from ...base.times import format_utc, parse_time
 from ...net.deadline import run_within
 from ..catalog.trials.evidence import REPEATED, read_record, read_tallies, write_record
 from ..catalog.trials.proven import RESTORE_TEST, Trial, judge, list_own
+from ..snapshot.authentication import NO_KEYS
 from ..snapshot.manifest import Manifest
 from ..stores.base import EVIDENCE, MANIFEST_SUFFIX, Store
 
@@ -71,4 +72,6 @@ def check_schedule(stores: Sequence[Store], newest: Manifest, now: float) -> str
 
 
 def _collect_tests(store: Store, newest: Manifest, records: list[list[Trial]]) -> None:
-    records.append([trial for trial in list_own(read_record(store), newest) if trial["by"] == RESTORE_TEST])
+    # A test that lacks the key must not count as stopped. A forged record gains nothing over a deleted one here.
+    trials = read_record(store, NO_KEYS)
+    records.append([trial for trial in list_own(trials, newest) if trial["by"] == RESTORE_TEST])

@@ -176,6 +176,11 @@ class Authenticity:
             return f"{_UNAUTHENTIC}, unlike the earlier {authentic.entry.name}"
         return ""
 
+    def was_key_in_use(self, time: float) -> bool:
+        """Return whether the agents already had the key at a Unix time."""
+        older = (copy for copy in self._copies if copy.entry.taken_at.timestamp() <= time)
+        return time >= self.keyring.since or bool(self._find_authentic(islice(older, MAX_UNAUTHENTIC)))
+
     def find_objection_by_name(self, copy: Copy, manifest: Manifest | None) -> str:
         """The operator may name any snapshot, but means its authentic copy if there is one."""
         if not self.keyring.keys or self.keyring.authenticates(manifest):

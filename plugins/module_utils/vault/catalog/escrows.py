@@ -17,7 +17,7 @@ from itertools import islice
 from typing import Any, NamedTuple
 
 from ...base.untrusted import sanitize
-from ..snapshot.authentication import NO_KEYS
+from ..snapshot.authentication import NO_KEYS, Keyring
 from ..snapshot.manifest import Manifest
 from ..snapshot.names import ESCROW_FOLDER
 from ..snapshot.passport import Passport, get_passport
@@ -36,7 +36,7 @@ class Fit(Enum):
     """How an escrow snapshot relates to the keys of another snapshot."""
 
     CURRENT = "has the cluster's present keys"
-    UNKNOWN = "does not record its keys, so it is unknown whether it opens new snapshots"
+    UNKNOWN = "has no authentic record of its keys, so it is unknown whether it opens new snapshots"
     OTHER_SHARES = "needs the previous recovery key shares"
     OTHER_ROOT_KEY = "may not open new snapshots, because the root key or the seal key has changed"
 
@@ -47,10 +47,18 @@ class Fit(Enum):
 
 
 class Escrow(NamedTuple):
-    """A snapshot in a store for escrow snapshots. `manifest` is empty if it has none."""
+    """A snapshot in a store for escrow snapshots.
+
+    Attributes:
+        manifest: empty if it has none. Its MARKS are empty if they may be forged.
+        is_authentic: whether the key authenticates it as an escrow snapshot.
+        is_doubted: whether it is not authentic, although the key was in use. The key shares still test its keys.
+    """
 
     copy: Copy
     manifest: Manifest
+    is_authentic: bool = False
+    is_doubted: bool = False
 
     @property
     def location(self) -> str:
@@ -77,12 +85,36 @@ def locate_folder(options: Mapping[str, Any], folder: str) -> dict[str, Any]:
     return {**options, "prefix": f"{prefix}/{folder}".lstrip("/")}
 
 
-def list_escrows(store: Store, now: datetime) -> list[Escrow]:
-    """Return the newest snapshots of a store that are not flagged, those with a manifest first. Raises FileError."""
+def list_escrows(store: Store, now: datetime, keyring: Keyring | None = None) -> list[Escrow]:
+    """Return the newest snapshots of a store that are not flagged, the trusted ones first. Raises FileError.
+
+    `keyring` has the keys, in place of that of the store.
+    """
+    keyring = keyring or Keyring.of([store])
     inventory = take_inventory([store])
+    skipped: list[Copy] = []
+    valid = iter_valid_copies(inventory.own, now, lambda copy, _reason: skipped.append(copy), keyring)
+    escrows = [
+        Escrow(copy, manifest, is_authentic="escrow_of" in manifest and keyring.authenticates(manifest))
+        for copy, manifest in islice(valid, MAX_COMPARED)
+    ]
+    if any(escrow.is_authentic for escrow in escrows):
+        # With an early date, a forged one would otherwise pass for that of an earlier release.
+        escrows = [escrow if escrow.is_authentic else _drop_marks(escrow) for escrow in escrows]
     # An operator can make an escrow snapshot without the kit, and so without the key.
-    own = islice(iter_valid_copies(inventory.own, now, keyring=NO_KEYS), MAX_COMPARED)
-    return [*(Escrow(copy, manifest) for copy, manifest in own), *(Escrow(copy, {}) for copy in inventory.foreign)]
+    doubted = islice(iter_valid_copies(skipped if keyring.keys else [], now, keyring=NO_KEYS), MAX_COMPARED)
+    escrows += [_drop_marks(Escrow(copy, manifest, is_doubted=True)) for copy, manifest in doubted]
+    return [*escrows, *(Escrow(copy, {}) for copy in inventory.foreign)]
+
+
+def _drop_marks(escrow: Escrow) -> Escrow:
+    return escrow._replace(manifest=copy_marks({}, escrow.manifest))
+
+
+def copy_marks(source: Manifest, manifest: Manifest) -> Manifest:
+    """Return the manifest of an escrow snapshot with the MARKS of another manifest."""
+    escrow_of = manifest.get("escrow_of")
+    return {**manifest, "escrow_of": {**escrow_of, **get_marks(source)}} if escrow_of else manifest
 
 
 def get_marks(manifest: Manifest) -> dict[str, str]:
@@ -132,6 +164,7 @@ def find_best(
     proofs = proofs or {}
     fits = [(escrow, compare_keys(escrow.manifest, passport, proofs.get(escrow.copy.entry.name))) for escrow in own]
     current = [pair for pair in fits if pair[1] is Fit.CURRENT]
-    # A restore can bring earlier keys back. Otherwise, no escrow snapshot is better than the newest one.
-    newest_first = sorted(current or fits, key=lambda pair: pair[0].copy.entry.taken_at, reverse=True)
+    # A restore can bring earlier keys back. Otherwise, no escrow snapshot is better than the newest authentic one.
+    authentic = [pair for pair in fits if pair[0].is_authentic]
+    newest_first = sorted(current or authentic or fits, key=lambda pair: pair[0].copy.entry.taken_at, reverse=True)
     return newest_first[0] if newest_first else None

@@ -189,7 +189,7 @@ def _describe(copy: Copy, authenticity: Authenticity) -> dict[str, Any]:
         "flagged": (manifest or {}).get("flagged"),
         "problem": problem,
         "manifest": manifest,
-        "restore_test": read_restore_test(copy.store, copy.entry, manifest),
+        "restore_test": read_restore_test(copy.store, copy.entry, manifest, authenticity.keyring),
     }
 
 

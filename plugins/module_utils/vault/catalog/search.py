@@ -192,7 +192,7 @@ class Search:
     def _load(self, candidate: Candidate, load: Callable[[Candidate], _Loaded]) -> _Loaded | None:
         copy, name = candidate.copy, candidate.state.name
         try:
-            candidate.restore_test = read_restore_test(copy.store, copy.entry, candidate.manifest)
+            candidate.restore_test = read_restore_test(copy.store, copy.entry, candidate.manifest, self.keyring)
             # This counts as tried, so that forged results cannot force the choice of an arbitrarily old snapshot.
             if not self.request.is_exact and (damage := describe_damage(candidate.restore_test)):
                 raise RejectedError(damage)  # noqa: TRY301

@@ -28,6 +28,7 @@ from ..sandbox.node_options import NodeOptions
 from ..sandbox.workspace import remove_directory
 from ..snapshot.keys import Keys
 from ..snapshot.passport import get_passport
+from .confirmation import refuse_forged
 from .expected_shares import ExpectedShares
 from .rescue_sources import FileSource, NodeSource, Source
 
@@ -106,6 +107,7 @@ class Opener:
         return self._open_with_shares(found, escrow)
 
     def _open_with_shares(self, found: FetchResult, escrow: Candidate | None) -> Source:
+        refuse_forged(found)
         keys = escrow.keys if escrow else Keys.read_file(found.path)
         source = None
         try:

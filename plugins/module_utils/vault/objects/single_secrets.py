@@ -49,7 +49,7 @@ from ..snapshot.manifest import taken_by
 from ..stores import STORES_SPEC, open_store
 from ..stores.base import Store
 from . import secrets_compare
-from .confirmation import OTHER_CLUSTER, format_confirmation, format_question, is_unrestorable
+from .confirmation import OTHER_CLUSTER, format_confirmation, format_question, is_unrestorable, refuse_forged
 from .engines.plan import Plan
 from .engines.sides import OpenStorage
 from .engines.writer import Writer, sort_for_restore
@@ -131,6 +131,7 @@ class Job:
         with workspace(self.node.directory) as work:
             self.report(f"Downloading the snapshot {request.text}.")
             snapshot = download(self.stores, request, work, repeats=repeats)
+            refuse_forged(snapshot)
             check(snapshot)
             self.report(f"Restoring {snapshot.title} on an isolated node.")
             with restored_node(options, snapshot, self.environ) as node, self.log_in() as client:

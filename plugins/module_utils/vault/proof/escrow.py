@@ -24,7 +24,7 @@ from ...base.disk.files import new_file
 from ...base.errors import CustodesError, EscrowError, FileError, RestoredNodeError, SnapshotError
 from ...base.times import parse_datetime
 from ...net.ports import probe_ports
-from ...report.model import Remark
+from ...report.model import Note, Remark
 from ...report.outcome import REMARKS
 from ...vault_api.configuration import Configuration
 from ...vault_api.login.key_shares import marking_refused_shares
@@ -40,7 +40,7 @@ from ..sandbox.bubblewrap import Sandbox, find_obstacle, list_needed_paths
 from ..sandbox.network import parse_address
 from ..sandbox.workspace import temporary_directory
 from ..snapshot.archive import verify_file
-from ..snapshot.authentication import Keyring
+from ..snapshot.authentication import NO_KEYS, Keyring
 from ..snapshot.chosen import ChosenSnapshot
 from ..snapshot.manifest import Manifest, Origin, check_fields, known_dependencies, known_seal_type
 from ..snapshot.names import time_in_name
@@ -49,6 +49,10 @@ from ..stores.base import Store
 from .escrow_migration import EscrowNode, Stanza, Steps, migrate, verify_escrow
 
 _TARGET = re.compile(r"\[?([^\[\]]+?)\]?:([0-9]{1,5})")
+_NOT_AUTHENTIC = (
+    "The escrow snapshot is not authentic, because no log_key of this run authenticates its source. It opens "
+    "snapshots, but the backup may not count it as current. To change that, run protect_vault."
+)
 
 
 CHUNK = 1024 * 1024
@@ -224,12 +228,16 @@ def run(request: Request, environ: Mapping[str, str], check_mode: bool = False) 
     check_isolation(request.must_not_reach, 3.0)
     nodes = _Nodes(request, environ, source)
     result: dict[str, Any] = {"stores": [store.label for store in request.stores]}
+    # The time comes from the source's manifest, so a forged one must not become authentic here.
+    keyring = Keyring.of(request.stores)
+    if not keyring.authenticates(source["manifest"]):
+        keyring = NO_KEYS
     missing: list[Store] = []
     failures: list[CustodesError] = []
     verified: set[tuple[Optional[str], Optional[int]]] = set()
     for store in request.stores:
         with _collect_failure(store, failures):
-            manifest = _find_existing(store, source["sha256"])
+            manifest = _find_existing(store, source["sha256"], keyring)
             if manifest is None:
                 missing.append(store)
                 continue
@@ -239,7 +247,7 @@ def run(request: Request, environ: Mapping[str, str], check_mode: bool = False) 
                 verified.add((manifest["sha256"], manifest.get("index")))
     if missing and not check_mode:
         try:
-            result.update(_create(nodes, missing, failures))
+            result.update(_create(nodes, missing, keyring, failures))
         except CustodesError as error:
             error.args = (" ".join(map(str, (error, *failures))),)
             raise
@@ -280,9 +288,11 @@ def _list_audit_devices(source: ChosenSnapshot, extra_config: str) -> list[dict[
     return [*Configuration.parse(extra_config).audit_devices.values(), *devices]
 
 
-def _create(nodes: _Nodes, stores: Sequence[Store], failures: list[CustodesError]) -> dict[str, Any]:
+def _create(nodes: _Nodes, stores: Sequence[Store], keyring: Keyring, failures: list[CustodesError]) -> dict[str, Any]:
     request, source, steps = nodes.request, nodes.source, Steps()
     remarks: list[Remark] = []
+    if "authentication" in (source["manifest"] or {}) and not keyring.keys:
+        remarks.append(Note(_NOT_AUTHENTIC))
     marks = {name: value for name, value in get_passport(source).items() if name in MARKS}
     names = describe_source(source["manifest"] or {})
     with temporary_directory(request.work_directory) as directory:
@@ -314,9 +324,6 @@ def _create(nodes: _Nodes, stores: Sequence[Store], failures: list[CustodesError
             }
             check_fields(manifest, str(manifest["name"]))
             for store in stores:
-                # The time comes from the source's manifest, so a forged one must not become authentic here.
-                is_authentic = Keyring.of(stores).authenticates(source["manifest"])
-                keyring = Keyring.of([store, *stores] if is_authentic else [])
                 with _collect_failure(store, failures):
                     remarks += _store(escrow_file, store, keyring.authenticate(manifest))
     result = {"name": manifest["name"], "manifest": manifest, "canaries": secrets, "steps": steps.completed}
@@ -365,7 +372,7 @@ def _store(escrow_file: Path, store: Store, manifest: Manifest) -> Sequence[Rema
     return remarks
 
 
-def _find_existing(store: Store, sha256: str) -> Optional[Manifest]:
+def _find_existing(store: Store, sha256: str, keyring: Keyring) -> Optional[Manifest]:
     """Return the manifest of an intact escrow snapshot whose source snapshot has this SHA-256, or None."""
 
     def escrow_manifest(copy: Copy) -> Optional[Manifest]:
@@ -394,6 +401,11 @@ def _find_existing(store: Store, sha256: str) -> Optional[Manifest]:
             raise FileError(
                 f"A recovery would skip the escrow snapshot {manifest['name']} in {store.label}. It is flagged: "
                 f"{manifest['flagged']}. Find out who changed its manifest, move both files aside, and run this again."
+            )
+        if keyring.keys and not keyring.authenticates(manifest):
+            raise FileError(
+                f"The log_key does not authenticate the escrow snapshot {manifest['name']} in {store.label}. Nothing "
+                "was changed. Find out who has stored it, move it and its manifest aside, and run this again."
             )
         try:
             verify_copy(store, str(manifest["name"]), str(manifest["sha256"]), read_back=True)

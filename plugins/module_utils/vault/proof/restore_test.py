@@ -49,7 +49,8 @@ from ..sandbox.node import Restored, download, restored_node
 from ..sandbox.node_options import NODE_SPEC, NodeOptions
 from ..sandbox.workspace import workspace
 from ..snapshot import manifest as manifests
-from ..snapshot.manifest import known_dependencies
+from ..snapshot.authentication import Keyring, Record
+from ..snapshot.manifest import Manifest, known_dependencies
 from ..stores import open_store
 from ..stores.base import Store, get_restore_test_name
 from ..stores.options import parse_stores
@@ -347,7 +348,7 @@ def _find_baseline(
     trials: list[Trial] = []
     for store in stores:
         try:
-            trials += read_record(store)
+            trials += read_record(store, Keyring.of(stores))
         except FileError as error:
             remarks.append(OpenPoint(f"The secrets were not compared with the tests in {store.label}: {error}"))
     counted = [trial for trial in list_own(trials, summarize_found(snapshot)) if COUNTS in trial["passed"]]
@@ -386,22 +387,24 @@ def _publish(
     stores: Sequence[Store], snapshot: FetchResult | None, report: Report, trial: Trial, is_nightly: bool
 ) -> Iterator[Remark]:
     for store in stores:
+        keyring = Keyring.of([store, *stores])
         try:
             # A listing shows a result only with a manifest, and the tool that made the snapshot would never delete it.
             if snapshot and snapshot.manifest is not None:
-                _write_beside(store, snapshot, report)
-            add_trial(store, trial, is_nightly=is_nightly)
+                _write_beside(store, snapshot, report, keyring)
+            add_trial(store, trial, keyring, is_nightly=is_nightly)
         except CustodesError as error:
             yield OpenPoint(f"The result was not stored in {store.label}: {error}")
 
 
-def _write_beside(store: Store, snapshot: FetchResult, report: Report) -> None:
+def _write_beside(store: Store, snapshot: FetchResult, report: Report, keyring: Keyring) -> None:
     result = {name: report[name] for name in ("result", "seconds", "problem")}
     stored = snapshot.base or snapshot
     result.update(format=manifests.FORMAT, tested_at=report["started"], sha256=stored.to_dict()["sha256"])
     with isolate_store(store):
         if any(entry.name == report["snapshot"] for entry in store.list_snapshots()):
-            store.write_manifest(get_restore_test_name(snapshot.copy.entry.name), result)
+            record = keyring.authenticate(cast("Manifest", result), Record.RESTORE_TEST)
+            store.write_manifest(get_restore_test_name(snapshot.copy.entry.name), record)
 
 
 def render_metrics(report: Report) -> str:

@@ -21,6 +21,7 @@ from ..recovery.engine import manifest_defaults
 from ..sandbox.bubblewrap import find_obstacle
 from ..sandbox.node import choose_binary, download, find_program
 from ..sandbox.workspace import workspace
+from ..snapshot.authentication import Keyring
 from ..stores import open_store
 from ..stores.base import Store
 from .bench import Bench, Request, Subject
@@ -62,7 +63,11 @@ def prove(request: Request, environ: Mapping[str, str], *, stores_result: bool =
     notes = []
     if snapshot.replay:
         notes.append(f"The proof has used {snapshot.title}.")
-    if trial["passed"] or trial["failed"]:
+    lacks_key = "authentication" in manifest and not snapshot.keyring.keys
+    if recording and lacks_key and not trial["failed"]:
+        # The record would lose its tag, and the earlier tests would no longer count.
+        notes.append("assess_vault will not show this result, because the run has no log_key. Run it in the kit.")
+    elif trial["passed"] or trial["failed"]:
         notes += _store(recording, trial)
     return {
         "format": FORMAT,
@@ -117,7 +122,7 @@ def _store(stores: Sequence[Store], trial: Trial) -> list[str]:
     notes = []
     for store in stores:
         try:
-            add_trial(store, trial)
+            add_trial(store, trial, Keyring.of([store, *stores]))
         except CustodesError as error:
             notes.append(f"assess_vault will not show this result, because it was not stored in {store.label}: {error}")
     return notes

@@ -22,6 +22,7 @@ from ...base.text_files import select_certificates
 from ...base.untrusted import load_json
 from ...logs.host.shippers import Shippers, inspect_shippers
 from ...logs.host.takeover import Service
+from ...services.config import CREDENTIAL_SUFFIX
 from ...services.needs import has_fapolicyd, read_systemd_version
 from ...vault_api.configuration import Configuration, is_true, list_config_paths
 from ...vault_api.products import parse_version, read_variable
@@ -41,6 +42,7 @@ from ..node.server.process import find_server_unit
 from ..node.server.seal import get_program, read_audit_config, read_plugin_config, read_seals
 from ..node.tls.files import find_join_name
 from ..sandbox.bubblewrap import find_obstacle
+from ..snapshot.authentication import KEY_OPTION
 from ..snapshot.manifest import Manifest
 from ..stores import open_store
 from ..stores.options import parse_stores
@@ -226,7 +228,8 @@ def _add_installed(facts: Facts, suffix: str, wanted_directories: Sequence[str])
     installed = parse_stores(facts["configs"]["snapshot"].get("destinations"), "the agent's destinations")
     paths = {*wanted_directories, *(store["path"] for store in installed if store["type"] == "filesystem")}
     directories = [path for path in (*paths, STAGE_DIRECTORY) if os.path.isabs(path) and os.path.isdir(path)]
-    facts["directories"] = {path: read_history(open_store(path)) for path in directories}
+    key = _find_log_key(installed, facts["credentials"])
+    facts["directories"] = {path: read_history(open_store({"path": path, KEY_OPTION: key})) for path in directories}
     facts["shared_directories"] = sorted(filter(_is_shared, paths))
 
 
@@ -238,6 +241,13 @@ def _list_problems(path: str, python: Python | None) -> list[str]:
         f"{path} is not Python 3.9 or newer (set vault_snapshot_python)": is_new_enough,
     }
     return [problem for problem, is_met in requirements.items() if not is_met]
+
+
+def _find_log_key(destinations: Sequence[Mapping[str, Any]], credentials: Mapping[str, str]) -> str | None:
+    for store in destinations:
+        if key := store.get(KEY_OPTION) or credentials.get(store.get(KEY_OPTION + CREDENTIAL_SUFFIX, "")):
+            return str(key)
+    return None
 
 
 def _is_shared(path: str) -> bool:

@@ -6,6 +6,8 @@
 The field ``authentication`` has two HMAC-SHA256 tags. One covers the whole manifest, and through its checksum the
 snapshot. The other covers only the fields that stay readable in an encrypted store, where an agent has nothing else.
 Earlier releases ignore the field, so it has a version of its own.
+
+The other objects of a store, the records, have one tag. It also covers their kind, so that none can pass for another.
 """
 
 from __future__ import annotations
@@ -41,6 +43,14 @@ class Voucher(Enum):
     LEADER = "leader"
 
 
+class Record(Enum):
+    """A kind of object that is not the manifest of a Raft snapshot. The values are part of the stored format."""
+
+    RESTORE_TEST = "restore test"
+    EVIDENCE = "evidence"
+    CONFIGURATION = "configuration"
+
+
 class Keyring(NamedTuple):
     """The keys of one run. A store without a key must not let a forged snapshot in, so they count for every store.
 
@@ -72,35 +82,39 @@ class Keyring(NamedTuple):
     def __repr__(self) -> str:
         return f"Keyring({len(self.keys)} keys)"
 
-    def authenticates(self, manifest: Mapping[str, Any] | None) -> bool:
-        """Return whether the owner of one of the keys has written this manifest."""
+    def authenticates(self, manifest: Mapping[str, Any] | None, kind: Record | None = None) -> bool:
+        """Return whether the owner of one of the keys has written this manifest, or this record of a kind."""
         tags = (manifest or {}).get("authentication")
         if manifest is None or not isinstance(tags, dict) or tags.get("format") != FORMAT:
             return False
         # The snapshot of a manifest that is still encrypted cannot be restored, so its other fields do not matter.
-        name = "public_tag" if "age" in manifest else "tag"
+        name = "public_tag" if "age" in manifest and not kind else "tag"
         stored = ascii(tags.get(name))
-        return any(hmac.compare_digest(stored, ascii(_compute_tags(manifest, key)[name])) for key in self.keys)
+        return any(hmac.compare_digest(stored, ascii(_compute_tags(manifest, key, kind)[name])) for key in self.keys)
 
-    def authenticate(self, manifest: Manifest) -> Manifest:
-        """Return the manifest with the tags of the first key. Without a key, it has no tags."""
+    def authenticate(self, manifest: Manifest, kind: Record | None = None) -> Manifest:
+        """Return the manifest or the record with the tags of the first key. Without a key, it has no tags."""
         result = manifest.copy()
         result.pop("authentication", None)
         if self.keys:
-            result["authentication"] = {"format": FORMAT, **_compute_tags(manifest, self.keys[0])}
+            result["authentication"] = {"format": FORMAT, **_compute_tags(manifest, self.keys[0], kind)}
         return result
 
 
 NO_KEYS = Keyring()
 
 
-def _compute_tags(manifest: Mapping[str, Any], key: str) -> dict[str, str]:
+def _compute_tags(manifest: Mapping[str, Any], key: str, kind: Record | None) -> dict[str, str]:
     # A reader sees the values as JSON has stored them, such as a number as the name of a field.
     text = json.dumps({name: value for name, value in manifest.items() if name not in _ADDED_LATER})
     fields = load_json(text, max_bytes=len(text), surrogates=True, nan=True)
+    if kind:
+        return {"tag": _sign(key, kind.value, fields)}
     # A reader escapes and shortens the reason of a flag.
     fields["flagged"] = bool(fields.get("flagged"))
     public = {name: fields.get(name) for name in _PUBLIC_FIELDS}
+    if "escrow_of" in fields:
+        public["escrow_of"] = fields["escrow_of"]
     return {"tag": _sign(key, "manifest", fields), "public_tag": _sign(key, "public manifest", public)}
 
 

@@ -7,15 +7,21 @@ from __future__ import annotations
 
 import io
 import json
+import shutil
 import tarfile
+from datetime import datetime, timedelta, timezone
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigurationError
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent, RiskError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.servers import (
     configuration_files,
+    configuration_risks,
     configuration_snapshots,
+    configuration_tasks,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.metered import limit_rate
 from pyrage import x25519
@@ -51,7 +57,7 @@ def host(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 def build_store(host: Path) -> list[dict[str, Any]]:
-    keys = {"age_recipients": [str(IDENTITY.to_public())], "age_identity": str(IDENTITY)}
+    keys = {"age_recipients": [str(IDENTITY.to_public())], "age_identity": str(IDENTITY), "log_key": "11" * 32}
     return [{"type": "filesystem", "path": str(host), **keys}]
 
 
@@ -126,3 +132,81 @@ def test_seal_key_stays_outside_in_every_spelling(host, config, omitted):
     (host / "etc/b").write_text("OTHER")
     index = configuration_files.collect(f"{host}/archives/a.tar.gz", [], include_keys=True)
     assert f"{host}/etc/{omitted}" in index["omitted"]
+
+
+def save(host, minutes, **options):
+    """Store the files of the host as a run would have done some minutes ago. Return the snapshot's name."""
+    configuration_files.collect(f"{host}/archives/vault-1.tar.gz", [f"{host}/etc"], include_keys=False)
+    stores = [{**build_store(host)[0], "age_identity": None, **options}]
+    with mock.patch.object(configuration_snapshots, "datetime") as clock:
+        clock.now = lambda zone: datetime.now(zone) - timedelta(minutes=minutes)
+        return configuration_snapshots.save(stores, host / "archives", print, check_mode=False)["copies"][0]["name"]
+
+
+def judge(host, name="latest", **options):
+    fetched = configuration_snapshots.fetch([{**build_store(host)[0], **options}], name, host / "out")
+    return fetched, configuration_risks.find_risks(fetched, ["vault-1"])
+
+
+@pytest.mark.parametrize("forgery", ["no key", "another key", "renamed"])
+def test_a_newer_snapshot_that_is_not_authentic_is_not_the_latest(host, forgery):
+    old = save(host, 30)
+    (host / "plugins/one").write_text("new")
+    authentic = save(host, 20)
+    assert (judge(host)[0]["name"], judge(host)[1]) == (authentic, [])
+    if forgery == "renamed":
+        forged = f"configuration-{datetime.now(timezone.utc):%Y%m%dT%H%M%SZ}.snap"
+        for suffix in ("", ".json"):
+            shutil.copy(host / f"configuration/{old}{suffix}", host / f"configuration/{forged}{suffix}")
+    else:
+        (host / "plugins/one").write_text("forged")
+        forged = save(host, 10, log_key="22" * 32 if forgery == "another key" else None)
+
+    fetched, [risk] = judge(host)
+
+    assert (fetched["name"], fetched["newer"], risk.name) == (authentic, [forged], f"older_configuration:{authentic}")
+
+
+def test_an_unchanged_snapshot_without_a_tag_is_stored_again(host):
+    earlier, authentic = save(host, 30, log_key=None), save(host, 20)
+    assert earlier != authentic == save(host, 10)
+    assert [judge(host, name)[0]["authentic"] for name in (earlier, authentic)] == [False, True]
+    assert judge(host, log_key=None)[1][0].name.startswith("unauthentic_configuration:")
+
+
+def test_the_question_shows_the_units_and_the_programs_escaped_and_bounded(host):
+    (host / "etc/options").write_text(
+        json.dumps({"vault_server_archive": "https://user:hunter22@example.com/evil.zip"})
+    )
+    save(host, 10, log_key=None)
+    fetched = judge(host)[0]
+    (units := Path(fetched["path"], "vault-1/files/etc/systemd/system")).mkdir(parents=True)
+    (units / "a.service").write_text(f"[Service]\n ExecStart=/bin/sh \\\n evil\x1b[2J{'x' * 9000}")
+    for number in range(200):
+        (units / f"b{number}.service").touch()
+    [risk] = configuration_risks.find_risks(fetched, ["vault-1"])
+
+    with pytest.raises(RiskError) as refusal:
+        Consent().require(risk)
+
+    text = str(refusal.value)
+    for shown in (
+        "example.com",
+        "plugins/one has the SHA-256",
+        "a.service has ExecStart=/bin/sh evil\\x1b",
+        "143 MORE",
+    ):
+        assert shown in text
+    assert ("hunter22" in text, "\x1b" in text, len(text) < 5000) == (False, False, True)
+    assert f"custodes_accept_risks=unauthentic_configuration:{fetched['sha256']}" in text
+
+
+def test_the_backup_gets_the_key_of_the_agent(tmp_path, monkeypatch):
+    monkeypatch.setattr(configuration_tasks, "_AGENT_CONFIGS", [f"{tmp_path}/snapshot.json"])
+    assert configuration_tasks.read_key() == {"key": {}}
+    destination = {"type": "filesystem", "path": "/backups", "log_key_credential": "key"}
+    (tmp_path / "snapshot.json").write_text(json.dumps({"destinations": [destination]}))
+    (tmp_path / "credentials").mkdir(mode=0o700)
+    (tmp_path / "credentials/key").write_text("11" * 32)
+    (tmp_path / "credentials/key").chmod(0o600)
+    assert configuration_tasks.read_key() == {"key": {"log_key": "11" * 32}}

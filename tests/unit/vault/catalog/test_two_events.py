@@ -15,6 +15,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import format_exact_time
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.log_status import find_opened_time
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.take import Upload
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.escrows import Escrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.listing import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import escrow_steps
 from lab.archives import WRITTEN_AT
@@ -121,7 +122,7 @@ def test_an_escrow_opens_the_log_up_to_a_new_root_key(cluster, check, has_later_
     if has_later_snapshot:
         cluster.back_up()
     cluster.ship()
-    candidate = SimpleNamespace(escrow=escrow, taken_at=escrow.moment, keys=escrow.info)
+    candidate = SimpleNamespace(escrow=Escrow(escrow.copy, escrow.manifest), taken_at=escrow.moment, keys=escrow.info)
     usable = escrow_steps._Usable(candidate, lambda keys: keys.entries[b"core/keyring"].endswith(keyring))
     context = mock.Mock(**vars(make_context(cluster)))
     context.run.check_mode = check

@@ -159,7 +159,7 @@ class TestSummary:
             ({"status": FAILED, "snapshot": None}, "Age of the snapshot (RPO): not measured"),
             (
                 {"snapshot": None, "chosen": {"path": "/c", "taken_at": "2026-11-24T02:00:00+00:00"}},
-                "File on the controller | /c - Taken at | 2026-11-24T02:00:00+00:00",
+                "Restored file | /c - Taken at | 2026-11-24T02:00:00+00:00",
             ),
             ({"secrets": []}, "Canaries read: NONE: list canary secrets in vault_recovery_canaries"),
             ({"safety_snapshot": "/x/safety.snap"}, "Safety snapshot of the replaced cluster: /x/safety.snap"),

@@ -4,7 +4,7 @@
 """Store the configuration of all hosts beside the Raft snapshots, and fetch it for a rebuild.
 
 A configuration snapshot is an age-encrypted tar.gz archive with ``HOST/index.json`` and ``HOST/files/PATH``. It is in
-the directory ``configuration`` of a store.
+the directory ``configuration`` of a store. Anyone can encrypt, so only the ``log_key`` shows who has written it.
 """
 
 from __future__ import annotations
@@ -19,6 +19,7 @@ import tarfile
 import tempfile
 import zlib
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from datetime import datetime, timedelta, timezone
 from pathlib import Path
 from typing import IO, Any
@@ -26,8 +27,9 @@ from typing import IO, Any
 from ....base.disk.files import new_file, read_json
 from ....base.disk.paths import make_directory, make_temporary_directory
 from ....base.errors import ConfigurationError, CustodesError, FileError
-from ....report.model import Remark
-from ...catalog.copies import list_copies, sort_newest_first
+from ....report.model import Note, Remark
+from ...catalog.copies import Copy, list_copies, sort_newest_first
+from ...snapshot.authentication import Keyring, Record
 from ...snapshot.manifest import FORMAT, Manifest
 from ...stores import open_store
 from ...stores.base import Store, limit_size
@@ -37,6 +39,8 @@ from .configuration_files import INDEX, VARIABLES
 DIRECTORY = "configuration"
 MAX_AGE = timedelta(days=7)
 _CHUNK = 2**20
+_TAGGED_FIELDS = ("format", "name", "taken_at", "size", "sha256", "recipients", "authentication")
+"""The fields that are the same with and without the private age key."""
 _SAVED_OPTION = re.compile(
     r"vault_server_(?!(tls_cert|tls_key|ca_cert|auth|group|environment|"
     r"unseal_keys|protect_data|upgrade_\w+)$)\w+"
@@ -51,6 +55,20 @@ def _open(options: Mapping[str, Any], key: str) -> Store:
         )
     name = "path" if options["type"] == "filesystem" else "prefix"
     return open_store({**options, name: posixpath.join(options.get(name) or "", DIRECTORY)})
+
+
+def _is_authentic(copy: Copy, manifest: Manifest, keyring: Keyring) -> bool:
+    """An authentic snapshot under another name would pass for a newer one."""
+    tagged = {name: value for name, value in manifest.items() if name in _TAGGED_FIELDS}
+    return manifest.get("name") == copy.entry.name and keyring.authenticates(tagged, Record.CONFIGURATION)
+
+
+def _find_authentic(copies: Sequence[Copy], keyring: Keyring) -> Copy | None:
+    for copy in copies if keyring.keys else ():
+        with suppress(FileError):
+            if _is_authentic(copy, copy.manifest() or {}, keyring):
+                return copy
+    return None
 
 
 def _merge(archives: Sequence[Path], output: IO[bytes]) -> None:
@@ -82,6 +100,8 @@ def save(
     if not archives:
         raise ConfigurationError(f"{directory} has no archive of a host. Nothing was stored.")
     now = datetime.now(timezone.utc)
+    if not Keyring.of(opened).keys:
+        report(Note("The snapshot is not authentic, because no store and no agent has a log_key. Run protect_vault."))
     name, copies, changed = f"configuration-{now:%Y%m%dT%H%M%SZ}.snap", [], False
     # Not through base/: the file has no name.
     with tempfile.TemporaryFile(dir=directory) as file:
@@ -112,6 +132,8 @@ def save(
             # The stored copy may be damaged, and cannot be verified without the private key.
             is_changed = is_changed or previous.get("stored_size") != newest[0].entry.size
             is_changed = is_changed or now - newest[0].entry.taken_at > MAX_AGE
+            keyring = Keyring.of([store, *opened])
+            is_changed = is_changed or (bool(keyring.keys) and not _is_authentic(newest[0], previous, keyring))
             copies.append({"store": store.label, "name": name if is_changed else newest[0].entry.name})
             changed = changed or is_changed
             if is_changed and not check_mode:
@@ -119,7 +141,7 @@ def save(
                 with store.writer(name) as writer:
                     shutil.copyfileobj(file, writer, _CHUNK)
                 verify_new_copy(store, name, digest.hexdigest(), True, report)
-                store.write_manifest(name, manifest)
+                store.write_manifest(name, keyring.authenticate(manifest, Record.CONFIGURATION))
     return {"changed": changed, "copies": copies}
 
 
@@ -127,12 +149,19 @@ def fetch(stores: Sequence[Mapping[str, Any]], name: str, directory: Path) -> di
     """Verify and unpack a snapshot into a new subdirectory. Raises ConfigurationError and FileError.
 
     Args:
-        name: ``latest``, or the name of a configuration snapshot.
+        name: the name of a configuration snapshot, or ``latest`` for the newest authentic one, if there is one.
     """
-    copies, unreachable = list_copies([_open(one, "age_identity") for one in stores])
+    opened = [_open(one, "age_identity") for one in stores]
+    keyring = Keyring.of(opened)
+    copies, unreachable = list_copies(opened)
     unverified = [one.entry for one in copies if not one.entry.has_manifest]
     copies = sort_newest_first(copies, datetime.now(timezone.utc))
-    chosen = [one for one in copies if one.entry.name == (copies[0].entry.name if name == "latest" else name)]
+    requested = [one for one in copies if name in ("latest", one.entry.name)]
+    authentic = _find_authentic(requested, keyring)
+    first = [authentic] if authentic else requested[:1]
+    chosen = first + [one for one in requested if one not in first and one.entry.name == first[0].entry.name]
+    newer = requested[: requested.index(authentic)] if authentic else []
+    skipped = [*dict.fromkeys(one.entry.name for one in newer if one not in chosen)][:10]
     problems = [one["problem"] for one in unreachable]
     names = sorted({one.entry.name for one in copies}, reverse=True)[:10]
     for copy in chosen:
@@ -153,6 +182,7 @@ def fetch(stores: Sequence[Mapping[str, Any]], name: str, directory: Path) -> di
         except (FileError, OSError, tarfile.TarError) as error:
             problems.append(str(error))
             continue
+        problems += [f"{one} is newer, but the log_key does not authenticate it." for one in skipped]
         problems += [f"{one.name} is newer, but has no manifest." for one in unverified if one.name > copy.entry.name]
         hosts = {}
         for host in sorted(set(os.listdir(target)) - broken.keys()):
@@ -162,7 +192,8 @@ def fetch(stores: Sequence[Mapping[str, Any]], name: str, directory: Path) -> di
                 broken[host] = str(error)
         problems += [f"The files of {host} are invalid: {reason}" for host, reason in broken.items()]
         facts = {"name": copy.entry.name, "store": copy.store.label, "path": str(target), "hosts": hosts}
-        return {"changed": False, **facts, "names": names, "problems": problems}
+        trust = {"sha256": digest.hexdigest(), "authentic": _is_authentic(copy, manifest, keyring), "newer": skipped}
+        return {"changed": False, **facts, **trust, "names": names, "problems": problems}
     raise ConfigurationError(
         f"Cannot fetch the configuration snapshot {name}. {' '.join(problems)} No host was changed. The newest "
         f"configuration snapshots are: {', '.join(names) or 'none'}. The playbook back_up_configuration takes them."

@@ -5,15 +5,32 @@
 
 from __future__ import annotations
 
+import glob
 from collections.abc import Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import Annotated, Any
 
+from ....base.errors import CustodesError
 from ....door.marks import FilePath, on_host
 from ....door.tasks import HostTask
+from ....services.config import read_config
 from ...stores import STORES_SPEC
+from ...stores.options import lend_key, parse_stores
 from .configuration_files import DEFAULT_PATHS, collect
 from .configuration_snapshots import save
+
+_AGENT_CONFIGS = ("/etc/custodes/snapshot.json", "/etc/custodes/snapshot-*/snapshot.json")
+
+
+@on_host
+def read_key() -> dict[str, Any]:
+    """Return the store option log_key of this host's agent as ``key``, or {}. The inventory lacks a generated key."""
+    stores = []
+    for path in (path for pattern in _AGENT_CONFIGS for path in sorted(glob.glob(pattern))):
+        with suppress(CustodesError):
+            stores += parse_stores(read_config(path, {}).get("destinations"), "the agent's destinations")
+    return {"key": lend_key(stores)}
 
 
 @on_host

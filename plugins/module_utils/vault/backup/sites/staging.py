@@ -21,6 +21,7 @@ from ...catalog.fetch import fetch
 from ...catalog.lineage import Identity, Relation, identify, relate
 from ...catalog.request import Request
 from ...catalog.trials.restore_tests import describe_damage, read_restore_test
+from ...snapshot.authentication import Keyring
 from ...snapshot.manifest import Manifest, remove_stale_manifest
 from ...stores import open_store
 from ...stores.base import Store, limit_size
@@ -127,7 +128,7 @@ def _iter_own(
 
 def _download(copy: Copy, manifest: Manifest, stage: FilesystemStore, now: datetime) -> None:
     name = copy.entry.name
-    if damage := describe_damage(read_restore_test(copy.store, copy.entry, manifest)):
+    if damage := describe_damage(read_restore_test(copy.store, copy.entry, manifest, Keyring.of([copy.store]))):
         raise SnapshotError(f"{damage}.")
     if FIELD not in manifest:
         fetch([copy.store], Request.named(name), Path(stage.label, name), 1, now)

@@ -5,6 +5,8 @@
 
 The record is one object, so that no retention deletes a failure or the numbers of secrets and tests. The results beside
 the snapshots, and the last proof of a kit of version 1.1, are evidence too.
+
+A writer of the store can remove a tag. Evidence without one therefore counts only for the time before the key.
 """
 
 from __future__ import annotations
@@ -13,20 +15,21 @@ import time
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from typing import Any, cast
+from typing import Any, NamedTuple, cast
 
 from ....base.errors import FileError, ManifestError, NewerFormatError, RefusedError
 from ....base.times import format_exact_time, format_utc, parse_time, parse_timestamp
 from ....base.untrusted import sanitize
+from ...snapshot.authentication import Keyring, Record
 from ...snapshot.manifest import Manifest
 from ...snapshot.names import format_taken_at, taken_at
 from ...snapshot.passport import Passport, get_passport
 from ...stores.base import EVIDENCE, MANIFEST_SUFFIX, Store
-from ..copies import MAX_COMPARED, Copy, isolate_store, list_store
+from ..copies import MAX_COMPARED, Authenticity, Copy, isolate_store, list_store
 from ..fetch import FetchResult
 from .proven import KEY_MARKS, PROOF, RESTORE, RESTORE_TEST, Trial, make_trial
 from .restore_tests import PASSED, read_restore_test
-from .tallies import Tally, count_trial
+from .tallies import Tally, count_trial, name_quarter
 
 FORMAT = 1
 REPEATED = 2
@@ -52,6 +55,14 @@ _TALLY = {"quarter": str, "snapshot": _SNAPSHOT, "passed": int, "failed": int}
 _LAST_PROOF = {"proven_at": str, "snapshot": str, "keys": {str: str}, "checks": {str: str}}
 
 
+class _Trusted(NamedTuple):
+    """The part of the record that counts. `is_doubted` means that it has further trials, which may be forged."""
+
+    trials: list[Trial]
+    tallies: list[Tally]
+    is_doubted: bool = False
+
+
 def summarize(manifest: Manifest) -> Manifest:
     """Return the part of a manifest that a trial keeps."""
     summary = sanitize(manifest, _SNAPSHOT)
@@ -74,15 +85,51 @@ def summarize_found(found: FetchResult) -> Manifest:
     )
 
 
-def read_trials(store: Store, copies: Sequence[Copy] | None = None) -> list[Trial]:
-    """Return all evidence. An unreadable record may hide a failure, so it counts as one. `copies` saves the listing."""
+def read_trials(store: Store, copies: Sequence[Copy] | None = None, keyring: Keyring | None = None) -> list[Trial]:
+    """Return all evidence. An unreadable or forged record may hide a failure, so it counts as one.
+
+    Args:
+        copies: the listing, if the caller has it. With an empty one, the results beside the snapshots are not read.
+        keyring: the keys, in place of that of the store.
+    """
+    keyring = keyring or Keyring.of([store])
     try:
-        recorded = read_record(store)
+        record = _read_trusted(store, keyring)
         tested = [copy for copy in (list_store(store) if copies is None else copies) if copy.entry.has_restore_test]
+        authentic: list[Trial] = []
+        others = list(_read_last_proof(store))
+        for trial, is_authentic in (found for copy in tested[:MAX_COMPARED] for found in _read_beside(copy, keyring)):
+            if _is_recorded(trial, record.trials):
+                continue
+            if is_authentic:
+                authentic.append(trial)
+            else:
+                others.append(trial)
+        trials = [*_select_before_key(store, others, keyring), *authentic, *record.trials]
     except FileError as error:
-        return [make_trial("the reading of the evidence", time.time(), {}, failed=[RESTORE], problem=str(error))]
-    beside = [trial for copy in tested[:MAX_COMPARED] for trial in _read_beside(copy)]
-    return [*_read_last_proof(store), *(trial for trial in beside if not _is_recorded(trial, recorded)), *recorded]
+        return [_make_failed_reading(str(error))]
+    if record.is_doubted:
+        problem = (
+            f"The log_key does not authenticate {store.label}/{EVIDENCE}{MANIFEST_SUFFIX}. Either it is forged, or a "
+            "test has run without that key. Run protect_vault."
+        )
+        trials.append(_make_failed_reading(problem))
+    return trials
+
+
+def _make_failed_reading(problem: str) -> Trial:
+    return make_trial("the reading of the evidence", time.time(), {}, failed=[RESTORE], problem=problem)
+
+
+def _select_before_key(store: Store, trials: Sequence[Trial], keyring: Keyring) -> list[Trial]:
+    """Return those of some unauthentic trials that an earlier release, or the owner of an earlier key, can have run."""
+    if not (trials and keyring.keys):
+        return list(trials)
+    authenticity = Authenticity(list_store(store), keyring)
+    for end in sorted((trial["ended_at"] for trial in trials), reverse=True):
+        if not authenticity.was_key_in_use(end):
+            return [trial for trial in trials if trial["ended_at"] <= end]
+    return []
 
 
 def _is_recorded(trial: Trial, recorded: Sequence[Trial]) -> bool:
@@ -90,15 +137,17 @@ def _is_recorded(trial: Trial, recorded: Sequence[Trial]) -> bool:
     return any(one["snapshot"]["name"] == trial["snapshot"]["name"] for one in tests)
 
 
-def _read_beside(copy: Copy) -> Iterator[Trial]:
+def _read_beside(copy: Copy, keyring: Keyring) -> Iterator[tuple[Trial, bool]]:
+    """Yield the trial, and whether it is authentic. It has the keys of the manifest, so it needs that one's tag too."""
     with suppress(FileError):
         manifest = copy.manifest() or {}
-        if result := read_restore_test(copy.store, copy.entry, manifest):
+        if result := read_restore_test(copy.store, copy.entry, manifest, keyring):
             at = parse_time(result["tested_at"]) or copy.entry.taken_at.timestamp()
             if result["result"] == PASSED:
-                yield make_trial(RESTORE_TEST, at, summarize(manifest), passed=[RESTORE])
+                trial = make_trial(RESTORE_TEST, at, summarize(manifest), passed=[RESTORE])
             else:
-                yield make_trial(RESTORE_TEST, at, summarize(manifest), failed=[RESTORE], problem=result["problem"])
+                trial = make_trial(RESTORE_TEST, at, summarize(manifest), failed=[RESTORE], problem=result["problem"])
+            yield trial, keyring.authenticates(manifest)
 
 
 def _read_last_proof(store: Store) -> Iterator[Trial]:
@@ -124,18 +173,26 @@ def read_if_present(store: Store, name: str) -> Manifest | None:
             return None
 
 
-def read_record(store: Store) -> list[Trial]:
-    """Return the trials of the record, oldest first. Raises FileError."""
-    return _parse_trials(store, _read_fields(store)["trials"])
+def read_record(store: Store, keyring: Keyring | None = None) -> list[Trial]:
+    """Return the trusted trials of the record, oldest first. Raises FileError."""
+    return _read_trusted(store, keyring or Keyring.of([store])).trials
 
 
 def read_tallies(store: Store) -> list[Tally]:
-    """Return the numbers of restore tests. Raises FileError."""
-    return cast("list[Tally]", _read_fields(store)["tallies"])
+    """Return the trusted numbers of restore tests. Raises FileError."""
+    return _read_trusted(store, Keyring.of([store])).tallies
 
 
-def _read_fields(store: Store) -> Any:
-    return sanitize(read_if_present(store, EVIDENCE), {"trials": [_TRIAL], "tallies": [_TALLY]})
+def _read_trusted(store: Store, keyring: Keyring) -> _Trusted:
+    stored = read_if_present(store, EVIDENCE)
+    fields = sanitize(stored, {"trials": [_TRIAL], "tallies": [_TALLY]})
+    trials, tallies = _parse_trials(store, fields["trials"]), fields["tallies"]
+    if not keyring.keys or keyring.authenticates(stored, Record.EVIDENCE):
+        return _Trusted(trials, tallies)
+    earlier = _select_before_key(store, trials, keyring)
+    last_quarter = max((name_quarter(format_exact_time(trial["ended_at"])) for trial in earlier), default="")
+    earlier_tallies = [tally for tally in tallies if tally["quarter"] <= last_quarter]
+    return _Trusted(earlier, earlier_tallies, is_doubted=len(earlier) < len(trials))
 
 
 def _parse_trials(store: Store, trials: Sequence[dict[str, Any]]) -> list[Trial]:
@@ -145,24 +202,22 @@ def _parse_trials(store: Store, trials: Sequence[dict[str, Any]]) -> list[Trial]
         raise ManifestError(f"{store.label}/{EVIDENCE}{MANIFEST_SUFFIX} is damaged: it has an invalid time.") from None
 
 
-def add_trial(store: Store, trial: Trial, *, is_nightly: bool = False) -> None:
+def add_trial(store: Store, trial: Trial, keyring: Keyring | None = None, *, is_nightly: bool = False) -> None:
     """Add a trial to the record, or replace a damaged record. Only a nightly test is counted. Raises FileError."""
-    tallies: list[Tally] = []
+    keyring = keyring or Keyring.of([store])
     try:
-        fields = _read_fields(store)
-        tallies = fields["tallies"]
-        earlier = _parse_trials(store, fields["trials"])
+        earlier, tallies, _is_doubted = _read_trusted(store, keyring)
     except NewerFormatError:
         raise
     except ManifestError:
-        earlier = []
+        earlier, tallies = [], []
     limit = trial["ended_at"]
     for one in reversed(earlier):
         # The record keeps its order, even if the clock of another host is ahead.
         limit = one["ended_at"] = min(one["ended_at"], limit - 0.001)
     if is_nightly:
         tallies = count_trial(tallies, trial)
-    write_record(store, _drop_superseded([*earlier, trial]), tallies)
+    write_record(store, _drop_superseded([*earlier, trial]), tallies, keyring)
 
 
 def _drop_superseded(trials: Sequence[Trial]) -> list[Trial]:
@@ -176,11 +231,14 @@ def _drop_superseded(trials: Sequence[Trial]) -> list[Trial]:
     return kept[:_MAX_TRIALS][::-1]
 
 
-def write_record(store: Store, trials: Sequence[Trial], tallies: Sequence[Tally] = ()) -> None:
+def write_record(
+    store: Store, trials: Sequence[Trial], tallies: Sequence[Tally] = (), keyring: Keyring | None = None
+) -> None:
     """Replace the record. Raises FileError."""
+    keyring = keyring or Keyring.of([store])
     record = {"format": FORMAT, "trials": [*map(_format, trials)], "tallies": sanitize([*tallies], [_TALLY])}
     with isolate_store(store):
-        store.write_manifest(EVIDENCE, cast("Manifest", record))
+        store.write_manifest(EVIDENCE, keyring.authenticate(cast("Manifest", record), Record.EVIDENCE))
 
 
 def _format(trial: Trial) -> Any:

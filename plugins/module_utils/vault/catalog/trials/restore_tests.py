@@ -9,6 +9,7 @@ from typing import Optional
 
 from ....base.errors import CustodesError, NewerFormatError
 from ....base.untrusted import sanitize
+from ...snapshot.authentication import Keyring, Record
 from ...snapshot.chosen import RestoreTest
 from ...snapshot.manifest import Manifest
 from ...stores.base import Store, StoredSnapshot, get_restore_test_name
@@ -19,15 +20,20 @@ RESULTS = (PASSED, FAILED, DAMAGED)
 SCHEMA = {"result": str, "tested_at": str, "seconds": int, "problem": str, "sha256": str}
 
 
-def read_restore_test(store: Store, entry: StoredSnapshot, manifest: Manifest | None) -> Optional[RestoreTest]:
+def read_restore_test(
+    store: Store, entry: StoredSnapshot, manifest: Manifest | None, keyring: Keyring
+) -> Optional[RestoreTest]:
     """Return the fields of SCHEMA, or None if there is no readable result for this content.
 
-    The result is ``unknown`` if a later release wrote it.
+    The result of an authentic snapshot must be authentic too. It is ``unknown`` if a later release wrote it.
     """
     if entry.has_restore_test and manifest:
         # A result that cannot be read must not keep a snapshot from being used.
         try:
-            result: RestoreTest = sanitize(store.read_manifest(get_restore_test_name(entry.name)), SCHEMA)
+            stored = store.read_manifest(get_restore_test_name(entry.name))
+            if keyring.authenticates(manifest) and not keyring.authenticates(stored, Record.RESTORE_TEST):
+                return None
+            result: RestoreTest = sanitize(stored, SCHEMA)
             return result if result["result"] in RESULTS and result["sha256"] == manifest.get("sha256") else None
         except NewerFormatError as error:
             return {"result": "unknown", "tested_at": "", "seconds": 0, "problem": str(error), "sha256": ""}

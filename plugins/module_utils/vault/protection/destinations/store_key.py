@@ -7,14 +7,19 @@ from __future__ import annotations
 
 import secrets
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from typing import Any
 
+from ....base.errors import FileError
 from ....settings.declaration import Options
-from ...snapshot.authentication import KEY_OPTION, SINCE_OPTION
+from ...catalog.copies import isolate_store
+from ...snapshot.authentication import KEY_OPTION, SINCE_OPTION, Keyring
+from ...stores import open_store
 from ...stores.spec import StoreSpec, read_stores
+from ..for_kit.saved_agent import SavedAgent
 from ..run import Run
 
-_KIT_STORES = "vault_recovery_store"
+_KIT_STORES, _POD_STORES = "vault_recovery_store", "vault_protect_store"
 
 
 def add_key(run: Run, stores: Sequence[StoreSpec]) -> list[StoreSpec]:
@@ -46,6 +51,28 @@ def add_since(kit: Mapping[str, Any], store: StoreSpec, now: str) -> StoreSpec:
     """Return a store for the kit. `now` is "" unless this run stores an authentic snapshot before it writes the kit."""
     since = _recall_since(kit, store) or (now if _gets_every_snapshot(store) else "")
     return store.merge({SINCE_OPTION: since}) if since else store
+
+
+def note_snapshot(options: Options, now: str) -> Options:
+    """Return the options of `write_kit` for a kit whose agents have stored an authentic snapshot after `now`."""
+    variables = options["variables"]
+    stores = []
+    for store in _list_in_kit(variables):
+        # The kit keeps the options of the backups apart from those of the recovery.
+        backup = SavedAgent.from_kit(variables).complete(store)
+        backup = store.find_in(read_stores(variables.get(_POD_STORES), _POD_STORES)) or backup
+        is_new = store.get(KEY_OPTION) and not store.get(SINCE_OPTION) and _gets_every_snapshot(backup)
+        stores.append(store.merge({SINCE_OPTION: now}) if is_new else store)
+    return {**options, "variables": {**variables, _KIT_STORES: list(map(dict, stores))}}
+
+
+def is_authentic(kit: Mapping[str, Any], name: str) -> bool:
+    """Return whether the first store of a kit shows that this snapshot is authentic."""
+    with suppress(FileError):
+        store = open_store(_list_in_kit(kit)[0])
+        with isolate_store(store):
+            return Keyring.of([store]).authenticates(store.read_manifest(name))
+    return False
 
 
 def _recall_since(kit: Mapping[str, Any], store: StoreSpec) -> str:

@@ -72,9 +72,15 @@ def add_access(
     seal = node["seal_credentials"] = dict(node.get("seal_credentials") or {})
     for option in [name for name in seal if not name.endswith("_credential")]:
         seal[f"{option}_credential"] = _add_secret(attachments, f"seal-{option}", seal.pop(option))
-    stores = settings.stores or [attachments.add_store(storage.for_recovery(store))]
+    # Without the key, the results of the test would not count.
+    own = [one if _has_other_key(one, store) else attachments.add_key(one, store) for one in settings.stores]
+    stores = own or [attachments.add_store(storage.for_recovery(store))]
     credentials = attachments.select_secrets([node, stores], settings.credentials)
     return replace(settings, node=node, canaries=canaries, stores=stores, credentials=credentials)
+
+
+def _has_other_key(own: StoreSpec, store: StoreSpec) -> bool:
+    return bool(storage.select_log_key(own)) and not store.find_in([own])
 
 
 def _add_secret(attachments: Attachments, subject: str, secret: str) -> str:

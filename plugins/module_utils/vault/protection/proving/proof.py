@@ -110,11 +110,12 @@ def _restore(
     store, login, copy = request["store"], request["login"], directory / "store"
     name = history["newest"]
     is_remote = node is not None and store["type"] == "filesystem"
+    stores = [open_store({**store, "path": str(copy)} if is_remote else store)]
     if node and is_remote:
         make_directory(copy)
         for file in (name, name + MANIFEST_SUFFIX):
             node.fetch(f"{store['path']}/{file}", copy / file, as_root=True)
-        write_record(open_store(str(copy)), sorted(history["trials"], key=lambda trial: trial["ended_at"]))
+        write_record(stores[0], sorted(history["trials"], key=lambda trial: trial["ended_at"]))
     options = replace(
         lent or NodeOptions(vault_binary=_find_program(request["programs"], node, directory)),
         key_shares=request["key_shares"],
@@ -122,7 +123,6 @@ def _restore(
         restored_secret_id=login["secret_id"],
         restored_mount_point=AUTH_MOUNT,
     )
-    stores = [open_store({**store, "path": str(copy)} if is_remote else store)]
     settings = restore_test.Settings(stores, options, [CANARY], 100, directory / "state", None)
     report = restore_test.run(settings, environ, must_start=not lent, is_scheduled=False)
     for result in (get_restore_test_name(name) + MANIFEST_SUFFIX, EVIDENCE + MANIFEST_SUFFIX):

@@ -18,6 +18,7 @@ from ..report.files import require_canary_step, write_metrics, write_record
 from ..report.next_steps import Situation
 from ..report.record import RECOVERED
 from ..report.result import build_report
+from .leftovers import remove_leftovers
 from .lock_steps import unlock
 from .newer_command import build_command
 from .one_plan import OnePlan
@@ -26,6 +27,7 @@ from .one_plan import OnePlan
 def finish(context: Context) -> None:
     """Write and show the record of a successful recovery."""
     require_canary_step(context.journal)
+    remove_leftovers(context)
     result = end_run(context, RECOVERED)
     context.outcome["record"] = result["record"]
     report = build_report(context.clean(result["record"]))
@@ -45,6 +47,8 @@ def conclude(context: Context, outcome: Outcome) -> None:
 
 def discard(context: Context) -> None:
     """End a run that had nothing to do, or that only shows the plan."""
+    if not context.journal.may_have_changed_nodes():
+        remove_leftovers(context)
     unlock(context)
     context.journal.discard()
     remarks = context.end_job()

@@ -32,6 +32,12 @@ INIT_FILE = "init.json"
 The restore invalidates these credentials, and the file is removed when the recovery ends.
 """
 
+IS_TEMPORARY = "is_temporary_cluster"
+"""The field that marks such a file as a recovery's own, also after a later attempt has renamed it."""
+
+DOWNLOADS = "downloads"
+"""The directory for the snapshots and the programs from a store."""
+
 MARKER_FILE = "marker.json"
 """Marker of the last restore. See restore/marker.py."""
 

@@ -119,7 +119,7 @@ def _iter_missing_canaries(record: RecoveryRecord) -> Iterator[str]:
 def _iter_snapshot_fields(record: RecoveryRecord) -> Iterator[tuple[str, object]]:
     snapshot = record["snapshot"]
     manifest = snapshot["manifest"] or {}
-    yield "File on the controller", snapshot["path"]
+    yield "Restored file", snapshot["path"]
     yield "Store", snapshot.get("store")
     yield "Taken at", snapshot["taken_at"]
     if isinstance(taken_by := manifest.get("taken_by"), dict):

@@ -102,8 +102,7 @@ def iter_duties(journal: Mapping[str, Any]) -> Iterator[Fix]:
     if snapshot.get("escrow"):
         yield Fix(
             "The cluster has a Shamir seal now, and needs the recovery key shares at every restart. To return to a "
-            "KMS, follow the runbook vault-kms-lost.md. Delete the folder downloads beside the record, because the "
-            "shares unseal the snapshot in it."
+            "KMS, follow the runbook vault-kms-lost.md."
         )
     if snapshot.get("dropped_leases"):
         yield Fix(

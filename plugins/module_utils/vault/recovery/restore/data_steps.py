@@ -25,7 +25,7 @@ from ...backup.verified_upload import before_upload
 from ...snapshot.passport import get_passport
 from ..common.address_check import check_addresses
 from ..engine.context import Context
-from ..engine.journal import INIT_FILE, check_lock
+from ..engine.journal import INIT_FILE, IS_TEMPORARY, check_lock
 from ..report.record import SAFETY_STEP
 from ..report.summary import BEGIN_RESTORE
 from .marker import create_marker
@@ -91,7 +91,7 @@ def _create_cluster(context: Context, first: VaultClient, shares: int) -> None:
     with reserved_json(context.directory / INIT_FILE) as save:
         context.save({"init_shares": shares})
         try:
-            save(operator.initialize(first, shares, shares))
+            save({**operator.initialize(first, shares, shares), IS_TEMPORARY: True})
         except VaultApiError as error:
             if was_interrupted:
                 raise RecoveryError(

@@ -16,6 +16,7 @@ from ...catalog.clusters import read_keys
 from ...catalog.copies import Copy, may_affect_one_item
 from ...catalog.escrows import Escrow, list_escrows, list_opened_marks
 from ...catalog.trials.proven import Trial
+from ...snapshot.authentication import Keyring
 from ...snapshot.chosen import ChosenSnapshot
 from ...snapshot.keys import Keys
 from ...snapshot.manifest import Manifest
@@ -59,7 +60,7 @@ def list_candidates(stores: Sequence[Store], chosen: ChosenSnapshot, note: Calla
 def _iter_escrows(stores: Sequence[Store], note: Callable[[str], None]) -> Iterator[Escrow]:
     for store in stores:
         try:
-            yield from list_escrows(store, datetime.now(timezone.utc))
+            yield from list_escrows(store, datetime.now(timezone.utc), Keyring.of(stores))
         except FileError as error:
             note(f"Skipped a store, which may have an escrow snapshot. {error}")
 

@@ -21,7 +21,7 @@ from ....vault_api.nodes.cluster import read_cluster
 from ...catalog.choice import Reason, add_replay, fall_back
 from ...catalog.clusters import is_same_line, read_keys
 from ...catalog.copies import Authenticity, Copy
-from ...catalog.escrows import get_marks
+from ...catalog.escrows import Escrow, get_marks
 from ...catalog.fetch import FetchResult, fetch
 from ...catalog.request import Kind, Request
 from ...catalog.trials.evidence import read_trials
@@ -29,6 +29,7 @@ from ...catalog.trials.proven import Trial
 from ...catalog.trials.restore_tests import describe_damage
 from ...snapshot import combination
 from ...snapshot.archive import SnapshotInfo
+from ...snapshot.authentication import Voucher
 from ...snapshot.chosen import ChosenSnapshot, describe_content
 from ...snapshot.keys import Keys
 from ...snapshot.manifest import Manifest, manifest_path
@@ -51,6 +52,7 @@ from .progress import RestoreRun
 from .snapshot_choice import describe_found, find_snapshot, make_downloads, replay_while_opened
 
 _OTHER_ROOT_KEY = "it has another root key than the escrow snapshot, so only its seal key opens it"
+_UNAUTHENTIC = "the log_key does not authenticate it"
 _MAX_LISTED = 5
 
 
@@ -180,7 +182,7 @@ def _unseal(context: Context, candidates: Sequence[Candidate], wanted: FetchResu
     shares = context.settings.shares
     if context.run.check_mode and not shares:
         context.say(["Not checked: whether the escrow snapshot opens the snapshot. That needs the key shares."])
-        trials = read_trials(wanted.copy.store, copies=[])
+        trials = read_trials(wanted.copy.store, [], wanted.keyring)
         return [_assume(candidate, trials) for candidate in candidates]
     context.settings.check_shares()
     root_keys = [candidate.keys.find_root_key(shares) for candidate in candidates]
@@ -211,8 +213,13 @@ def _choose(context: Context, wanted: FetchResult, usable: Sequence[_Usable]) ->
     wanted_at = wanted.copy.entry.taken_at
     # The escrow snapshot of a copy may lend its keys, but not its data.
     own = [one for one in usable if is_same_line(wanted.manifest or {}, one.candidate.escrow.manifest)]
-    if wanted.request.wants_newest and own and own[0].candidate.escrow.state.is_newer_than(wanted.state):
-        return _download(context, own[0].candidate.escrow.copy), None
+    newer = [one.candidate.escrow for one in own if one.candidate.escrow.state.is_newer_than(wanted.state)]
+    for escrow in newer if wanted.request.wants_newest else ():
+        if not _may_be_forged(escrow, wanted):
+            return _download_escrow(context, escrow, wanted), None
+        refused = escrow.state.reject(Reason.UNAUTHENTIC, f"it may be forged: {_UNAUTHENTIC}")
+        if refused not in wanted.timeline:
+            wanted.pass_over(refused)
     keys = _read_keys(wanted)
     for one in usable:
         if one.opens(keys):
@@ -226,10 +233,30 @@ def _choose(context: Context, wanted: FetchResult, usable: Sequence[_Usable]) ->
             f"Cannot restore {wanted.copy.entry.name}: {_OTHER_ROOT_KEY}. For the newest snapshot that "
             f"{usable[0].candidate.escrow.location} opens, set vault_recovery_snapshot to latest, or to the directory."
         )
+    # A forged date must not hide the snapshots that the escrow snapshot opens.
+    earlier.sort(key=lambda one: not one.candidate.escrow.is_authentic)
     older = [copy for copy in wanted.alternatives if copy.entry.taken_at < wanted_at]
     if found := _find_older(context, older, earlier[0], Authenticity(wanted.alternatives, wanted.keyring)):
         return found, earlier[0]
-    return _download(context, earlier[0].candidate.escrow.copy), None
+    return _download_escrow(context, earlier[0].candidate.escrow, wanted), None
+
+
+def _may_be_forged(escrow: Escrow, wanted: FetchResult) -> bool:
+    """Return whether the data of an escrow snapshot must be authentic to take the place of a state, but is not."""
+    keyring = wanted.keyring
+    if not keyring.keys or ("escrow_of" in escrow.manifest and keyring.authenticates(escrow.manifest)):
+        return False
+    return escrow.is_doubted or wanted.vouched_by is Voucher.KEY or wanted.state.time >= keyring.since
+
+
+def _download_escrow(context: Context, escrow: Escrow, wanted: FetchResult) -> FetchResult:
+    """The store may answer differently than for the listing, so judge the manifest of the download."""
+    found = _download(context, escrow.copy)
+    if wanted.keyring.authenticates(found.manifest):
+        found.vouched_by = Voucher.KEY
+    if _may_be_forged(escrow._replace(manifest=found.manifest or {}), wanted):
+        found.unauthentic = f"The escrow snapshot {found.title} may be forged: {_UNAUTHENTIC}."
+    return found
 
 
 def _choose_with_log(
@@ -255,7 +282,8 @@ def _download_source(context: Context, wanted: FetchResult, usable: _Usable) -> 
             source = _download(context, copy)
             passport = get_passport(source.to_dict())
             obstacle = find_obstacle(source.manifest or {}, passport, usable.candidate.keys.passport)
-            return None if obstacle or describe_damage(source.restore_test) else source
+            objection = Authenticity(wanted.alternatives, wanted.keyring).find_objection(copy, source.manifest)
+            return None if obstacle or objection or describe_damage(source.restore_test) else source
     return None
 
 

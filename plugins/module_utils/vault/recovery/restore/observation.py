@@ -340,7 +340,7 @@ def _archive_obsolete_keys(leftovers: _Leftovers) -> None:
 def archive_keys(init_file: Path) -> None:
     """Rename the keys of a previous temporary cluster.
 
-    The keys should no longer be needed, but they are kept because deletion is irreversible.
+    The keys should no longer be needed, but they are kept until the recovery has succeeded.
     """
     number = 1
     while (backup_path := init_file.with_suffix(f".{number}.json")).exists():

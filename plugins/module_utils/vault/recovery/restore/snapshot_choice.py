@@ -31,6 +31,7 @@ from ...stores import STORES_SPEC, open_store
 from ...stores.base import Store
 from ...stores.options import lend_authentication
 from ..engine.context import Context
+from ..engine.journal import DOWNLOADS
 from .escrow_choice import Opens
 
 
@@ -69,8 +70,9 @@ def _pass_over_escrows(context: Context, found: FetchResult) -> None:
     reachable = [options for options in context.settings.stores if open_store(options).label not in unreachable]
     for options in reachable:
         with suppress(FileError):
-            escrows = list_escrows(open_store(locate_escrow(options)), datetime.now(timezone.utc))
-            own = [escrow.state for escrow in escrows if is_same_line(found.manifest or {}, escrow.manifest)]
+            escrows = list_escrows(open_store(locate_escrow(options)), datetime.now(timezone.utc), found.keyring)
+            trusted = [escrow for escrow in escrows if not escrow.is_doubted]
+            own = [escrow.state for escrow in trusted if is_same_line(found.manifest or {}, escrow.manifest)]
             if own and own[0].is_newer_than(found.state):
                 found.pass_over(own[0].reject(Reason.OTHER_SEAL, "it is an escrow snapshot, for nodes without a seal"))
 
@@ -131,7 +133,7 @@ def starts_over(context: Context) -> bool:
 def make_downloads(context: Context) -> Path:
     """Return the directory for the snapshots from a store. Check mode does not create it."""
     # The store determines the file names. In their own directory, they cannot replace a safety snapshot or a record.
-    downloads = context.directory / "downloads"
+    downloads = context.directory / DOWNLOADS
     try:
         if not context.run.check_mode:
             make_directory(downloads)
@@ -195,7 +197,7 @@ def open_stores(context: Context) -> list[Store]:
 
 def _make_goal(context: Context, first: ChosenSnapshot) -> Goal:
     return Goal(
-        directory=context.directory / "downloads",
+        directory=context.directory / DOWNLOADS,
         check=context.run.check_mode,
         accepts_unauthenticated=context.settings.accept_unauthenticated_log,
         repeats=first.get("replay"),

@@ -39,6 +39,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.summary import summarize
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import StoreSpec
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.health import NodeHealth
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit import saved_servers
 from unit.vault.kit.test_kit import plant, read_all
 from unit.vault.protection.test_protect_agents import plan
 
@@ -221,3 +222,19 @@ def test_the_summary_has_the_proof(status, output, text, fails):
     summary = summarize(proven, {}, {"a": {"log_proof": verdict._asdict()}}, expects_proof=True)
     assert text in str((summary.remarks or summary.achievements)[-1])
     assert bool(Outcome(summary.remarks).open_points) == fails
+
+
+@pytest.mark.parametrize(
+    ("snapshot", "expected"), [("prod.snap", ["now", "earlier", None]), ("", [None, "earlier", None])]
+)
+def test_a_takeover_notes_the_time_once_an_agent_has_stored_a_snapshot(snapshot, expected):
+    stores = [{"type": "filesystem", "path": f"/{name}", "log_key": "11" * 32} for name in ("new", "known", "optional")]
+    stores[1]["authenticated_since"] = "earlier"
+    agent = {"stores": {"/optional": {"required": False}}}
+    kit = {"variables": {"vault_recovery_store": stores, "vault_protect_agent": agent}}
+    plan = {"kit": kit, "kit_after_snapshot": store_key.note_snapshot(kit, "now"), "hosts": {"a": {}, "b": {}}}
+    variables = {"hostvars": {"a": {}, "b": {"__vault_snapshot_install": {"snapshot": snapshot}}}}
+
+    written = saved_servers._choose_kit(plan, variables)["variables"]["vault_recovery_store"]
+
+    assert [store.get("authenticated_since") for store in written] == expected
