@@ -7,6 +7,7 @@ import json
 import os
 import shlex
 import shutil
+import subprocess
 import sys
 import time
 from pathlib import Path
@@ -158,6 +159,8 @@ def test_one_command_gives_a_report_that_passes_the_audit_of_the_guide(lab, tmp_
     assert record["not_drilled"]["alerting"] == ["dr_drill_alertmanagers"]
     assert "one isolated node" in (kit / "dr-drills/report.html").read_text()
     assert not [key for key in cluster.keys if key in drilled.output + file.read_text()]
+    without_password = ["ssh-keygen", "-y", "-P", "", "-f", kit / "dr-drill-key/id_ed25519"]
+    assert "passphrase" in subprocess.run(without_password, capture_output=True, text=True, check=False).stderr
     shutil.copytree(kit / "dr-drills", kit / "records")
     shutil.copy(kit / "dr-drill-key/allowed_signers", kit)
     guide = [command.text for command in commands((ROOT / "docs/guides/drills.md").read_text())]

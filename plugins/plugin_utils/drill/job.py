@@ -7,20 +7,22 @@ from __future__ import annotations
 
 from dataclasses import replace
 from datetime import datetime, timezone
+from pathlib import Path
 
 from ...module_utils.base.errors import CustodesError, DrillError
 from ...module_utils.base.text import escape_line
-from ...module_utils.door.marks import Private, on_controller
+from ...module_utils.door.marks import FilePath, Private, on_controller
 from ...module_utils.drill import conclusion, preflight
-from ...module_utils.drill.history.kit_key import provide_key
+from ...module_utils.drill.history import kit_key, signature
 from ...module_utils.drill.settings import Json, Settings
-from ...module_utils.report.model import Fix, OpenPoint
+from ...module_utils.report.model import Fix, Note, OpenPoint
 from ...module_utils.report.terminal import Line, render_remarks
 from ...module_utils.vault.kit.location import find_kit
 from .. import run_state
 from ..ansible_core import Result
 from ..door.task import Task
 from ..inputs.paths import operator_path
+from ..kit.current_kit import CurrentKit
 from ..logs.searches import explain_missing_search
 from ..terminal.reports import to_result
 from .settings import read_drill_settings
@@ -28,29 +30,47 @@ from .settings import read_drill_settings
 
 @on_controller
 def check(task: Task, settings: Private[Json]) -> Result:
-    """Return the values of `preflight.check`, and the ``signature`` options if the kit's key signs the record."""
+    """Return the values of `preflight.check`, and the ``signing_kit`` whose key signs the record, or ""."""
     drill = read_drill_settings(settings, task.variables["hostvars"])
     missing = [alias for alias in ("primary", "secondary") if not getattr(drill, f"logs_{alias}")]
     if "logs" in drill.scope and missing:
         problem = explain_missing_search(missing, drill.logs_hosts, settings.get("plan") or {}, task.variables)
         drill = replace(drill, logs_problem=problem)
     checked = preflight.check(drill, datetime.now(timezone.utc), task.consent)
-    return {**checked, "signature": _provide_kit_key(task, drill)}
+    return {**checked, "signing_kit": _provide_kit_key(task, drill)}
 
 
-def _provide_kit_key(task: Task, settings: Settings) -> Json:
+def _provide_kit_key(task: Task, settings: Settings) -> str:
     kit = find_kit(task.variables.get("ansible_inventory_sources", ()))
     if not kit or settings.has_signature or task.check_mode:
-        return {}
+        return ""
+    passwords = _list_passwords(task, str(kit))
     try:
-        return provide_key(kit)
+        kit_key.provide_key(kit, passwords)
     except CustodesError as error:
         advice = "Repair that, or set dr_drill_signature."
         if "__kit_entry_point" in task.variables:
             raise DrillError(f"{error} The drill was not started. {advice}") from error
         # A scheduled rehearsal may use a kit that it cannot write to.
         run_state.report(OpenPoint(f"{error} The record is not signed.", Fix(advice)))
-        return {}
+        return ""
+    try:
+        kit_key.protect_key(kit, passwords)
+    except DrillError as error:
+        # A rehearsal with a read-only kit of an earlier release must not begin to fail.
+        run_state.report(Note(f"{error} Update the kit with protect_vault, and run dr-drill.yml in it."))
+    return str(kit)
+
+
+def _list_passwords(task: Task, kit: str) -> list[str]:
+    return CurrentKit(task.templar, task.variables, kit).list_known_passwords()
+
+
+@on_controller
+def sign_with_kit(task: Task, kit: FilePath, path: FilePath, sha256: str) -> Result:
+    """Sign a record with the kit's key. Unlike an option of a module, the password stays in this process."""
+    signer = kit_key.open_signer(Path(kit), _list_passwords(task, kit))
+    return {"changed": signature.sign(Path(path), signer, sha256=sha256)}
 
 
 @on_controller

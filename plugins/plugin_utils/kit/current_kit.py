@@ -72,6 +72,11 @@ class CurrentKit:
                     return password
         return ""
 
+    def list_known_passwords(self) -> list[str]:
+        """Return the result of `find_password`, and then the others, which may be earlier ones."""
+        passwords = (one.strip() for one in (self.find_password(), *self._list_passwords("")))
+        return list(dict.fromkeys(filter(None, passwords)))
+
     def _list_passwords(self, typed: str) -> list[str]:
         stored = recall_password(self._read_variable(SECRETS) or {})
         return [str(one) for one in (typed, self._read_variable("vault_kit_password"), stored) if one]

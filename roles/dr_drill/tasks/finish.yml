@@ -16,9 +16,9 @@
   module_defaults:
     group/custodes.security_dr.vault: {namespace: "", ca_cert: "{{ __dr_drill_vault_ca_cert | default(omit, true) }}"}
     custodes.security_dr.drill_signature: >-
-      {{ __dr_drill_signature | custodes.security_dr._call('inputs.paths.operator_path')
+      {{ dr_drill_signature | custodes.security_dr._call('inputs.paths.operator_path')
       | custodes.security_dr._call('inputs.paths.controller_connection', environment=false) | combine(item) }}
-  loop:
+  loop: &records
     - path: "{{ __dr_drill_record.record_file }}"
       sha256: "{{ __dr_drill_record.record.sha256 | default('') }}"
     - path: "{{ __dr_drill_directory }}/{{ __dr_drill_start_result.killed_record | default('', true) }}"
@@ -28,7 +28,20 @@
   register: __dr_drill_signed
   # If signing fails, continue: an unsigned record is still valid. A later task reports the error.
   failed_when: false
-  when: __dr_drill_signature | length > 0 and not ansible_check_mode and item.sha256 | length > 0
+  when: dr_drill_signature | length > 0 and not ansible_check_mode and item.sha256 | length > 0
+
+- name: Sign these records with the kit's key
+  custodes.security_dr._call:
+    on_controller: drill.job.sign_with_kit
+    kit: "{{ __dr_drill_checked.signing_kit }}"
+    path: "{{ item.path }}"
+    sha256: "{{ item.sha256 }}"
+  loop: *records
+  loop_control:
+    label: "{{ item.path }}"
+  register: __dr_drill_signed_by_kit
+  failed_when: false
+  when: __dr_drill_checked.signing_kit | length > 0 and item.sha256 | length > 0
 
 - name: Write the report that covers all drills
   custodes.security_dr.drill_report:
@@ -53,7 +66,7 @@
     settings: "{{ __dr_drill_settings }}"
     results:
       record: "{{ __dr_drill_record }}"
-      signatures: "{{ __dr_drill_signed }}"
+      signatures: "{{ __dr_drill_signed if dr_drill_signature else __dr_drill_signed_by_kit }}"
       report: "{{ __dr_drill_report_result }}"
       last_failure: "{{ __dr_drill_last_failure.result.failure_reason | default('') }}"
       summaries: "{{ __dr_drill_summaries | default({}) }}"

@@ -2,7 +2,6 @@
 __dr_drill_directory: "{{ dr_drill_records | custodes.security_dr.controller_path | normpath }}"
 __dr_drill_scope: "{{ __dr_drill_checked.scope }}"
 __dr_drill_mode_default: "{{ 'drill' if __kit_entry_point is defined else 'rehearsal' }}"
-__dr_drill_signature: "{{ dr_drill_signature or __dr_drill_checked.signature }}"
 __dr_drill_abort_reason: "{{ __dr_drill_part_finish.abort_reason | default('') }}"
 __dr_drill_marker: "drill-{{ __dr_drill_start_result.drill.id }}"
 __dr_drill_ambient_ca_cert: "{{ lookup('custodes.security_dr._call', 'inputs.logins.vault_default', 'ca_cert') }}"

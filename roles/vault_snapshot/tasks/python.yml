@@ -49,8 +49,9 @@
     owner: root
     group: root
     mode: "0600"
-  # A custom list may contain the credentials of a package index.
+  # A custom list may contain the credentials of a package index. Syslog would get its SHA-1, which lets a reader guess a password.
   diff: false
+  no_log: "{{ '://' in (__vault_snapshot_list if __vault_snapshot_has_list else __vault_snapshot_custom_lock) }}"
 
 - name: Copy the list of the packages for Azure, Google Cloud Storage and age
   ansible.builtin.copy:

@@ -15,6 +15,8 @@ __vault_snapshot_kubernetes_security_context_default:
 
 # Ansible also accepts a list as one string with commas.
 __vault_snapshot_has_list: "{{ vault_snapshot_requirements is not string or vault_snapshot_requirements is match('[^/]*[<>=,]') }}"
+__vault_snapshot_custom_lock: >-
+  {{ '' if vault_snapshot_requirements == 'requirements.lock' else query('ansible.builtin.file', __vault_snapshot_lock_file, errors='ignore') | join }}
 # The default is the role's file, even if the working directory has one of that name.
 __vault_snapshot_lock_file: >-
   {{ 'requirements.lock' if vault_snapshot_requirements == 'requirements.lock'

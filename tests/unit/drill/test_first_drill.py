@@ -11,7 +11,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.user import user_name
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.conclusion import conclude
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history.kit_key import provide_key
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history import kit_key
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history.signature import SshSigner
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.parts.isolated_node import record_proof
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.preflight import check
@@ -98,14 +98,32 @@ def test_only_a_rehearsal_passes_without_unseal_keys():
         judge(**results)
 
 
+@pytest.mark.slow
 def test_signatures_stay_valid_when_the_key_is_copied_or_lost(tmp_path):
     key, signers = tmp_path / "dr-drill-key/id_ed25519", tmp_path / "dr-drill-key/allowed_signers"
     signatures = []
     for change in (lambda: None, lambda: key.chmod(0o644), key.unlink):
         change()
-        signatures.append(SshSigner(provide_key(tmp_path)["key"]).sign("hash"))
+        kit_key.provide_key(tmp_path, ["kit"])
+        signatures.append(kit_key.open_signer(tmp_path, ["kit"]).sign("hash"))
+        with pytest.raises(DrillError, match="passphrase"):
+            SshSigner(str(key)).sign("hash")
     assert signatures[0] == signatures[1] != signatures[2]
     assert all(SshSigner("dr-drill", str(signers)).verify("hash", one) for one in signatures)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("earlier", ["", "the earlier password"])
+def test_an_existing_key_gets_the_password_of_the_kit_and_stays_the_same(tmp_path, monkeypatch, earlier):
+    monkeypatch.setenv("DISPLAY", ":0")
+    monkeypatch.setenv("SSH_ASKPASS", "/bin/false")
+    kit_key.provide_key(tmp_path, [earlier])
+    signature = kit_key.open_signer(tmp_path, [earlier]).sign("hash")
+    kit_key.protect_key(tmp_path, ["pä ss", earlier])
+    assert kit_key.open_signer(tmp_path, ["pä ss"]).sign("hash") == signature
+    with pytest.raises(DrillError, match="ssh-keygen -p"):
+        kit_key.provide_key(tmp_path, [earlier])
+    assert not list(tmp_path.glob("*/*.new"))
 
 
 def test_an_abort_names_only_its_own_cause():

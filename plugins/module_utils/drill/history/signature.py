@@ -29,16 +29,20 @@ NAMESPACE = "custodes-drill"
 _MAX_LENGTH = 128 * 1024
 """Maximum number of characters in a transit signature. It leaves room for post-quantum signatures."""
 
+_ASKPASS_VARIABLES = ("DISPLAY", "WAYLAND_DISPLAY", "SSH_ASKPASS_REQUIRE")
+"""With one of these, ssh-keygen opens a window to ask for a passphrase."""
+
 Run = Callable[[Sequence[str], bytes], tuple[int, str, str]]
 """Run a command with this input and return its exit status, its output and its error output."""
 
 
 def run_command(argv: Sequence[str], stdin: bytes) -> tuple[int, str, str]:
-    """Run a command without a terminal, so that it does not prompt for a passphrase."""
+    """Run a command without a terminal, so that it reads a passphrase only from `stdin`."""
+    environment = {name: value for name, value in os.environ.items() if name not in _ASKPASS_VARIABLES}
     try:
         # pylint: disable-next=ansible-bad-function
         process = subprocess.run(
-            list(argv), input=stdin, capture_output=True, check=False, start_new_session=True, timeout=60
+            argv, input=stdin, env=environment, capture_output=True, check=False, start_new_session=True, timeout=60
         )
     except (OSError, subprocess.TimeoutExpired) as error:
         return 127, "", explain(error) if isinstance(error, OSError) else "timeout after 60 s"
@@ -52,12 +56,14 @@ class SshSigner:
         key: for signing, the private key file (or the public key file if ssh-agent holds the private key). For
             verification, the signer's identity in the `signers` file.
         signers: allowed signers file, used for verification.
+        passphrase: that of the private key.
     """
 
     method = "ssh"
 
-    def __init__(self, key: str, signers: str = "", run: Run = run_command) -> None:
+    def __init__(self, key: str, signers: str = "", run: Run = run_command, passphrase: str = "") -> None:
         self.key = key
+        self._passphrase = passphrase
         self._signers = signers
         self._run = run
 
@@ -65,8 +71,14 @@ class SshSigner:
         """Return the signature of a digest. Raises DrillError."""
         if "PRIVATE KEY-----" in self.key:
             raise DrillError("Cannot sign the record. Set the path of the SSH key, not its content.")
-        argv = ["ssh-keygen", "-Y", "sign", "-f", self.key, "-n", NAMESPACE]
-        status, output, stderr = self._run(argv, digest.encode())
+        # Not through base/: the directory is new and private, and a digest is not a secret.
+        with tempfile.TemporaryDirectory() as directory:
+            # Standard input is for the passphrase, which ssh-keygen leaves unread if ssh-agent has the key.
+            message, signature = Path(directory, "digest"), Path(directory, "digest.sig")
+            message.write_text(digest)
+            argv = ["ssh-keygen", "-q", "-Y", "sign", "-f", self.key, "-n", NAMESPACE, str(message)]
+            status, _output, stderr = self._run(argv, f"{self._passphrase}\n".encode())
+            output = signature.read_text() if signature.exists() else ""
         if status != 0 or "SIGNATURE" not in output:
             raise DrillError(
                 f"ssh-keygen cannot sign with {self.key}: {shorten_output(stderr)}. If the key has a "
