@@ -34,7 +34,7 @@ from ..node.agent.files import SavedFile, save_files
 from ..node.agent.jobs import ADDED_STORES, ADDED_STORES_FORMAT, SECRET_ID
 from ..node.agent.status import find_archiver_problem, find_timer_problem
 from ..node.agent.units import RESTORE_TEST, RESTORE_TEST_COMMAND
-from ..node.own_addresses import list_own_addresses
+from ..node.own_addresses import list_own_addresses, list_source_networks
 from ..node.server.audit_files import list_audit_files
 from ..node.server.config import read_configuration
 from ..node.server.identity import read_identity
@@ -65,6 +65,7 @@ class Server(TypedDict, total=False):
     """The running server.
 
     Attributes:
+        source_networks: see `list_source_networks`, for `api_addr`.
         seals: the public options of each seal, by its type.
         seal_ca: the certificates with which a transit seal verifies its cluster.
         plugin_config, audit_config: parts of the server's configuration, as HCL.
@@ -82,6 +83,7 @@ class Server(TypedDict, total=False):
     port: int
     data_path: str
     api_addr: str
+    source_networks: list[str]
     node_id: str
     seals: dict[str, dict[str, str]]
     seal_ca: str
@@ -309,12 +311,14 @@ def _inspect_server(run: RunProgram, service: str | None, port: int) -> Server:
     data_path = identity.open_path
     wants_wal = is_true(config.raft_options.get("raft_wal"))
     has_wal_files = bool(data_path) and os.path.isdir(f"{data_path}/raft/wal")
+    api_addr = read_variable(process.environment, "API_ADDR") or config.api_addr
     return {
         "service": unit,
         "program": program,
         "port": port,
         "data_path": data_path,
-        "api_addr": read_variable(process.environment, "API_ADDR") or config.api_addr,
+        "api_addr": api_addr,
+        "source_networks": list_source_networks(api_addr),
         "node_id": identity.node_id,
         "seals": {kind: seal.public_options for kind, seal in seals.items()},
         "seal_ca": select_certificates("".join(certificates)),

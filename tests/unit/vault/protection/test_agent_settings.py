@@ -26,7 +26,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.summary import summarize
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.work import HostProof
 
-FACTS = {"configs": {}, "server": {"data_path": "/data"}, "credentials": {}, "addresses": ["192.0.2.7"]}
+SERVER = {"data_path": "/data", "api_addr": "https://own:8200", "source_networks": ["192.0.2.0/24"]}
+FACTS = {"configs": {}, "server": SERVER, "credentials": {}, "addresses": ["192.0.2.7"]}
 VARIABLES = {"vault_api_addr": "https://192.0.2.7:8200", "vault_snapshot_admin": {"token": "admin-token"}}
 
 
@@ -70,7 +71,12 @@ def test_hosts_that_are_planned_together_get_the_same_retention():
 
 @pytest.mark.parametrize(
     ("variables", "networks"),
-    [({}, ["192.0.2.7"]), ({"vault_api_addr": "https://a:8200"}, []), ({"vault_snapshot_only_on_leader": "no"}, [])],
+    [
+        ({}, ["192.0.2.7"]),
+        ({"vault_api_addr": "https://own:8200"}, ["192.0.2.0/24"]),
+        ({"vault_api_addr": "https://a:8200"}, []),
+        ({"vault_snapshot_only_on_leader": "no"}, []),
+    ],
 )
 def test_a_secret_id_is_bound_only_to_an_address_that_vault_certainly_sees(variables, networks):
     assert render(**variables).access.secret_id_cidrs == networks

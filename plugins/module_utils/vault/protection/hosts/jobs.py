@@ -66,12 +66,19 @@ class AgentRenderer:
         )
 
     def _list_source_addresses(self) -> list[str]:
-        """If Vault's URL has an IP address of this host, the agent always connects from that address."""
+        """If Vault's URL has an IP address of this host, the agent always connects from that address.
+
+        If it has a name of this host, the agent connects from one of the host's subnets.
+        """
         settings = self.agent.settings
         if settings.bound_cidrs or not settings.only_on_leader or settings.vault.get("proxies"):
             return []
         address = urlsplit(str(settings.vault["url"])).hostname
-        return [address] if address and address in self.facts["addresses"] else []
+        if address and address in self.facts["addresses"]:
+            return [address]
+        server = self.facts["server"]
+        networks = server.get("source_networks", [])
+        return networks if networks and address == urlsplit(server["api_addr"]).hostname else []
 
     def get_admin(self, active_urls: Sequence[str]) -> Options:
         """Return the administrator's options. `active_urls` are those of the other site, if this host is stopped."""
