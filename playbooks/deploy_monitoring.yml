@@ -98,6 +98,8 @@
     - name: Configure Alertmanager
       ansible.builtin.import_role:
         name: custodes.security_dr.alertmanager_routes
+      vars:
+        __alertmanager_routes_may_wait: true
 
 - name: Install the alerts on each Prometheus
   hosts: "{{ __monitoring_patterns.prometheus | custodes.security_dr._call('inputs.hosts.patterns') }}"
@@ -116,6 +118,8 @@
     - name: Configure Prometheus
       ansible.builtin.import_role:
         name: custodes.security_dr.monitoring_rules
+      vars:
+        __monitoring_rules_may_wait: true
 
     - name: Keep the path of promtool for the assessment
       ansible.builtin.set_fact:
@@ -129,6 +133,35 @@
   vars: *shared
   roles:
     - role: custodes.security_dr.watchdog
+
+# Only now do all clients have the login. Prometheus restarts first, so that Alertmanager lacks the heartbeat for a shorter time.
+- name: Let each Prometheus demand the login
+  hosts: "{{ __monitoring_patterns.prometheus | custodes.security_dr._call('inputs.hosts.patterns') }}"
+  strategy: ansible.builtin.linear
+  become: true
+  serial: 1
+  gather_facts: false
+  vars: *shared
+  tasks:
+    - name: Set the arguments of Prometheus
+      ansible.builtin.include_role:
+        name: custodes.security_dr.monitoring_rules
+        tasks_from: arguments
+      when: monitoring_rules_install | default(false) | bool
+
+- name: Let each Alertmanager demand the login
+  hosts: "{{ __monitoring_patterns.alertmanager | custodes.security_dr._call('inputs.hosts.patterns') }}"
+  strategy: ansible.builtin.linear
+  become: true
+  serial: 1
+  gather_facts: false
+  vars: *shared
+  tasks:
+    - name: Set the arguments of Alertmanager
+      ansible.builtin.include_role:
+        name: custodes.security_dr.alertmanager_routes
+        tasks_from: arguments
+      when: not __alertmanager_routes_login.demands | default(true)
 
 - name: Write the alerts for the Prometheus Operator
   hosts: "{{ ('localhost' if __monitoring_pods or monitoring_kubernetes | default('') else '!all') | custodes.security_dr._call('inputs.hosts.patterns') }}"

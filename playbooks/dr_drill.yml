@@ -31,6 +31,11 @@
       register: __custodes_start
       tags: always
 
+    - name: Find the login of the monitoring
+      ansible.builtin.import_tasks: tasks/read_monitoring_login.yml
+      run_once: true # noqa: run-once[task]
+      tags: always
+
 - name: Look at what is installed on the hosts
   hosts: all
   strategy: ansible.builtin.linear

@@ -45,16 +45,23 @@
     __alert_delivery_listed: "{{ __alert_delivery_pods.urls | default(__alert_delivery_found.urls) | default([]) }}"
     __alert_delivery_urls: "{{ __alert_delivery_listed or [alertmanager_routes_url | default('http://127.0.0.1:9093')] }}"
     __alert_delivery_pods_ca: "{{ monitoring_ca_cert | default('', true) | custodes.security_dr.controller_path if __alert_delivery_in_pods | bool else '' }}"
+    __alert_delivery_login: >-
+      {{ {'url_username': __alert_delivery_found.username | default(''), 'url_password': monitoring_password | default(monitoring_rules_password) | default('')}
+      | custodes.security_dr._call('monitoring.login.choose_for_delivery_test') }}
     __alert_delivery_arguments:
       kubernetes: "{{ __alert_delivery_pods.kubernetes | default(omit) }}"
       ca_cert: "{{ __alert_delivery_found.ca_cert | default('') or alertmanager_routes_ca_cert | default('') or __alert_delivery_pods_ca or omit }}"
-      url_username: "{{ __alert_delivery_found.username | default(omit, true) }}"
-      url_password: "{{ monitoring_password | default(monitoring_rules_password) | default('') if __alert_delivery_found.username | default('') else omit }}"
+      url_username: "{{ __alert_delivery_login.url_username | default(omit) }}"
+      url_password: "{{ __alert_delivery_login.url_password | default(omit) }}"
       receivers: "{{ alert_delivery_receivers | default([]) }}"
       skip: "{{ alert_delivery_skip | default([]) }}"
       verify: "{{ alert_delivery_verify | default([]) }}"
       peer_timeout: "{{ alert_delivery_peer_timeout | default(15) }}"
   tasks:
+    - name: Find the login of the monitoring
+      ansible.builtin.import_tasks: tasks/read_monitoring_login.yml
+      run_once: true # noqa: run-once[task]
+
     - name: List the pods of Alertmanager
       custodes.security_dr._call:
         on_controller: monitoring.pods.list_alertmanagers

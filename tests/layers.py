@@ -148,7 +148,9 @@ LAYERS: dict[str, Callable[[], list[Command]]] = {
     "rebuild-vault": lambda: [
         [*PYTEST, "--verbose", *(f"tests/rebuild/test_{name}.py" for name in ("vault", "packaged", "quick_start"))]
     ],
-    "upgrade": lambda: [[*PYTEST, "--verbose", "tests/rebuild/test_upgrade.py"]],
+    "upgrade": lambda: [
+        [*PYTEST, "--verbose", "tests/rebuild/test_upgrade.py", "tests/rebuild/test_upgrade_monitoring.py"]
+    ],
     "controllers": lambda: [[*PYTEST, "--verbose", "tests/controllers"]],
     "regressions": lambda: [[PYTHON, "-m", "histories", "--regressions", "--shrink=0", "--jobs=3"]],
     "other-servers": lambda: [[*PYTEST, "--verbose", "tests/compat/test_other_servers.py"]],

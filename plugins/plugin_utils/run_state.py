@@ -12,6 +12,7 @@ from __future__ import annotations
 import atexit
 import fcntl
 import json
+import secrets
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import asdict, dataclass, field, replace
@@ -39,11 +40,13 @@ class _State:
         is_in_job: a playbook of the collection has begun, and will show the remarks at its end.
         remarks: the remarks that nobody has shown, each with its ``host``.
         answers: the operator's answers by their questions.
+        secret: the value of `get_secret`.
     """
 
     is_in_job: bool = False
     remarks: list[dict[str, str]] = field(default_factory=list)
     answers: dict[str, str] = field(default_factory=dict)
+    secret: str = ""
 
 
 def _locate() -> Path:
@@ -115,6 +118,13 @@ def ask_once(question: str, host: str = "") -> str | None:
         if answer and answer.strip().lower() in ("yes", "no"):
             state.answers[question] = answer
     return answer
+
+
+def get_secret(size: int) -> str:
+    """Return `size` random bytes in hexadecimal, which are equal for all hosts of this run."""
+    with _open_state() as state:
+        state.secret = state.secret or secrets.token_hex(size)
+        return state.secret
 
 
 def show_lines(lines: Iterable[Line]) -> None:

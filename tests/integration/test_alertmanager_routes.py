@@ -275,92 +275,14 @@ def test_role_supports_check_and_diff_mode_and_is_idempotent(site: Site, tmp_pat
     assert site.uses(site.theirs)
 
 
-SYSTEMCTL = """#!/bin/sh
-# A stub of systemd. It does not start a unit with a peer named bad. The file "show" has the output of "systemctl show".
-echo "$1" >> "$FAKE/calls"
-case "$1" in
-show) cat "$FAKE/show" ;;
-restart) ! grep -qs bad "$FAKE/drop-in.conf" ;;
-esac
-"""
-
-
-class Peers:
-    """Runs the role's tasks for the peers with a stubbed systemctl."""
-
-    def __init__(self, directory: Path, url: str) -> None:
-        self.directory = directory
-        directory.mkdir()
-        (directory / "systemctl").write_text(SYSTEMCTL)
-        (directory / "systemctl").chmod(0o755)
-        (directory / "show").write_text("LoadState=loaded\nActiveState=active\nNeedDaemonReload=no\nMainPID=0\n")
-        (directory / "calls").touch()
-        role = {"name": f"custodes.security_dr.{ROLE}", "tasks_from": "peers"}
-        play = {"hosts": "localhost", "gather_facts": False, "tasks": [{"ansible.builtin.include_role": role}]}
-        (directory / "play.json").write_text(json.dumps([play]))
-        variables = {
-            "alertmanager_routes_install": True,
-            "alertmanager_routes_url": url,
-            "__alertmanager_routes_drop_in": str(directory / "drop-in.conf"),
-        }
-        env = {"FAKE": str(directory), "PATH": f"{directory}:{os.environ['PATH']}"}
-        self.playbook = Playbook(variables, directory / "run", None, str(directory / "play.json"), env)
-
-    def calls(self) -> list[str]:
-        """Return the systemctl commands since the last call, without `show`."""
-        calls = (self.directory / "calls").read_text().split()
-        (self.directory / "calls").write_text("")
-        return [call for call in calls if call != "show"]
-
-    def run(self, *addresses: str, check: bool = False) -> tuple[int, str, list[str]]:
-        """Return the exit code, the output on one line, and the systemctl commands."""
-        result = self.playbook.run(*(["--check"] if check else []), alertmanager_routes_peers=addresses)
-        return result.rc, result.flat_output, self.calls()
-
-
-@pytest.fixture
-def peers(site: Site, tmp_path: Path) -> Peers:
-    return Peers(tmp_path / "fake", site.options()["url"])
-
-
 @pytest.mark.extra
-def test_a_drop_in_that_prevents_the_start_is_rolled_back(peers: Peers) -> None:
-    drop_in = peers.directory / "drop-in.conf"
-    drop_in.write_text("# previous\n")
-    code, output, calls = peers.run("bad:9094")
-    assert code != 0
-    assert calls == ["daemon-reload", "restart"] * 2
-    assert "does not start with alertmanager_routes_peers bad:9094" in output
-    assert "restarted with the previous peers" in output
-    assert drop_in.read_text() == "# previous\n"
-
-
-@pytest.mark.extra
-def test_the_peers_are_applied_once_and_after_an_interrupted_run(peers: Peers) -> None:
-    drop_in, show = peers.directory / "drop-in.conf", peers.directory / "show"
-    code, output, calls = peers.run("a:9094", "[fd00::1]:9094")
-    assert (code, calls) == (0, ["daemon-reload", "restart"]), output
-    assert "--cluster.peer=a:9094 --cluster.peer=[fd00::1]:9094" in drop_in.read_text()
-    code, output, calls = peers.run("a:9094", "[fd00::1]:9094")
-    assert (code, calls) == (0, []), output
-    # Simulate two interrupted runs: the first stops before daemon-reload, the second before the restart.
-    state = show.read_text()
-    show.write_text(state.replace("NeedDaemonReload=no", "NeedDaemonReload=yes"))
-    assert peers.run("a:9094", "[fd00::1]:9094")[2] == ["daemon-reload", "restart"]
-    show.write_text(state.replace("MainPID=0", f"MainPID={os.getpid()}"))
-    code, output, calls = peers.run("a:9094", "[fd00::1]:9094", check=True)
-    assert (code, "restart" in calls, "changed=1" in output) == (0, False, True), output
-    assert peers.run("a:9094", "[fd00::1]:9094")[2] == ["daemon-reload", "restart"]
-
-
-@pytest.mark.extra
-def test_an_invalid_peer_is_refused_before_any_change(peers: Peers) -> None:
+def test_an_invalid_peer_is_refused_before_any_change(tmp_path: Path) -> None:
     invalid = {"no port": "mon-2", "an empty port": "mon-2:", "a URL": "http://mon-2:9094", "no brackets": "fd00::1"}
     cases = {case: {"alertmanager_routes_peers": ["mon-1:9094", peer]} for case, peer in invalid.items()}
-    messages = refusals(peers.playbook, ROLE, cases, hosts="localhost")
+    variables = {"alertmanager_routes_install": True, "__alertmanager_routes_package": "{{ undef() }}"}
+    messages = refusals(Playbook(variables, tmp_path / "run", None), ROLE, cases, hosts="localhost")
     for case, peer in invalid.items():
         assert f"alertmanager_routes_peers has invalid peers: {peer}. Use HOST:PORT" in messages[case]
-    assert peers.calls() == []
 
 
 def test_critical_alerts_take_the_second_path_when_the_first_fails(tmp_path: Path, ansible: Ansible) -> None:

@@ -4,6 +4,7 @@
 all:
   vars:
     lab_ca_on_host: /etc/ssl/lab-ca.pem
+    lab_curl: curl --silent --netrc-optional --netrc-file /etc/custodes/monitoring/netrc
 prometheus:
   vars:
     monitoring_rules_install: true

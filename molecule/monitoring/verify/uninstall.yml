@@ -11,15 +11,16 @@
       vars:
         monitoring_rules_state: absent
         alertmanager_routes_state: absent
+        monitoring_rules_login: false
 
-    - name: Check that Prometheus runs without rules
-      ansible.builtin.raw: curl --silent http://127.0.0.1:9090/api/v1/rules
+    - name: Check that Prometheus runs without rules, and without the login
+      ansible.builtin.raw: curl --silent http://localhost:9090/api/v1/rules
       changed_when: false
       register: __rules
       failed_when: (__rules.stdout | from_json).data.groups | length > 0
 
     - name: Check that Alertmanager runs without the receivers
-      ansible.builtin.raw: curl --silent http://127.0.0.1:9093/api/v2/receivers
+      ansible.builtin.raw: "{{ lab_curl }} http://localhost:9093/api/v2/receivers"
       changed_when: false
       register: __receivers
       failed_when: "'first' in __receivers.stdout | from_json | map(attribute='name')"

@@ -5,10 +5,11 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from ..door.marks import FilePath, Seconds, Secret
+from .login.files import USERNAME, read_password
 from .prometheus.api import Http
 
 
@@ -26,3 +27,9 @@ class Endpoint:
         """Return a client, which also gets the `options`. Raises AlertingError."""
         login = (self.url_username or "", self.url_password or "")
         return Http(self.url, self.ca_cert or "", *login, self.timeout, **options)
+
+    def open_locally(self, **options: Any) -> Http:
+        """Return a client for this host's own server. Without a user name, it sends the host's generated login."""
+        password = "" if self.url_username else read_password()
+        endpoint = replace(self, url_username=USERNAME, url_password=password) if password else self
+        return endpoint.open(**options)

@@ -26,6 +26,7 @@ from ..detection.findings import Finding, Scan, create_finding
 from ..detection.state.scan_state import ScanState
 from ..net import transport
 from ..net.addresses import normalize_address
+from ..net.http_api import basic_login
 from ..notify import delivery, spool
 from ..report.model import Note, OpenPoint
 from ..report.outcome import Outcome
@@ -39,7 +40,13 @@ Fetch = Callable[..., transport.Response]
 _Alert = tuple[str, float, Optional[str]]
 """State of an alert, the Unix time of its last update, and the Prometheus server that sent it."""
 
-_SERVER: dict[str, tuple[Kind, Any]] = {"name": (str, ...), "url": (str, ...), "ca_cert": (str, None)}
+_SERVER: dict[str, tuple[Kind, Any]] = {
+    "name": (str, ...),
+    "url": (str, ...),
+    "ca_cert": (str, None),
+    "username": (str, None),
+    "password": (str, None),
+}
 _OPTIONS: dict[str, tuple[Kind, Any]] = {
     "state_directory": (str, "/var/lib/custodes/watchdog"),
     "prometheus": (list, []),
@@ -60,6 +67,8 @@ class Target(NamedTuple):
     name: str
     url: str
     ca_cert: Optional[str]
+    username: Optional[str] = None
+    password: Optional[str] = None
 
     @property
     def key(self) -> str:
@@ -138,7 +147,9 @@ def _parse_target(kind: str, entry: Any, option_path: str) -> Target:
     server = read(entry, option_path, _SERVER)
     url = normalize_address(server["url"], kind.lower())
     transport.parse_url(url, f"{option_path}.url")
-    return Target(kind, server["name"], url.rstrip("/"), server["ca_cert"])
+    if bool(server["username"]) != bool(server["password"]):
+        raise ConfigError(f"Configuration option '{option_path}' needs both username and password_credential.")
+    return Target(kind, server["name"], url.rstrip("/"), server["ca_cert"], server["username"], server["password"])
 
 
 class Health(NamedTuple):
@@ -159,14 +170,18 @@ def check_target(target: Target, settings: Settings, now: float, fetch: Fetch = 
     """Check one server now."""
     path = "/-/ready" if target.kind == "prometheus" else f"/api/v2/alerts?filter=alertname%3D%22{settings.alert}%22"
     title = f"{target.kind.capitalize()} {target.name}"
+    login = {"headers": basic_login(target.username, target.password)} if target.username else {}
     try:
-        response = fetch(target.url + path, target.ca_cert, settings.timeout)
+        response = fetch(target.url + path, target.ca_cert, settings.timeout, **login)
     except transport.HttpError as error:
         if error.kind == "ca":
             return Health(check_error=f"{title} could not be checked: {error}")
         return Health(f"{title} cannot be reached: {error}", settings.grace_period)
     except Exception as error:  # noqa: BLE001 - a crash would hide the failures of all targets
         return Health(f"The request to {title} failed with {type(error).__name__}.", settings.grace_period)
+    if response.status == 401:
+        # Without a valid login, the watchdog cannot notice a failure of this server.
+        return Health(f"{title} refuses the watchdog's login (HTTP 401). Run deploy_monitoring.", settings.grace_period)
     if response.status != 200:
         return Health(f"{title} is not ready (HTTP {response.status}).", settings.grace_period)
     return Health() if target.kind == "prometheus" else _check_heartbeat(title, response.body, settings, now)

@@ -219,9 +219,15 @@ def post(
     return _send(url, prepare("POST", body, headers, MAX_BODY), ca_cert, timeout, proxy)
 
 
-def fetch(url: str, ca_cert: Optional[str], timeout: float, proxy: Optional[str] = None) -> Response:
+def fetch(
+    url: str,
+    ca_cert: Optional[str],
+    timeout: float,
+    proxy: Optional[str] = None,
+    headers: Optional[Mapping[str, str]] = None,
+) -> Response:
     """Send a GET request like get(), and read up to MAX_FETCH_BYTES bytes of the body. Raises HttpError."""
-    return _send(url, prepare("GET", None, {}, MAX_FETCH_BYTES), ca_cert, timeout, proxy)
+    return _send(url, prepare("GET", None, headers or {}, MAX_FETCH_BYTES), ca_cert, timeout, proxy)
 
 
 def peer_certificate(

@@ -6,14 +6,17 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any
 
 from ...module_utils.door.marks import as_filter
 from ...module_utils.drill.faults.fault_options import fault_options
 from ...module_utils.drill.plan.values import read_settings
 from ...module_utils.drill.settings import Settings
+from ...module_utils.monitoring.login.files import USERNAME
 from ..ansible_core import to_plain
 from ..inputs.paths import operator_path
+from ..monitoring.login import find_password
 
 
 def read_drill_settings(values: Mapping[str, Any], hostvars: Mapping[str, Mapping[str, Any]]) -> Settings:
@@ -21,7 +24,13 @@ def read_drill_settings(values: Mapping[str, Any], hostvars: Mapping[str, Mappin
     plain = to_plain(values)
     if isinstance(plain.get("plan"), dict):
         plain["plan"] = {name: _resolve(entry, hostvars) for name, entry in plain["plan"].items()}
-    return read_settings(plain, hostvars)
+    settings = read_settings(plain, hostvars)
+    options = settings.alertmanager_options
+    # Neither the plan nor the kit has the generated password, so each run reads it from the servers.
+    has_own_login = options.get("url_password") or options.get("url_username", USERNAME) != USERNAME
+    password = "" if has_own_login else find_password("alertmanager", variables=hostvars["localhost"])
+    login = {"url_username": USERNAME, "url_password": password} if password else {}
+    return replace(settings, alertmanager_options={**options, **login})
 
 
 @as_filter

@@ -69,7 +69,7 @@ def list_alertmanagers(task: Task) -> Result:
             # The playbook shows the addresses. The client refuses one that contains a password.
             urls = [Http(url, server_name="Alertmanager").url for url in settings.alertmanager]
             return {"urls": urls, "ca_cert": ca_cert, "username": settings.username}
-        # A discovered address gets no login.
+        # A discovered address does not get the operator's login.
         result = read_stack(task, "monitoring.assessment.tasks.list_alertmanagers", settings)
     except CustodesError as error:
         raise AlertingError(f"Cannot find the Alertmanagers. {error}") from error

@@ -11,6 +11,7 @@ alertmanager_routes_templates: {}
 alertmanager_routes_mute_time_intervals: {}
 alertmanager_routes_replace: false
 alertmanager_routes_install: false
+alertmanager_routes_login: true
 alertmanager_routes_peers: "{{ __alertmanager_routes_derived.settings.alertmanager_routes_peers | default([]) }}"
 alertmanager_routes_config_file: /etc/prometheus/alertmanager.yml
 alertmanager_routes_amtool: amtool

@@ -88,6 +88,12 @@ argument_specs:
         description: Whether to install Alertmanager from the distribution's package.
         type: bool
         default: false
+      alertmanager_routes_login:
+        description:
+          - Whether the Alertmanager of O(alertmanager_routes_install) demands the generated login, once its clients have it. Its peers then use mutual TLS.
+          - Set it to V(false) if you protect the server yourself, for example with a reverse proxy.
+        type: bool
+        default: true
       alertmanager_routes_peers:
         description: >-
           Cluster address (C(HOST:9094)) of every Alertmanager, including this one. If empty, each instance sends every notification. It

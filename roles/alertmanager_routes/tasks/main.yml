@@ -26,9 +26,22 @@
   when: alertmanager_routes_install | bool and alertmanager_routes_state == 'present'
   register: __alertmanager_routes_installed
 
-- name: Configure the Alertmanager peers
-  ansible.builtin.include_tasks: peers.yml
+- name: Set up the login and the peers
   when: alertmanager_routes_install | bool and alertmanager_routes_service | length > 0
+  block:
+    - name: Find the login of the monitoring
+      ansible.builtin.include_tasks: ../../../playbooks/tasks/read_monitoring_login.yml
+      vars:
+        __monitoring_login_kind: alertmanager
+
+    - name: Store the login on the host of Alertmanager
+      custodes.security_dr._call:
+        on_host: monitoring.login.tasks.store
+        password: "{{ __alertmanager_routes_password }}"
+      when: __monitoring_login_listed.kinds | length > 0 and alertmanager_routes_state == 'present'
+
+    - name: Set the arguments of Alertmanager
+      ansible.builtin.include_tasks: arguments.yml
 
 - name: Report that Alertmanager keeps its routes
   ansible.builtin.debug:

@@ -130,6 +130,7 @@ argument_specs:
       dr_drill_alertmanager_options:
         description:
           - C(ca_cert), C(url_username) and C(url_password) for all Alertmanager instances.
+          - Without a password, the drill reads the generated login from the servers that C(deploy_monitoring) has installed.
         type: dict
         default: {}
       dr_drill_abort_labels:

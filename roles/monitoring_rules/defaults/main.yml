@@ -5,6 +5,8 @@ monitoring_rules_state: present
 # Whether to install Prometheus from the distribution's packages. If true, the role manages the whole prometheus.yml. If
 # false, it adds only the rules, and optionally a file with scrape jobs, to an existing Prometheus.
 monitoring_rules_install: false
+# Whether that Prometheus demands the generated login, once its clients have it. It does not if you set monitoring_rules_username.
+monitoring_rules_login: true
 
 # Components that this Prometheus monitors, in addition to Prometheus itself. On a secondary server that monitors the primary,
 # [alertmanager] is enough. By default, an existing Prometheus gets the components that it scrapes, and a new one gets

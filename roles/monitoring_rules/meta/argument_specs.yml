@@ -17,6 +17,12 @@ argument_specs:
           C(prometheus.yml). If V(false), it adds only the rules, and optionally a file with scrape jobs.
         type: bool
         default: false
+      monitoring_rules_login:
+        description:
+          - Whether the Prometheus of O(monitoring_rules_install) demands the generated login, once its clients have it.
+          - Set it to V(false) if you protect the server yourself, for example with a reverse proxy.
+        type: bool
+        default: true
       monitoring_rules_components:
         description: >-
           Components that this Prometheus monitors, in addition to Prometheus itself. A secondary server that monitors the primary

@@ -6,6 +6,12 @@
   ansible.builtin.include_tasks: install.yml
   when: monitoring_rules_install | bool and __monitoring_rules_present
 
+- name: Store the login on the host of Prometheus
+  custodes.security_dr._call:
+    on_host: monitoring.login.tasks.store
+    password: "{{ __monitoring_rules_password }}"
+  when: __monitoring_rules_logins | length > 0 and __monitoring_rules_present
+
 - name: Install blackbox_exporter
   ansible.builtin.include_tasks: blackbox.yml
   when: __monitoring_rules_derived.blackbox is defined
@@ -22,6 +28,10 @@
   rescue:
     - name: Roll back to the previous files
       ansible.builtin.import_tasks: rollback.yml
+
+- name: Set the arguments of Prometheus
+  ansible.builtin.include_tasks: arguments.yml
+  when: monitoring_rules_install | bool and not __monitoring_rules_may_wait | default(false)
 
 - name: Install or remove the dashboard
   ansible.builtin.include_tasks: dashboard.yml

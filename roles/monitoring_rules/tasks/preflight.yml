@@ -5,6 +5,11 @@
   register: __monitoring_rules_derived
   when: monitoring_rules_install | bool
 
+- name: Find the login of the monitoring
+  ansible.builtin.import_tasks: ../../../playbooks/tasks/read_monitoring_login.yml
+  vars:
+    __monitoring_login_kind: prometheus
+
 - name: Discover the jobs, the components and the paths of Prometheus
   custodes.security_dr._call:
     on_host: monitoring.prometheus.tasks.plan
@@ -14,6 +19,7 @@
     url_password: "{{ monitoring_rules_password | string if monitoring_rules_password else omit }}"
     timeout: 30
     notifier_ca_cert: "{{ monitoring_rules_ca_cert | default(omit, true) }}"
+    notifier_password: "{{ lookup('custodes.security_dr._call', 'monitoring.login.find_password', 'alertmanager') }}"
     directory: "{{ monitoring_rules_directory }}"
     components: "{{ monitoring_rules_components }}"
     planned_components: "{{ __monitoring_rules_planned_components | default([]) }}"

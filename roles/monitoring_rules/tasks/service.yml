@@ -12,16 +12,11 @@
 
 - name: Wait until the new Prometheus is ready
   custodes.security_dr._call:
-    on_host: services.requests.send
-    url: "{{ monitoring_rules_url | regex_replace('://.*@', '://') | custodes.security_dr._call('inputs.texts.server_address', 'prometheus') }}/-/ready"
+    on_host: monitoring.login.tasks.wait_until_ready
+    kind: prometheus
+    service: "{{ monitoring_rules_service }}"
+    url: "{{ monitoring_rules_url }}"
     ca_cert: "{{ monitoring_rules_ca_cert | default(omit, true) }}"
-    use_proxy: false
-  register: __monitoring_rules_ready
-  until: __monitoring_rules_ready.status | default(503) != 503
-  retries: 60
-  delay: 1
-  # The next task reports the problem.
-  failed_when: false
   when: __monitoring_rules_started is changed and not ansible_check_mode
 
 # Unlike a restart, a reload does not interrupt monitoring. The task fails if Prometheus has not loaded the alerts

@@ -91,6 +91,9 @@ __monitoring_rules_config_unmanaged: "{{ __monitoring_rules_config_file in __mon
 __monitoring_rules_show_diff: "{{ ansible_diff_mode and not __monitoring_rules_existing.exposed }}"
 # Without --syntax-only, promtool reads every file that the configuration names, as root, including the links of another user.
 __monitoring_rules_check_config: "{{ [monitoring_rules_promtool, 'check', 'config'] + (['--syntax-only'] if __monitoring_rules_existing.exposed else []) }}"
+__monitoring_rules_password: "{{ lookup('custodes.security_dr._call', 'monitoring.login.provide_password') }}"
+# The options with the generated login, by kind of server. Only a Prometheus that the role installs has the file with the password.
+__monitoring_rules_logins: "{{ lookup('custodes.security_dr._call', 'monitoring.login.describe_clients') if monitoring_rules_install | bool else {} }}"
 __monitoring_rules_base_config:
   global:
     scrape_interval: "{{ __monitoring_rules_scrape_interval }}"
@@ -102,8 +105,7 @@ __monitoring_rules_base_config:
     alert_relabel_configs:
       - {action: labeldrop, regex: "{{ __monitoring_rules_replica_labels | join('|') }}"}
     alertmanagers:
-      - static_configs:
-          - targets: "{{ monitoring_rules_alertmanagers }}"
+      - "{{ {'static_configs': [{'targets': monitoring_rules_alertmanagers}]} | combine(__monitoring_rules_logins.alertmanager | default({})) }}"
   scrape_configs: "{{ __monitoring_rules_own_scrape_configs }}"
 # Unless it is an external label, `replica` describes a target, such as a database.
 __monitoring_rules_replica_labels: >-

@@ -36,6 +36,12 @@ argument_specs:
           ca_cert:
             description: PEM file on the host with the trusted CA certificates. Defaults to the system trust store.
             type: path
+          username:
+            description: User for basic authentication. Without it, a server that the collection installs gets the generated login.
+            type: str
+          password_credential:
+            description: Name of the entry in O(watchdog_credentials) with the password of that user.
+            type: str
       watchdog_alertmanager:
         description: Alertmanager servers to check for the heartbeat alert. The default is the group C(alertmanager). At least one is required.
         type: list

@@ -9,6 +9,10 @@
   register: __watchdog_derived
   when: watchdog_state == 'present'
 
+- name: Find the login of the monitoring
+  ansible.builtin.include_tasks: ../../../playbooks/tasks/read_monitoring_login.yml
+  when: watchdog_state == 'present'
+
 # A single call checks the host, installs and configures the agent, and verifies the service with a test run.
 - name: Install or remove the watchdog
   custodes.security_dr._call:
@@ -16,8 +20,8 @@
     command: watchdog
     path: "{{ __watchdog_agent }}"
     interpreter: "{{ watchdog_python | default(omit, true) }}"
-    config: "{{ __watchdog_config }}"
-    credentials: "{{ watchdog_credentials }}"
+    config: "{{ __watchdog_with_login.config }}"
+    credentials: "{{ __watchdog_with_login.credentials }}"
     units:
       custodes-watchdog.service: "{{ lookup('ansible.builtin.template', 'custodes-watchdog.service') }}"
       custodes-watchdog.timer: "{{ lookup('ansible.builtin.template', 'custodes-watchdog.timer') }}"

@@ -15,3 +15,5 @@ __watchdog_config: >-
     'reminder_hours': watchdog_reminder_hours | custodes.security_dr._call('inputs.texts.duration', 'watchdog_reminder_hours', 'h'),
     'delivery': watchdog_delivery,
   } }}
+__watchdog_with_login: >-
+  {{ {'config': __watchdog_config, 'credentials': watchdog_credentials} | custodes.security_dr._call('monitoring.login.add_to_watchdog') }}

@@ -128,6 +128,7 @@ def test_a_webhook_supports_token_types_and_secret_urls() -> None:
     assert hook["http_config"] == {
         "authorization": {"type": "GenieKey", "credentials_file": "/secrets/jsm"},
         "tls_config": {"ca_file": "/etc/ssl/own.pem"},
+        "follow_redirects": False,
     }
     assert "ping" not in secrets.used, "the URL is in the configuration itself"
 

@@ -148,7 +148,7 @@ def test_only_the_address_of_a_deleted_pod_is_ignored(monkeypatch, pods, other, 
     stack.pods = Mock(resource={"spec": spec}, alertmanagers=[Mock(address=address) for address in pods])
     monkeypatch.setattr(stack, "_add_notifier", Mock(side_effect=[Mock(), AlertingError("unreachable")]))
     monkeypatch.setattr(f"{Stack.__module__}.find_link_problem", Mock())
-    monitor = Mock(resolve=str, link_problems={})
+    monitor = Mock(resolve=str, link_problems={}, config_text="")
     monitor.api.list_alertmanagers.return_value = ["http://a", "http://b"]
     stack._find_notifiers(monitor, [])
     assert len(monitor.unread_notifiers) == unread

@@ -268,6 +268,8 @@ def _check_target(
 def _evaluate_response(probe: Probe, response: transport.Response) -> Outcome:
     status = response.status
     accepted = {"vault": status in _VAULT_HEALTHY_STATUSES, "http": 200 <= status < 300}
+    # Their login can silence alerts, so a scanned host does not get it. A refusal shows that the server runs.
+    accepted.update(dict.fromkeys(("prometheus", "alertmanager"), status in (200, 401)))
     if accepted.get(probe.type, status == 200):
         return Outcome("ready")
     problem = _VAULT_PROBLEM_BY_STATUS.get(status) if probe.type == "vault" else None

@@ -16,7 +16,7 @@ from typing import Any, Optional
 from urllib.parse import urlsplit
 
 from ...base.errors import AlertingError
-from ...base.hiding.redaction import looks_like_token
+from ...base.hiding.redaction import find_inline_secrets, looks_like_token
 from ...base.hiding.secret_values import clean_secret
 from ...base.playbooks.module_options import list_unknown
 from ...report.model import Fix, Note
@@ -185,11 +185,12 @@ def build_alertmanager_config(options: Mapping[str, Any], secrets: Secrets) -> d
         raise AlertingError(
             f"The receiver {email_receivers[0]} sends mail, but 'smtp' does not set 'smarthost' and 'from'."
         )
+    _refuse_redirects(settings, receivers)
     routes = _build_routes(options, own)
     templates = [*own.get("templates", []), *map(secrets.template_path, options.get("templates") or {})]
     return {
         **own,
-        **({"global": settings} if settings else {}),
+        "global": settings,
         **({"templates": templates} if templates else {}),
         "route": {
             "receiver": NULL_RECEIVER,
@@ -199,6 +200,20 @@ def build_alertmanager_config(options: Mapping[str, Any], secrets: Secrets) -> d
         "receivers": [*receivers, {"name": NULL_RECEIVER}],
         "inhibit_rules": _build_inhibit_rules(own),
     }
+
+
+def _refuse_redirects(settings: dict[str, Any], receivers: Sequence[Receiver]) -> None:
+    """Turn redirects off, unless the operator's own configuration asks for them.
+
+    The target of a redirect would get the receiver's token. After most redirects, it gets no alert, but the
+    notification counts as delivered. An integration with an http_config inherits nothing from the global one.
+    """
+    lists = (value for receiver in receivers for value in receiver.values() if isinstance(value, list))
+    sections = [section for value in lists for section in value if isinstance(section, dict)]
+    settings["http_config"] = settings.get("http_config") or {}
+    for section in (settings, *sections):
+        if isinstance(section.get("http_config"), dict):
+            section["http_config"].setdefault("follow_redirects", False)
 
 
 def _build_inhibit_rules(own: Mapping[str, Any]) -> list[dict[str, Any]]:
@@ -292,7 +307,7 @@ def describe_exposed_urls(
     receivers: Mapping[str, Any], read_version: Callable[[], str], own_receivers: Sequence[Mapping[str, Any]] = ()
 ) -> Optional[Risk]:
     """Return a risk if Alertmanager publishes a secret URL. `read_version` returns what amtool --version prints."""
-    names = [name for name, item in receivers.items() if item["type"] != "slack" and "url_secret" in item]
+    names = [name for name, item in receivers.items() if item["type"] != "slack" and _has_secret_url(item)]
     names += [
         item["name"]
         for item in own_receivers
@@ -301,12 +316,16 @@ def describe_exposed_urls(
     minor = read_minor_version(read_version) if names else None
     if minor is None or minor >= 28:
         return None
-    api = "to anyone who can reach its API, and " if minor < 26 else ""
+    api = "to each client of its API, and " if minor < 26 else ""
     return Risk(
         "exposed_receiver_url",
-        f"Alertmanager 0.{minor} shows the url_secret of these receivers {api}in its log: {', '.join(names)}.",
+        f"Alertmanager 0.{minor} shows the secret URL of these receivers {api}in its log: {', '.join(names)}.",
         Fix("Upgrade to Alertmanager 0.28 or newer, or use url with token_secret."),
     )
+
+
+def _has_secret_url(receiver: Mapping[str, Any]) -> bool:
+    return "url_secret" in receiver or bool(find_inline_secrets(receiver.get("url", "")))
 
 
 def _check_receiver_list(option: str, names: Sequence[str], receivers: Mapping[str, str]) -> None:

@@ -32,7 +32,7 @@ from ...base.hiding.redaction import hide_url
 from ...base.untrusted import load_json
 from ...base.waiting import attempts
 from ...report.model import Note
-from ..prometheus.api import Http
+from ..endpoint import Endpoint
 
 SIGNATURE = b"# Written by custodes.security_dr.alertmanager_config,"
 """Identifies the files of every release, so it must never change. The rest of the line differs between releases."""
@@ -68,7 +68,7 @@ class AlertmanagerServer:
         sleep: Callable[[float], None] = time.sleep,
         monotonic: Callable[[], float] = time.monotonic,
     ) -> None:
-        self._http = Http(url, ca_cert or "", server_name="Alertmanager")
+        self._http = Endpoint(url, ca_cert).open_locally(server_name="Alertmanager")
         self.url = self._http.url
         self._startup_timeout = startup_timeout
         self._sleep = sleep

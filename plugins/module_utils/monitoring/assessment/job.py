@@ -47,6 +47,8 @@ def assess(stack: Stack, promtool: str, skip: Collection[str] = (), ignore: Coll
         "rows": [_describe_row(row, failures, list(outcomes[row])) for row, failures in rows.items()],
         "skipped": sorted(skip),
         "standing": list(_iter_standing(stack, delivery)),
+        "open_prometheus": [one.url for one in stack.monitors if one.url in stack.open_urls],
+        "open_alertmanagers": [one.url for one in stack.notifiers if one.url in stack.open_urls],
         "notes": list(dict.fromkeys(_iter_notes(stack))),
     }
 

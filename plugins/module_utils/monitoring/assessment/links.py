@@ -14,9 +14,9 @@ from ...base.errors import AlertingError
 from ...net.http_api import Connect
 from ...net.transport import HttpError
 from ..prometheus.api import Http
+from ..prometheus.logins import has_login
 
 _TRUST = r"(?m)^ +(ca|ca_file|ca_ref|insecure_skip_verify(?=: true)):"
-_LOGIN = r"(?m)^[ -]+(basic_auth|authorization|oauth2|sigv4|http_headers|cert_file):"
 
 
 def find_link_problem(
@@ -44,6 +44,6 @@ def find_link_problem(
         is_other_name = used.hostname != working.hostname and used.path == working.path
         return "" if is_other_name else f"Prometheus sends it to {url}, which does not respond from here"
     if status in (401, 403):
-        has_login = re.search(_LOGIN, alerting)
-        return "" if has_login else f"{url} needs a login that the section alerting of prometheus.yml does not have"
+        lack = f"{url} needs a login that the section alerting of prometheus.yml does not have"
+        return "" if has_login(alerting) else lack
     return "" if status == 200 else f"Prometheus sends it to {url}, which returns HTTP {status}"

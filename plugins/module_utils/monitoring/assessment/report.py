@@ -65,7 +65,7 @@ def build_report(
         headline=headline,
         summary=summary,
         scope=[_describe_scope(assessment)],
-        attention=[Notice(text) for text in assessment["notes"]],
+        attention=[Notice(text) for text in (*_describe_open_servers(assessment), *assessment["notes"])],
         sections=[
             Section("Failures", SCALE.sort(rows), _describe_missing(missing)),
             Section("Receivers", (), _describe_receivers(found)),
@@ -78,6 +78,16 @@ def build_report(
         obstacle="A row that was not found counts as unknown, unless monitoring_assess_skip has it." if missing else "",
     )
     return share_causes(report)
+
+
+def _describe_open_servers(assessment: Record) -> Iterator[str]:
+    harms = {"open_alertmanagers": "silence every alert", "open_prometheus": "read its targets and its configuration"}
+    for key, harm in harms.items():
+        if urls := assessment.get(key):
+            yield (
+                f"The API at {join_names(urls, _MAX_NAMES)} needs no login, so anyone who reaches it can {harm}. "
+                "Set basic_auth_users in its --web.config.file, after its clients have the login."
+            )
 
 
 def _is_unproven(case: Record) -> bool:

@@ -22,9 +22,11 @@ from ...net.http_api import Connect
 from ...net.kubernetes_objects import get_field
 from ..alertmanager.counters import Counters, read_counters
 from ..alertmanager.routing import select_routing, select_sections
+from ..login.files import PASSWORD_FILE, USERNAME
 from ..pods.servers import Servers
 from ..prometheus.api import Http, Prometheus, Response, Target
 from ..prometheus.coverage import DISCOVERY_SECONDS
+from ..prometheus.logins import get_alerting, has_generated_login, split_pools
 from ..prometheus.matchers import Labels, format_selector, require
 from .discovery import Systems, discover
 from .links import find_link_problem
@@ -41,6 +43,7 @@ _ONLY_PROMETHEUS = (
     "The assessment needs the API of a Prometheus server. Thanos Query, VictoriaMetrics and Amazon Managed Service "
     "for Prometheus have only a part of it. Set monitoring_prometheus to a Prometheus that evaluates the rules."
 )
+_GENERATED_LOGIN = f" If deploy_monitoring has installed it, the user is {USERNAME}, and its host has {PASSWORD_FILE}."
 _STATUS = {"uptime": str, "config": {"original": str}, "cluster": {"peers": list}}
 _ALERT = {"labels": {str: str}, "receivers": [{"name": str}], "status": {"state": str}}
 _SILENCE = {"id": str, "status": dict, "startsAt": str, "endsAt": str, "matchers": [{"name": str, "value": str}]}
@@ -48,7 +51,10 @@ _SILENCE = {"id": str, "status": dict, "startsAt": str, "endsAt": str, "matchers
 
 @dataclass(frozen=True)
 class Access:
-    """The operator's addresses and login. `alertmanagers` replace addresses that only Prometheus can reach."""
+    """The operator's addresses and login. `alertmanagers` replace addresses that only Prometheus can reach.
+
+    `generated` is the password of the login that the roles generate, or "".
+    """
 
     prometheus: Sequence[str]
     alertmanagers: Sequence[str] = ()
@@ -56,6 +62,7 @@ class Access:
     username: str = ""
     password: str = field(default="", repr=False)
     pods: Optional[Servers] = None
+    generated: str = field(default="", repr=False)
 
     def list_prometheus(self) -> Sequence[str]:
         """Return the operator's addresses, or else those of the pods. Raises AlertingError."""
@@ -138,7 +145,8 @@ class Stack:
     Attributes:
         unread_monitors: the errors of the Prometheus servers that are up, but could not be read.
         identities: the server behind a target.
-        given_notifiers: the Alertmanagers at the operator's addresses. Only these get the login.
+        given_notifiers: the Alertmanagers at the operator's addresses. Only these get the operator's login.
+        open_urls: the servers that answer without any login.
     """
 
     def __init__(self, access: Access) -> None:
@@ -146,6 +154,8 @@ class Stack:
         self.pods = access.pods
         self.context = access.context
         self._errors: dict[str, AlertingError] = {}
+        self._login_holders: set[str] = set()
+        self.open_urls: set[str] = set()
         self.monitors: list[Monitor] = []
         self.notifiers: list[Notifier] = []
         self.unread_monitors: list[str] = []
@@ -172,6 +182,8 @@ class Stack:
     def _find_notifiers(self, monitor: Monitor, given: Sequence[Notifier]) -> None:
         found, errors = {}, {}
         for url in map(monitor.resolve, monitor.api.list_alertmanagers()[:MAX_SERVERS]):
+            if has_generated_login(get_alerting(monitor.config_text)):
+                self._login_holders.add(url)
             try:
                 found[url] = self._add_notifier(url)
             except AlertingError as error:
@@ -202,8 +214,11 @@ class Stack:
         for target in monitor.list_targets(kind):
             if target.error:
                 continue
+            url = monitor.resolve(target.url).removesuffix("/metrics")
+            if has_generated_login(monitor.pools.get(target.pool, "")):
+                self._login_holders.add(url)
             try:
-                self.identities[monitor, target] = add(monitor.resolve(target.url).removesuffix("/metrics"))
+                self.identities[monitor, target] = add(url)
             except AlertingError as error:
                 # Behind a proxy or in a container, a server has another address than in the scrape job.
                 if server := _match_start_time(monitor, target, known):
@@ -212,14 +227,28 @@ class Stack:
                     errors.append(str(error))
         return errors
 
-    def _connect(self, url: str, name: str) -> tuple[Callable[[str, str], Response], str]:
+    def _choose_login(self, url: str) -> tuple[str, str]:
+        """Any scraped host can pose as a server, so a discovered address gets only a password that it already gets."""
         access = self._access
-        # Any scraped host can pose as a server, so a discovered address gets no password.
         is_given = url in access.prometheus or url in access.alertmanagers
-        username = access.username if is_given else ""
-        http = Http(
-            url, "", username, access.password, _TIMEOUT, name, context=access.context, connect=access.get_connect(url)
-        )
+        if is_given and access.username:
+            return access.username, access.password
+        generated = access.password if access.username == USERNAME else access.generated
+        return (USERNAME, generated) if generated and (is_given or url in self._login_holders) else ("", "")
+
+    def _open(self, url: str, name: str, username: str = "", password: str = "") -> Http:
+        connect = self._access.get_connect(url)
+        return Http(url, "", username, password, _TIMEOUT, name, context=self.context, connect=connect)
+
+    def _check_openness(self, url: str, name: str, path: str) -> None:
+        """Add a server that was just read to `open_urls`, if it needs no login for that path of its API."""
+        http = self._open(url, name)
+        with suppress(AlertingError):
+            if not self._choose_login(url)[0] or http("GET", path)[0] == 200:
+                self.open_urls.add(http.url)
+
+    def _connect(self, url: str, name: str) -> tuple[Callable[[str, str], Response], str]:
+        http = self._open(url, name, *self._choose_login(url))
 
         def send(method: str, path: str) -> Response:
             if url in self._errors:
@@ -235,16 +264,16 @@ class Stack:
                 limit = f" {_ONLY_PROMETHEUS}" if ".amazonaws.com" in url else ""
                 raise AlertingError(
                     f"{http.url} returned HTTP {status}. Check monitoring_username and monitoring_password, and that "
-                    f"monitoring_{name.lower()} lists this address.{limit}"
+                    f"monitoring_{name.lower()} lists this address.{limit or _GENERATED_LOGIN}"
                 )
             return status, body
 
         return send, http.url
 
-    def _add_monitor(self, url: str) -> Monitor:
+    def _add_monitor(self, address: str) -> Monitor:
         if len(self.monitors) + len(self._errors) >= 2 * MAX_SERVERS:
             raise AlertingError(f"The assessment tries at most {2 * MAX_SERVERS} addresses.")
-        send, url = self._connect(url, "Prometheus")
+        send, url = self._connect(address, "Prometheus")
         api = Prometheus(send, url)
         runtime = api.get_runtime()
         started_at = parse_exact_time(runtime.get("startTime"))
@@ -260,9 +289,10 @@ class Stack:
             rulebook,
             discover(api),
             {(target.job, target.instance): target for target in targets},
-            _split_pools(config),
+            split_pools(config),
             version=api.get_version(),
         )
+        self._check_openness(address, "Prometheus", "/api/v1/status/runtimeinfo")
         self.monitors.append(monitor)
         return monitor
 
@@ -298,6 +328,7 @@ class Stack:
         except AlertingError:
             # A proxy may pass only the API, which stays usable.
             self._errors.pop(address, None)
+        self._check_openness(address, "Alertmanager", "/api/v2/silences")
         self.notifiers.append(notifier)
         return notifier
 
@@ -327,8 +358,3 @@ def _match_start_time(monitor: Monitor, target: Target, known: Sequence[Server])
     samples = monitor.api.query(f"process_start_time_seconds{selector}")
     found = [one for one in known for sample in samples if abs(one.started_at - sample.value) < _STARTUP_SECONDS]
     return found[0] if len(found) == 1 else None
-
-
-def _split_pools(config: str) -> dict[str, str]:
-    jobs = select_sections(config, "scrape_configs").split("\n- job_name: ")[1:]
-    return {job.partition("\n")[0].strip("'\""): job for job in jobs}

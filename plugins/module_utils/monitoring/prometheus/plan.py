@@ -9,7 +9,7 @@ import os
 import shutil
 import time
 from collections.abc import Callable, Collection, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Literal
 
@@ -17,13 +17,15 @@ from ...base.disk.service_paths import resolve
 from ...base.errors import AlertingError
 from ...base.untrusted import load_json
 from ...base.waiting import poll
-from ...door.marks import FilePath
+from ...door.marks import FilePath, Secret
 from ...report.model import Note, Remark
 from ..alertmanager.routing import select_routing
 from ..alerts.rules import DEFAULT_COMPONENT, check_job_names, get_names
 from ..alerts.trial import Trial
+from ..login.files import USERNAME
 from . import coverage, rule_paths
 from .api import Http, Prometheus, Target
+from .logins import get_alerting, has_generated_login
 from .process import find_process, find_promtool
 from .rule_files import read_text
 from .selection import Installed, Selection, parse_installed
@@ -45,6 +47,7 @@ class Request:
         install: whether the role installs Prometheus itself, which then sends to the `alertmanagers`.
         own_routes: whether the role alertmanager_routes configures the Alertmanagers.
         notifier_ca_cert: the CA file for the Alertmanagers.
+        notifier_password: the password of the generated login, if the Alertmanagers have it.
     """
 
     rules: dict[str, Any]
@@ -59,6 +62,7 @@ class Request:
     own_routes: bool = False
     state: Literal["present", "absent"] = "present"
     notifier_ca_cert: FilePath = ""
+    notifier_password: Secret[str] = ""
 
 
 def make_plan(
@@ -152,6 +156,8 @@ def _plan_rules(
     plan["awaited_jobs"] = sorted(named_jobs - {target.job for target in targets})
     awaited = set(request.planned_components) - selection.list_components()
     plan["unfit"] = trial.find_unfit_alerts(plan, set(plan["components"]) - awaited, report)
+    if not has_generated_login(get_alerting(config)):
+        request = replace(request, notifier_password="")
     routes, errors = _read_routes(_list_alertmanagers(server), installed, request, check_mode)
     if errors and not request.own_routes:
         plan["unfit"]["Watchdog"] = f"it always fires, and its routes are unknown ({errors[0]})"
@@ -208,15 +214,16 @@ def _read_routes(
         return routes, errors
     for address in addresses:
         try:
-            routes.append(_read_routing(address, request.notifier_ca_cert))
+            routes.append(_read_routing(address, request.notifier_ca_cert, request.notifier_password))
         except AlertingError as error:
             errors.append(str(error))
     return routes, errors
 
 
-def _read_routing(address: str, ca_cert: str) -> str:
+def _read_routing(address: str, ca_cert: str, password: str) -> str:
     # The login of Prometheus is not meant for another server.
-    status, body = Http(address, ca_cert, server_name="Alertmanager")("GET", "/api/v2/status")
+    http = Http(address, ca_cert, USERNAME if password else "", password, server_name="Alertmanager")
+    status, body = http("GET", "/api/v2/status")
     try:
         return select_routing(load_json(body, {"config": {"original": str}})["config"]["original"])
     except (ValueError, KeyError, TypeError):

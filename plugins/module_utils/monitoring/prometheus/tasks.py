@@ -33,7 +33,7 @@ def plan(
     task: HostTask, endpoint: Flat[Endpoint], request: Flat[Request], service: str = "prometheus"
 ) -> dict[str, str]:
     """Return the plan as JSON in Base64, because a result would escape the text of the routes."""
-    http = endpoint.open()
+    http = endpoint.open_locally()
     pid = read_service(service, task.run_program).pid
     found = make_plan(Prometheus(http, http.url), request, pid, task.report, check_mode=task.check_mode)
     return {"plan": base64.b64encode(json.dumps(found).encode()).decode()}
@@ -64,7 +64,7 @@ def reload(
     """
     if bool(endpoint.url_username) != bool(endpoint.url_password):
         raise AlertingError("Set both monitoring_rules_username and monitoring_rules_password. Nothing was changed.")
-    http = endpoint.open()
+    http = endpoint.open_locally()
     server = Prometheus(http, http.url)
     expected = {
         os.path.normpath(Path(path).absolute()): read_rules(path, contents.get(Path(path).stem)) for path in rules

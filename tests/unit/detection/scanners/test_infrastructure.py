@@ -138,6 +138,12 @@ def test_states_of_the_log_store(answer: Any, state: str, rules: list[str]) -> N
     assert set(urls) == {"https://loki:3100/ready"}
 
 
+@pytest.mark.parametrize(("kind", "findings"), [("prometheus", 0), ("alertmanager", 0), ("vault", 1)])
+def test_a_monitoring_server_that_demands_a_login_is_healthy(kind: str, findings: int) -> None:
+    result = scan({kind: [{"name": "a", "url": "http://m"}]}, 401, 401)[0]
+    assert len(result.findings) == findings
+
+
 def test_http_log_store_uses_its_url_unchanged_and_accepts_any_2xx() -> None:
     _result, state, urls, _delays = scan({"log_store": {"url": "https://es:9200/_health?x=1", "type": "http"}}, 204)
     assert (state, urls) == ("ready", ["https://es:9200/_health?x=1"])

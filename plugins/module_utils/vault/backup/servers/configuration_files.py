@@ -29,7 +29,12 @@ DEFAULT_PATHS = (
     *("/opt/spire/conf", "/opt/spire/data/server", "/etc/prometheus", "/etc/alertmanager", "/etc/fluent-bit"),
     *(f"/etc/systemd/system/{name}*" for name in ("vault", "openbao", "step-ca", "spire", "fluent-bit", "custodes-")),
     *(f"/etc/systemd/system/{name}*" for name in ("prometheus", "alertmanager")),
-    *("/etc/default/prometheus*", "/etc/custodes/*.json", "/etc/custodes/snapshot-*/*.json"),
+    *(
+        "/etc/default/prometheus*",
+        "/etc/custodes/monitoring",
+        "/etc/custodes/*.json",
+        "/etc/custodes/snapshot-*/*.json",
+    ),
 )
 INDEX = "index.json"
 MAX_BYTES, MAX_FILES, MAX_DEPTH, MAX_NAME_BYTES = 2**31, 20_000, 30, 200

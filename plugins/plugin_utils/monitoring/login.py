@@ -1,0 +1,255 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Find or generate the login of the servers that the roles install, and decide when they demand it.
+
+The hosts of the servers keep the password. playbooks/tasks/read_monitoring_login.yml reads it from them.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Mapping
+from contextlib import suppress
+from datetime import datetime, timezone
+from typing import Any, Literal
+
+from ansible.errors import AnsibleError
+from ansible.template import Templar
+from cryptography import x509
+from cryptography.hazmat.primitives import serialization
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+
+from ...module_utils.agent.version import VERSION
+from ...module_utils.base.errors import AlertingError
+from ...module_utils.door.marks import as_filter, as_lookup, on_controller
+from ...module_utils.estate.inventory import Inventory
+from ...module_utils.monitoring.login import files, order
+from ...module_utils.report.model import Fix, OpenPoint
+from ...module_utils.report.risks import Risk
+from ...module_utils.settings.parsers import to_bool
+from .. import run_state
+from ..ansible_core import Result, evaluate, to_plain
+from ..door.task import Task
+from ..inputs.inventory import open_inventory
+
+Kind = Literal["prometheus", "alertmanager"]
+
+_LISTED = "__monitoring_login_listed"
+_REGISTERED = "__monitoring_login_hosts"
+_ROLES = {"prometheus": "monitoring_rules", "alertmanager": "alertmanager_routes"}
+_SERVICES = {"prometheus": "prometheus", "alertmanager": "prometheus-alertmanager"}
+_URLS = {"prometheus": "http://127.0.0.1:9090", "alertmanager": "http://127.0.0.1:9093"}
+_CREDENTIAL = "monitoring-password"
+_UNKNOWN_SENDERS = Risk(
+    "unknown_alert_senders",
+    "Alertmanager gets alerts from a server that is not in the inventory. It will reject those without the login.",
+    Fix("Add that server to the group prometheus. Alertmanager then waits until the server has the login."),
+)
+
+
+class _Estate:
+    """The hosts of the monitoring. Only the play of a role knows the variables that the play itself sets."""
+
+    def __init__(self, templar: Templar, variables: Mapping[str, Any], role_kind: str) -> None:
+        self._templar = templar
+        self._variables = variables
+        self._role_kind = role_kind
+        self._inventory: Inventory = open_inventory(templar, variables)
+        self.servers = {
+            "prometheus": self._inventory.prometheus_hosts,
+            "alertmanager": self._inventory.select("monitoring_alertmanager_hosts", "alertmanager"),
+        }
+        if role_kind:
+            self.servers[role_kind] = sorted({*self.servers[role_kind], *variables["ansible_play_hosts_all"]})
+
+    def read(self, host: str, kind: str, suffix: str) -> Any:
+        """Return a variable of the role that manages this kind of server, or None."""
+        name = f"{_ROLES[kind]}_{suffix}"
+        own_host = self._variables["inventory_hostname"]
+        if kind != self._role_kind or host not in self._variables["ansible_play_hosts_all"]:
+            return self._inventory.read(host, name)
+        is_in_inventory = any(self._inventory.read(one, name) is not None for one in (host, own_host))
+        if is_in_inventory and host != own_host:
+            return self._inventory.read(host, name)
+        return evaluate(self._templar, f"{name} | default(none)")
+
+    def is_installed(self, host: str, kind: str) -> bool:
+        """Return whether a role installs this server. An earlier play leaves the result of `decide`."""
+        has_run = "demands" in (self._inventory.read(host, f"__{_ROLES[kind]}_login") or {})
+        return has_run or to_bool(self.read(host, kind, "install"))
+
+    def wants_login(self, host: str, kind: str) -> bool:
+        """Return whether the server is to demand the generated login, and has none of the operator."""
+        switch = self.read(host, kind, "login")
+        is_on = switch is None or to_bool(switch)
+        return is_on and self.is_installed(host, kind) and not self.read(host, kind, "username")
+
+    def list_guarded_kinds(self) -> list[str]:
+        """Return the kinds of servers whose clients need the login."""
+        return [kind for kind, hosts in self.servers.items() if any(self.wants_login(host, kind) for host in hosts)]
+
+    def list_clients(self) -> list[str]:
+        """Return the further hosts whose agents query the servers."""
+        hosts = self._inventory.select("monitoring_watchdog_hosts", "watchdog")
+        for host in self._inventory.machines:
+            # The secrets of host detection may not be loaded.
+            with suppress(AnsibleError):
+                checks = self._inventory.read(host, "host_detection_infrastructure") or {}
+                hosts += [host] if any(map(checks.get, _ROLES)) else []
+        return hosts
+
+    def describe(self, host: str, *, reads_clients: bool) -> dict[str, Any]:
+        """Return the arguments of `observe` for a host."""
+        kinds = [kind for kind, hosts in self.servers.items() if host in hosts]
+        installed = [kind for kind in kinds if self.is_installed(host, kind)]
+        services = {kind: self.read(host, kind, "service") or _SERVICES[kind] for kind in installed}
+        if not reads_clients:
+            return {"services": services}
+        return {"services": services, "version": VERSION, **{kind: self._locate(host, kind) for kind in kinds}}
+
+    def _locate(self, host: str, kind: str) -> dict[str, str]:
+        suffixes = {"url": "url", "ca_cert": "ca_cert", "url_username": "username", "url_password": "password"}
+        given = {option: self.read(host, kind, suffix) for option, suffix in suffixes.items()}
+        return {"url": _URLS[kind], **{option: str(value) for option, value in given.items() if value}}
+
+
+@on_controller
+def list_hosts(task: Task, kind: str = "", reads_clients: bool = False) -> Result:
+    """Return the ``hosts`` to read, and the ``kinds`` of servers that have the login.
+
+    Args:
+        kind: the kind of server that the calling role manages.
+        reads_clients: whether the role has to decide if its server may demand the login.
+    """
+    estate = _Estate(task.templar, task.variables, kind)
+    kinds = estate.list_guarded_kinds()
+    if not kinds:
+        return {"hosts": [], "kinds": []}
+    names = [host for one, hosts in estate.servers.items() for host in hosts if estate.is_installed(host, one)]
+    if reads_clients:
+        names += [*estate.servers["prometheus"], *estate.list_clients()]
+    return {"hosts": sorted(set(names)), "kinds": kinds}
+
+
+@as_lookup
+def describe_host(
+    host: str, kind: str, reads_clients: bool, *, templar: Templar, variables: Mapping[str, Any]
+) -> dict[str, Any]:
+    """Return the arguments of `observe` for a host of `list_hosts`. They can contain the operator's own login."""
+    return _Estate(templar, variables, kind).describe(host, reads_clients=reads_clients)
+
+
+def _read_hosts(variables: Mapping[str, Any]) -> dict[str, order.Host]:
+    hosts = {}
+    for result in to_plain(variables.get(_REGISTERED) or {}).get("results", ()):
+        fields = result.get("host") or {"problem": f"the host cannot be read: {result.get('msg')!s:.300}"}
+        hosts[result[result["ansible_loop_var"]]] = order.Host(**fields)
+    return hosts
+
+
+def _list_kinds(variables: Mapping[str, Any]) -> list[str]:
+    return list(to_plain(variables.get(_LISTED) or {}).get("kinds", ()))
+
+
+@as_lookup
+def find_password(kind: str = "", *, variables: Mapping[str, Any]) -> str:
+    """Return the password that the hosts have, or "". With a `kind`, only if those servers have the login."""
+    return order.choose_password(_read_hosts(variables)) if not kind or kind in _list_kinds(variables) else ""
+
+
+@as_lookup
+def provide_password(*, variables: Mapping[str, Any]) -> str:
+    """Return the password for the host of a server, which is new if no host has one. Raises AlertingError."""
+    if not _list_kinds(variables):
+        return ""
+    own = _read_hosts(variables).get(variables["inventory_hostname"])
+    if own and own.problem and not own.is_guarded:
+        raise AlertingError(f"Cannot tell whether the monitoring has a password, because {own.problem}")
+    return find_password(variables=variables) or run_state.get_secret(files.PASSWORD_BYTES)
+
+
+@as_lookup
+def describe_clients(*, variables: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the options with which Prometheus reaches each kind of server that has the login."""
+    return dict.fromkeys(_list_kinds(variables), files.CLIENT_OPTIONS)
+
+
+@as_filter
+def derive_cluster_key(password: str) -> str:
+    """Return the private key and the certificate that all Alertmanagers with this password share, or "".
+
+    Ed25519 signs without randomness, so each run gets the same text, and the hosts need no second secret.
+    """
+    if not password:
+        return ""
+    key = Ed25519PrivateKey.from_private_bytes(hashlib.sha256(f"cluster {password}".encode()).digest())
+    name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, files.GOSSIP_NAME)])
+    # RFC 5280 reserves the last date for a certificate that does not expire.
+    begin, end = datetime(2020, 1, 1, tzinfo=timezone.utc), datetime(9999, 12, 31, 23, 59, 59, tzinfo=timezone.utc)
+    builder = x509.CertificateBuilder(name, name, key.public_key(), 1, begin, end)
+    builder = builder.add_extension(x509.SubjectAlternativeName([x509.DNSName(files.GOSSIP_NAME)]), critical=False)
+    pem = serialization.Encoding.PEM
+    private = key.private_bytes(pem, serialization.PrivateFormat.PKCS8, serialization.NoEncryption())
+    return (private + builder.sign(key, None).public_bytes(pem)).decode()
+
+
+@as_lookup
+def is_open(kind: str, *, variables: Mapping[str, Any]) -> bool:
+    """Return whether the server of this host lacks the login that its kind has, so that its clients must be read."""
+    own = _read_hosts(variables).get(variables["inventory_hostname"], order.Host())
+    return kind in _list_kinds(variables) and not own.is_guarded.get(kind)
+
+
+@on_controller
+def decide(task: Task, kind: Kind, may_wait: bool = False) -> Result:
+    """Return whether the server of this host ``demands`` the login. Raises RiskError.
+
+    Args:
+        may_wait: a later play decides again, after the clients have got the login.
+    """
+    variables, host = task.variables, task.variables["inventory_hostname"]
+    estate = _Estate(task.templar, variables, kind)
+    if not estate.wants_login(host, kind):
+        return {"demands": False}
+    if not is_open(kind, variables=variables):
+        return {"demands": True}
+    if estate.read(host, kind, "state") == "absent":
+        return {"demands": False}
+    hosts = _read_hosts(variables)
+    password = provide_password(variables=variables)
+    obstacles = order.list_obstacles(kind, hosts, password, variables["ansible_play_hosts_all"])
+    # In check mode, the clients have not got the login that a real run gives them.
+    if obstacles and not task.check_mode:
+        points = [OpenPoint(f"{kind.capitalize()} demands no login yet: {text}.", fix) for text, fix in obstacles]
+        run_state.report(*([] if may_wait else points), host=host)
+        return {"demands": False}
+    if kind == "alertmanager" and order.has_unknown_senders(hosts):
+        task.consent.require(_UNKNOWN_SENDERS)
+    return {"demands": True}
+
+
+@as_filter
+def add_to_watchdog(settings: Mapping[str, Any], *, variables: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the watchdog's ``config`` and ``credentials`` with the login for each server that has none."""
+    config, credentials = to_plain(settings["config"]), to_plain(settings["credentials"])
+    password = find_password(variables=variables)
+    if not password:
+        # Without its login, the watchdog would report servers that work.
+        for name, host in _read_hosts(variables).items():
+            if host.problem:
+                raise AlertingError(f"Cannot get the watchdog's login from {name}, because {host.problem}")
+        return {"config": config, "credentials": credentials}
+    login = {"username": files.USERNAME, "password_credential": _CREDENTIAL}
+    for kind in _list_kinds(variables):
+        config[kind] = [server if server.get("username") else {**server, **login} for server in config[kind]]
+    return {"config": config, "credentials": {**credentials, _CREDENTIAL: password}}
+
+
+@as_filter
+def choose_for_delivery_test(given: Mapping[str, str], *, variables: Mapping[str, Any]) -> dict[str, str]:
+    """Return ``url_username`` and ``url_password``: the operator's, or else the generated ones, or else neither."""
+    if given["url_username"]:
+        return dict(given)
+    password = find_password("alertmanager", variables=variables)
+    return {"url_username": files.USERNAME, "url_password": password} if password else {}

@@ -1,0 +1,23 @@
+---
+# deploy_monitoring runs these tasks after the clients have got the login.
+- name: Check whether the clients of Prometheus have the login
+  ansible.builtin.include_tasks: ../../../playbooks/tasks/read_monitoring_login.yml
+  vars:
+    __monitoring_login_kind: prometheus
+    __monitoring_login_reads_clients: true
+  when: lookup('custodes.security_dr._call', 'monitoring.login.is_open', 'prometheus')
+
+- name: Decide whether Prometheus demands the login
+  custodes.security_dr._call:
+    on_controller: monitoring.login.decide
+    kind: prometheus
+  register: __monitoring_rules_login
+
+- name: Set the login of Prometheus, with a rollback on failure
+  custodes.security_dr._call:
+    on_host: monitoring.login.tasks.set_arguments
+    kind: prometheus
+    service: "{{ monitoring_rules_service }}"
+    url: "{{ monitoring_rules_url }}"
+    ca_cert: "{{ monitoring_rules_ca_cert | default(omit, true) }}"
+    password: "{{ __monitoring_rules_password if __monitoring_rules_login.demands else '' }}"

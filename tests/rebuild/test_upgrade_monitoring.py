@@ -1,0 +1,140 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""deploy_monitoring gives the servers of the previous release a login, and pages nobody on the way.
+
+The hosts and the variables are those of the Molecule scenario monitoring. The webhooks' own lists are the judge.
+"""
+
+import json
+import os
+import re
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+import pytest
+from lab.hosts import Hosts
+from lab.lab import Lab
+from lab.molecule import SCENARIOS
+from lab.playbook import TIMEOUT
+from lab.processes import wait_for
+from rebuild.test_upgrade import PREVIOUS_COMMIT
+from tools import dist
+from tools.checkout import ROOT
+
+SCENARIO = ROOT / "molecule" / "monitoring"
+MONITORS = ("mon-1", "mon-2")
+CURL = "curl -s --netrc-optional --netrc-file /etc/custodes/monitoring/netrc"
+WEBHOOKS = ("first", "second", "emergency")
+
+
+class Estate:
+    def __init__(self, directory, hosts, lab):
+        self.directory, self.hosts, self.receiver = directory, hosts, lab.receiver
+        self.collections = directory / "previous"
+        (directory / "inventory.json").write_text(json.dumps(SCENARIOS["monitoring"].inventory(hosts, lab, directory)))
+
+    def play(self, name, *options, rc=0):
+        inventories = ["-i", SCENARIO / "inventory" / "hosts.yml", "-i", "inventory.json"]
+        environment = {
+            **{name: os.environ[name] for name in ("PATH", "HOME")},
+            "LC_ALL": "C.UTF-8",
+            "ANSIBLE_COLLECTIONS_PATH": str(self.collections),
+            "ANSIBLE_PIPELINING": "1",
+            "ANSIBLE_PYTHON_INTERPRETER": "auto_silent",
+        }
+        name = name if isinstance(name, Path) else f"custodes.security_dr.{name}"
+        run = subprocess.run(
+            [Path(sys.executable).with_name("ansible-playbook"), *inventories, name, *options],
+            cwd=self.directory,
+            env=environment,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            timeout=TIMEOUT,
+            check=False,
+        )
+        assert run.returncode == rc, run.stdout
+        return " ".join(run.stdout.split())
+
+    def run(self, host, script):
+        return self.hosts.run(host, "sh", "-c", script).strip()
+
+    def list_anonymous_statuses(self):
+        request = "curl -s -o /dev/null -w '%{{http_code}}' {}:{}/-/ready"
+        return {self.run("mon-1", request.format(host, port)) for host in MONITORS for port in (9090, 9093)}
+
+    def list_pages(self, since):
+        """Return the notifications, without those that only resolve an alert of the installation."""
+        bodies = [one.body for name in WEBHOOKS for one in self.receiver.arrived(name) if one.time > since]
+        return [body for body in bodies if body.get("status") != "resolved"]
+
+    def is_quiet(self):
+        """Return whether each Alertmanager has only both heartbeats, no alert is pending, and the watchdog agrees."""
+        for host in MONITORS:
+            alerts = json.loads(self.run(host, f"{CURL} localhost:9093/api/v2/alerts"))
+            alerts += json.loads(self.run(host, f"{CURL} localhost:9090/api/v1/alerts"))["data"]["alerts"]
+            if [alert["labels"]["alertname"] for alert in alerts] != ["Watchdog"] * 3:
+                return False
+        self.run("bastion", "systemctl start custodes-watchdog.service")
+        report = json.loads(self.run("bastion", "custodes watchdog --last --json"))
+        return not any(report["failure_seconds"].values())
+
+
+@pytest.fixture(scope="module")
+def estate(tmp_path_factory):
+    directory, scenario = tmp_path_factory.mktemp("estate"), SCENARIOS["monitoring"]
+    with Hosts(directory, scenario.names, scenario.mounts(directory)) as hosts, Lab(address=hosts.gateway) as lab:
+        estate = Estate(directory, hosts, lab)
+        namespace = estate.collections / "ansible_collections" / "custodes"
+        namespace.mkdir(parents=True)
+        dist.export_commit(namespace / "security_dr", PREVIOUS_COMMIT)
+        estate.play(SCENARIO / "prepare.yml")
+        estate.play("deploy_monitoring")
+        wait_for("the end of the installation's alerts", estate.is_quiet, 600)
+        estate.collections, estate.upgraded_at = ROOT / ".venv" / "collections", time.time()
+        yield estate
+
+
+def test_the_servers_stay_open_while_a_client_lacks_the_login(estate):
+    assert estate.list_anonymous_statuses() == {"200"}
+    output = estate.play("deploy_monitoring", "--limit", "mon-1,mon-2,localhost", rc=2)
+    assert "Alertmanager demands no login yet: the watchdog on bastion does not have it" in output
+    assert "needs no login, so anyone who reaches it can silence every alert" in output
+    assert estate.list_anonymous_statuses() == {"200"}
+
+
+def test_a_whole_run_makes_the_servers_demand_the_login(estate):
+    output = estate.play("deploy_monitoring", "-vvv", "--diff")
+    assert estate.list_anonymous_statuses() == {"401"}
+    assert "needs no login" not in output
+    (password,) = {estate.run(host, "cat /etc/custodes/monitoring/password") for host in MONITORS}
+    shown = estate.run("mon-1", f"{CURL} localhost:9090/api/v1/status/config localhost:9093/api/v2/status; journalctl")
+    assert "password_file" in shown
+    assert password not in output + shown
+
+
+def test_a_second_run_changes_nothing(estate):
+    assert set(re.findall(r"changed=(\d+)", estate.play("deploy_monitoring"))) == {"0"}
+
+
+def test_the_upgrade_has_paged_nobody(estate):
+    wait_for("the heartbeats after the restarts", estate.is_quiet, 180)
+    assert estate.list_pages(estate.upgraded_at) == []
+
+
+def test_amtool_has_the_login_and_the_peers_share_its_silence(estate):
+    silence = estate.run("mon-1", "amtool silence add --comment=test --author=test alertname=Nothing")
+    wait_for("the silence on the peer", lambda: silence in estate.run("mon-2", "amtool silence query"), 30)
+
+
+def test_the_delivery_test_and_the_drill_find_the_login(estate):
+    estate.play("dr_drill", "-e", json.dumps({"dr_drill_parts": ["alerting"]}))
+    plan = (estate.directory / "drill.yml").read_text()
+    assert "mon-2:9093" in plan
+    assert estate.run("mon-1", "cat /etc/custodes/monitoring/password") not in plan
+    estate.play("test_alert_delivery", "-e", "alert_delivery_confirm=true", "-e", "alert_delivery_receivers=first")
+    assert estate.list_pages(estate.upgraded_at)

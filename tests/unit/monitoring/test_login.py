@@ -1,0 +1,136 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The order in which clients and servers get the login, and the drop-in, with a simulated systemctl."""
+
+import json
+import os
+from dataclasses import replace
+from unittest.mock import Mock
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.config import (
+    describe_exposed_urls,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.login import clients, order, units
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.login.order import Host
+
+PASSWORD, OTHER = "a" * 48, "b" * 48
+OPEN = {"prometheus": False, "alertmanager": False}
+SERVER = Host(password=PASSWORD, is_guarded=OPEN, is_sender=True, members=2)
+WATCHDOG = Host(watchdog_passwords={"alertmanager": [PASSWORD, PASSWORD]})
+SECTIONS = {"alertmanager": ["the section alerting"]}
+
+
+def list_obstacles(in_run=("m1", "m2"), **hosts):
+    estate = {"m1": SERVER, "m2": SERVER, "dog": WATCHDOG, **hosts}
+    return [f"{text} {fix}" for text, fix in order.list_obstacles("alertmanager", estate, PASSWORD, in_run)]
+
+
+@pytest.mark.parametrize(
+    ("changes", "expected"),
+    [
+        ({"m2": replace(SERVER, password="", open_sections=SECTIONS)}, "alerting Run deploy_monitoring without"),
+        ({"team": Host(is_sender=True, open_sections=SECTIONS)}, "alerting Add basic_auth"),
+        ({"m2": replace(SERVER, password=OTHER)}, "on m2 has another password"),
+        ({"dog": Host(watchdog_passwords={"alertmanager": [PASSWORD, ""]})}, "watchdog on dog"),
+        ({"dog": Host(problem="unreachable")}, "dog may have a client without it (unreachable)"),
+        ({"app": Host(outdated_probes=["alertmanager"])}, "Run deploy_host_detection"),
+        ({"in_run": ["m1"]}, "its peer m2 must change in the same run"),
+        ({"m1": replace(SERVER, members=3)}, "members that the role has not installed"),
+    ],
+)
+def test_a_server_waits_for_each_client_and_peer(changes, expected):
+    assert list_obstacles() == []
+    (obstacle,) = list_obstacles(**changes)
+    assert expected in obstacle
+
+
+def test_a_server_follows_a_peer_that_demands_the_login():
+    guarded = replace(SERVER, is_guarded={"alertmanager": True})
+    assert list_obstacles(["m2"], m1=guarded, dog=Host(problem="unreachable")) == []
+
+
+def test_the_password_that_a_server_demands_wins():
+    guarded = Host(password=OTHER, is_guarded={"alertmanager": True})
+    assert order.choose_password({"a": Host(), "b": SERVER, "c": guarded}) == OTHER
+    assert order.choose_password({"a": Host(password="weak")}) == ""
+
+
+def test_alerts_without_a_known_prometheus_have_an_unknown_sender():
+    server = Host(is_guarded={"alertmanager": False}, has_alerts=True)
+    assert order.has_unknown_senders({"a": server})
+    assert not order.has_unknown_senders({"a": server, "b": Host(is_sender=True)})
+    assert not order.has_unknown_senders({"a": replace(server, has_alerts=False)})
+
+
+@pytest.mark.parametrize(("agent", "kinds"), [("custodes 1.5.0", ["alertmanager"]), ("custodes 2.0.0", [])])
+def test_an_old_scanner_counts_as_a_client(tmp_path, monkeypatch, agent, kinds):
+    config = tmp_path / "detect.json"
+    config.write_text(json.dumps({"infrastructure": {"alertmanager": [{"name": "a"}], "prometheus": []}}))
+    monkeypatch.setattr(clients, "DETECTION_CONFIG", str(config))
+    assert clients.list_outdated_probes("2.1.0", lambda _command: (0, agent)) == kinds
+
+
+@pytest.mark.parametrize(("url", "is_risk"), [("https://me:sesame123@hook.example.com/", True), ("https://h/x", False)])
+def test_a_password_in_a_plain_url_is_a_risk_on_a_version_that_shows_it(url, is_risk):
+    assert bool(describe_exposed_urls({"a": {"type": "webhook", "url": url}}, lambda: "version 0.25.0")) == is_risk
+
+
+class Systemd:
+    """It does not start a unit with a peer named bad."""
+
+    def __init__(self, directory):
+        self.fragment, self.defaults = directory / "am.service", directory / "prometheus-alertmanager"
+        self.drop_in = directory / "am.service.d" / "custodes-peers.conf"
+        self.fragment.write_text("[Service]\nExecStart=/usr/bin/prometheus-alertmanager $ARGS\n")
+        self.state = {"FragmentPath": self.fragment, "DropInPaths": self.drop_in, "MainPID": 0}
+        self.restarts = 0
+
+    def run(self, command):
+        self.restarts += command[1] == "restart"
+        has_failed = command[1] == "restart" and self.drop_in.exists() and "bad" in self.drop_in.read_text()
+        return int(has_failed), "".join(f"{name}={value}\n" for name, value in self.state.items())
+
+    def read(self):
+        return units.Unit(units.PACKAGES["alertmanager"], "am", self.run)
+
+
+@pytest.fixture
+def systemd(tmp_path, monkeypatch):
+    monkeypatch.setattr(units, "UNITS", str(tmp_path))
+    monkeypatch.setattr(units, "DEFAULTS", str(tmp_path))
+    return Systemd(tmp_path)
+
+
+def test_arguments_are_applied_once_and_after_an_interrupted_run(systemd):
+    arguments = ["--cluster.peer=[fd00::1]:9094", *systemd.read().list_guards()]
+    assert systemd.read().differs(arguments)
+    assert not systemd.read().is_guarded
+    systemd.read().apply(arguments, Mock())
+    assert not systemd.read().differs(arguments)
+    assert systemd.read().is_guarded
+    systemd.state["NeedDaemonReload"] = "yes"
+    assert systemd.read().differs(arguments)
+    systemd.state.update(NeedDaemonReload="no", MainPID=os.getpid())
+    assert systemd.read().differs(arguments)
+    systemd.read().apply([], Mock())
+    assert not systemd.drop_in.exists()
+
+
+@pytest.mark.parametrize(("peer", "error"), [("bad:9094", None), ("a:9094", AlertingError("It has exited."))])
+def test_a_drop_in_that_prevents_the_start_is_rolled_back(systemd, peer, error):
+    systemd.drop_in.parent.mkdir()
+    systemd.drop_in.write_text("# previous\n")
+    with pytest.raises(AlertingError, match=f"(?s){peer}.*restarted with its previous arguments"):
+        systemd.read().apply([f"--cluster.peer={peer}"], Mock(side_effect=error))
+    assert (systemd.drop_in.read_text(), systemd.restarts) == ("# previous\n", 2)
+
+
+def test_the_operators_own_options_and_command_are_noticed(systemd):
+    systemd.defaults.write_text('# --cluster.tls-config=""\nARGS="--web.config.file=/etc/own.yml"\n')
+    assert [guard.partition("=")[0] for guard in systemd.read().list_guards()] == ["--cluster.tls-config"]
+    assert not systemd.read().has_own_command
+    systemd.fragment.write_text("ExecStart=/usr/bin/prometheus-alertmanager \\\n --data.retention=1h\n")
+    assert systemd.read().has_own_command
