@@ -1,22 +1,17 @@
 ---
 # Read the generated login from the hosts of the servers that the roles install, also from those outside of --limit.
-# The lookups of plugin_utils/monitoring/login.py use both results. For a team's own servers, no host is read.
-- name: List the hosts with the login of the monitoring
-  custodes.security_dr._call:
-    on_controller: monitoring.login.list_hosts
-    kind: "{{ __monitoring_login_kind | default('') }}"
-    reads_clients: "{{ __monitoring_login_reads_clients | default(false) }}"
-  register: __monitoring_login_listed
-
+# The lookups of plugin_utils/monitoring/login.py use the result. For a team's own servers, no host is read.
 - name: Read the login of the monitoring
   custodes.security_dr._call:
     on_host: monitoring.login.tasks.observe
     arguments: >-
-      {{ lookup('custodes.security_dr._call', 'monitoring.login.describe_host', __monitoring_login_host,
+      {{ lookup('custodes.security_dr._call', 'monitoring.login.describe_host', __monitoring_login_host.name,
       __monitoring_login_kind | default(''), __monitoring_login_reads_clients | default(false)) }}
-  delegate_to: "{{ __monitoring_login_host }}"
+  delegate_to: "{{ __monitoring_login_host.name | default(inventory_hostname) }}"
   become: true
-  loop: "{{ __monitoring_login_listed.hosts }}"
+  loop: >-
+    {{ lookup('custodes.security_dr._call', 'monitoring.login.list_hosts',
+    __monitoring_login_kind | default(''), __monitoring_login_reads_clients | default(false)) }}
   loop_control:
     loop_var: __monitoring_login_host
   no_log: true

@@ -362,7 +362,8 @@ def test_only_a_given_address_gets_the_password(servers, monkeypatch):
     send, logins = client.http_api.request, {}
 
     def record(method, url, *arguments, **options):
-        logins[url.partition("/api/")[0].removesuffix("/metrics")] = "Authorization" in arguments[-1]
+        server = url.partition("/api/")[0].removesuffix("/metrics")
+        logins[server] = logins.get(server) or "Authorization" in arguments[-1]
         return send(method, url, *arguments, **options)
 
     monkeypatch.setattr(client.http_api, "request", record)

@@ -35,7 +35,7 @@ from ..inputs.inventory import open_inventory
 
 Kind = Literal["prometheus", "alertmanager"]
 
-_LISTED = "__monitoring_login_listed"
+_ITEM = "__monitoring_login_host"
 _REGISTERED = "__monitoring_login_hosts"
 _ROLES = {"prometheus": "monitoring_rules", "alertmanager": "alertmanager_routes"}
 _SERVICES = {"prometheus": "prometheus", "alertmanager": "prometheus-alertmanager"}
@@ -114,22 +114,24 @@ class _Estate:
         return {"url": _URLS[kind], **{option: str(value) for option, value in given.items() if value}}
 
 
-@on_controller
-def list_hosts(task: Task, kind: str = "", reads_clients: bool = False) -> Result:
-    """Return the ``hosts`` to read, and the ``kinds`` of servers that have the login.
+@as_lookup
+def list_hosts(
+    kind: str, reads_clients: bool, *, templar: Templar, variables: Mapping[str, Any]
+) -> list[dict[str, Any]]:
+    """Return the ``name`` of each host to read. Each item also has the ``kinds`` of servers that have the login.
 
     Args:
-        kind: the kind of server that the calling role manages.
+        kind: the kind of server that the calling role manages, or "".
         reads_clients: whether the role has to decide if its server may demand the login.
     """
-    estate = _Estate(task.templar, task.variables, kind)
+    estate = _Estate(templar, variables, kind)
     kinds = estate.list_guarded_kinds()
     if not kinds:
-        return {"hosts": [], "kinds": []}
+        return []
     names = [host for one, hosts in estate.servers.items() for host in hosts if estate.is_installed(host, one)]
     if reads_clients:
         names += [*estate.servers["prometheus"], *estate.list_clients()]
-    return {"hosts": sorted(set(names)), "kinds": kinds}
+    return [{"name": name, "kinds": kinds} for name in sorted(set(names))]
 
 
 @as_lookup
@@ -140,16 +142,23 @@ def describe_host(
     return _Estate(templar, variables, kind).describe(host, reads_clients=reads_clients)
 
 
+def _list_results(variables: Mapping[str, Any]) -> list[Result]:
+    registered = to_plain(variables.get(_REGISTERED) or {})
+    if registered.get("failed") and "results" not in registered:
+        raise AlertingError(f"Cannot list the hosts with the login of the monitoring: {registered.get('msg')}")
+    return list(registered.get("results", ()))
+
+
 def _read_hosts(variables: Mapping[str, Any]) -> dict[str, order.Host]:
     hosts = {}
-    for result in to_plain(variables.get(_REGISTERED) or {}).get("results", ()):
+    for result in _list_results(variables):
         fields = result.get("host") or {"problem": f"the host cannot be read: {result.get('msg')!s:.300}"}
-        hosts[result[result["ansible_loop_var"]]] = order.Host(**fields)
+        hosts[result[_ITEM]["name"]] = order.Host(**fields)
     return hosts
 
 
 def _list_kinds(variables: Mapping[str, Any]) -> list[str]:
-    return list(to_plain(variables.get(_LISTED) or {}).get("kinds", ()))
+    return next((result[_ITEM]["kinds"] for result in _list_results(variables)), [])
 
 
 @as_lookup

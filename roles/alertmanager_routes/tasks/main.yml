@@ -38,7 +38,7 @@
       custodes.security_dr._call:
         on_host: monitoring.login.tasks.store
         password: "{{ __alertmanager_routes_password }}"
-      when: __monitoring_login_listed.kinds | length > 0 and alertmanager_routes_state == 'present'
+      when: __alertmanager_routes_password | length > 0 and alertmanager_routes_state == 'present'
 
     - name: Set the arguments of Alertmanager
       ansible.builtin.include_tasks: arguments.yml
