@@ -88,9 +88,10 @@ def _apply_trust(observed: _Observed, escrows: Sequence[Escrow]) -> _Observed:
     backups, snapshot = observed.backups, observed.backups.snapshot
     if not (observed.found and isinstance(snapshot, Snapshot)):
         return observed
-    listed = {escrow.copy.entry.name: escrow.manifest for escrow in escrows}
-    manifest = copy_marks(listed.get(snapshot.name, {}), snapshot.manifest)
-    snapshot = replace(snapshot, manifest=manifest, tampering=observed.found.tampering)
+    trusted = {escrow.copy.entry.name: escrow.manifest for escrow in escrows if not escrow.is_doubted}
+    manifest = copy_marks(trusted.get(snapshot.name, {}), snapshot.manifest)
+    tampering = observed.found.tampering if snapshot.name in trusted else snapshot.tampering
+    snapshot = replace(snapshot, manifest=manifest, tampering=tampering)
     return observed._replace(backups=replace(backups, snapshot=snapshot))
 
 

@@ -18,10 +18,12 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import write_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import SecretsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import format_utc
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.stores import observe_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.restore_schedule import check_schedule
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.escrows import (
     Fit,
     find_best,
+    get_marks,
     list_escrows,
     locate_escrow,
 )
@@ -42,6 +44,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects import single_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import restore_test
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import store_key
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import (
     escrow_steps,
     newer_state,
@@ -51,6 +54,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapsho
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.keys import Keys
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.passport import get_passport
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
+from unit.vault.assessment.test_assessment import CLUSTER
 from unit.vault.catalog.test_newer_escrow import add_escrow
 from unit.vault.catalog.test_roll_forward import KEY, make_context
 from unit.vault.recovery.test_authentic_snapshots import KEYRING, OTHER_KEY, estate  # noqa: F401
@@ -234,3 +238,17 @@ def test_the_data_of_an_escrow_without_a_tag_is_a_risk(estate, key):
     estate.time += 20
     estate.add()
     assert choose_without_seal(estate, opens=False) == (escrow, [] if key else [f"unauthentic_snapshot:{escrow}"])
+
+
+@pytest.mark.parametrize(("seconds", "is_reported"), [(-50, False), (50, True)], ids=["before the key", "after it"])
+def test_the_assessment_reports_only_a_new_escrow_without_a_tag(estate, seconds, is_reported):
+    estate.remember_start()
+    store_escrow(estate, seconds, None)
+    estate.add()
+    escrow = observe_stores([estate.options], CLUSTER, time.time())[1].snapshot
+    assert (bool(escrow.tampering), get_marks(escrow.manifest)["root_key_mark"] == "") == (is_reported, is_reported)
+
+
+@pytest.mark.parametrize("key", [KEY, None])
+def test_the_takeover_of_pods_checks_that_the_saved_agent_authenticates(estate, key):
+    assert store_key.is_authentic({"vault_recovery_store": [estate.options]}, estate.add(key)) is bool(key)
