@@ -30,6 +30,7 @@ written:
   vault_kit_secrets: In a kit, its encrypted values.
   vault_kit_audit_shipping: In a kit, the log backends, host names and files of the audit log.
   vault_store_history: In a kit, the stores that the backups have left.
+  vault_protect_accepted_risks: In a kit, the accepted risks of its stores and its key.
   vault_protect_agent: In a kit, the settings of the agents.
   vault_protect_store: In a kit, the options of the store for a CronJob.
   vault_protect_heartbeat: In a kit, the heartbeat of the backups.
@@ -223,7 +224,7 @@ playbooks:
       vault_protect_prove_again: "Restore a new snapshot although an earlier one is proven. Default: false."
       vault_protect_test_on_nodes: "With auto-unseal, restore a snapshot every night in a sandbox on a standby node. Default: true."
       vault_protect_save_program: "Upload the server's program and plugins to the store. Default: true."
-      vault_kit_store_credentials: "Key with which the kit reads the store, or `ask`. Default: that of the last run, or the agent's key."
+      vault_kit_store_credentials: "Key with which the kit reads the store, or `ask`. Default: that of the last run, or the answer to a question."
       vault_kit_directory: "Directory on the controller for the recovery kit. Default: the kit that the run is inside of, or else vault-kit."
       vault_failover_command: "With a second site, the command of fail_over_vault, for the kit. Default: that of the last run."
       vault_protect_vault: "Connection and login options of the Vault modules. Default: the environment and ~/.vault-token."

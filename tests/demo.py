@@ -89,9 +89,12 @@ class Operator:
 
     def protect(self) -> None:
         """Run protect_vault. Without an agent, it has no snapshot to prove, and needs no key shares."""
-        moto = self._lab.moto
-        key = {"access_key": moto.access_key, "secret_key": moto.secret_key}
-        answers = {"vault_kit_password": PASSWORD, "vault_store_credentials": key, "vault_key_shares": []}
+        answers = {
+            "vault_kit_password": PASSWORD,
+            "vault_store_credentials": self._lab.moto.get_key("agent"),
+            "vault_kit_store_credentials": self._lab.moto.get_key("reader"),
+            "vault_key_shares": [],
+        }
         write_private(self._home / "answers.json", json.dumps(answers).encode())
         self._play(f"-i inventory custodes.security_dr.protect_vault -e @answers.json -e vault_rpo={RPO}s")
 
@@ -113,8 +116,7 @@ class Operator:
             "prefix": "prod",
             "endpoint_url": self._lab.moto.endpoint,
             "server_side_encryption": "AES256",
-            "access_key": self._lab.moto.access_key,
-            "secret_key": self._lab.moto.secret_key,
+            **self._lab.moto.get_key("agent"),
             "log_key": of_kit["log_key"],
         }
         recovery_role = own_objects.get_role_path(own_objects.RECOVERY)
@@ -195,14 +197,16 @@ def warm_up_ansible(lab: Lab) -> None:
 def demo(lab: Lab, progress: Progress, background: ThreadPoolExecutor) -> None:
     """Run all parts of the demo. `background` works during the server's download and its first election."""
     OUTPUT.mkdir(parents=True)
-    bucket = background.submit(lambda: lab.moto.create_bucket(BUCKET))
+    bucket = background.submit(lambda: lab.moto.create_bucket(BUCKET, locked=True))
     background.submit(warm_up_ansible, lab)
     agent_program = background.submit(zipapp.build, sys.executable)
     has_own_server = choose_server(progress)
     progress.line(f"This demo runs {server(progress=progress.note).description}")
     progress.line("Another server: make demo VAULT_BIN=/path/to/vault-or-bao. All output of Ansible: make demo V=1.")
     progress.part("Start a cluster that has secrets, but no backup")
-    with progress.task("Start a simulated S3 (moto), and three nodes with TLS, Raft and a Shamir seal"):
+    with progress.task(
+        "Start a simulated S3 (moto) with Object Lock, and three nodes with TLS, Raft and a Shamir seal"
+    ):
         cluster = lab.cluster("prod", awskms=False, start=False)
         cluster.start_for_manual_join()
         cluster.initialize(wait_voters=False, join=True)
@@ -226,9 +230,10 @@ def demo(lab: Lab, progress: Progress, background: ThreadPoolExecutor) -> None:
             cluster.client().secrets.kv.v2.create_or_update_secret(LATE_SECRET.removeprefix("secret/"), seeded.value)
         written_at = time.time()
         rows = operator.assess_in_kit()
-        progress.note("The demo's bucket is on this machine, and has no Object Lock, so some gaps remain.")
-        progress.note("The assessment's page has the command that closes each gap.")
+        progress.note("The demo's bucket is on this machine, so it does not show the loss of a site.")
         show(progress, rows, "survives")
+        if gaps := [row["id"] for row in rows if row["verdict"] != "survives" and row["id"] != "site_lost"]:
+            raise LabError(f"The defaults leave these disasters open: {', '.join(gaps)}.")
         agents.wait_archived(until=written_at)
         archived_until = max(agent.read_metric("complete_until") for agent in agents.by_node.values())
     at_risk = time.time() - archived_until

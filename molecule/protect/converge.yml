@@ -28,7 +28,7 @@
     - name: Verify that --check changes nothing
       ansible.builtin.include_tasks: tasks/expect_no_change.yml
       vars:
-        command: "{{ protect }} --check"
+        command: "{{ protect }} --check -e custodes_accept_risks=unlocked_store"
         answers: "{{ lab_answers }}"
         reports_change: true
       when: lab_extra
@@ -56,7 +56,7 @@
       ansible.builtin.assert:
         that: secrets | select('in', protected.output) | list | length == 0
       vars:
-        secrets: "{{ lab_estate.shares + [lab_estate.token, lab_estate.environment.AWS_SECRET_ACCESS_KEY, lab_kit_password] }}"
+        secrets: "{{ lab_estate.shares + [lab_estate.token, lab_agent_key.secret_key, lab_kit_key.secret_key, lab_kit_password] }}"
 
     - name: Verify that a second run changes nothing, and asks for no key
       ansible.builtin.include_tasks: tasks/expect_no_change.yml

@@ -17,7 +17,7 @@
       ansible.builtin.import_tasks: tasks/move_kit.yml
       vars:
         kit: vault-kit
-        stolen: "{{ 'survives' if lab_extra else 'fails' }}"
+        stolen: survives
 
     - name: Lose the cluster, and recover it
       ansible.builtin.import_tasks: tasks/lose_and_recover.yml

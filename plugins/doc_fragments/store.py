@@ -248,6 +248,8 @@ options:
         description:
           - Object lock mode, which protects the objects against deletion. The bucket must support object lock.
           - The lock also applies to the manifest.
+          - Without this option, an S3 bucket that supports object lock and has no default retention gets a lock in the
+            mode V(GOVERNANCE), which ends before the retention deletes the snapshot.
         type: str
         choices: [GOVERNANCE, COMPLIANCE]
       object_lock_days:

@@ -119,7 +119,7 @@ class Operator:
 
     def __init__(self, directory, hosts, lab):
         self.directory, self.hosts, self.lab = directory, hosts, lab
-        self.answers, self.token = {}, ""
+        self.answers, self.token, self.kit_key = {}, "", lab.moto.get_key("reader")
         self.working_directory = directory
         self._aws_key = {"AWS_ACCESS_KEY_ID": lab.moto.access_key, "AWS_SECRET_ACCESS_KEY": lab.moto.secret_key}
         self.environment = {

@@ -40,6 +40,9 @@ def start_vault(operator):
     wait_for("there is a leader", lambda: client.sys.read_health_status().status_code == 200, 120)
     wait_for("all nodes vote", lambda: len(client.read("sys/storage/raft/autopilot/state")["data"]["voters"]) == 3, 180)
     operator.answers = {
+        # moto's own key may delete versions.
+        "Risk: An intruder on a node": "yes",
+        "Key for the kit": " ".join(operator.kit_key.values()),
         "(?i)password": PASSWORD,
         # The controller tests this URL, and its trust store lacks the lab's CA.
         "heartbeat service": f"{operator.lab.receiver.http}/ping/backup",

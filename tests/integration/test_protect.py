@@ -79,7 +79,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.own
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import INITIAL
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.survey import Survey
 from lab.binaries import server
-from lab.cloud import SeaweedFS
+from lab.cloud import ACCEPTS_FULL_KEY, SeaweedFS
 from lab.estate import ADMINISTRATOR_POLICY
 from lab.pki import write_private
 from lab.processes import wait_for
@@ -107,14 +107,14 @@ def connect(cluster, token=None):
 class User:
     """A user with a hand-made cluster, an empty bucket and a kit in memory."""
 
-    def __init__(self, cluster, moto):
+    def __init__(self, cluster, moto, **bucket):
         self.cluster, self.root, self.kit, self.said = cluster, connect(cluster, cluster.root_token), {}, []
         self.bucket, self.questions = f"protect-{uuid.uuid4().hex[:8]}", []
         self.credentials = {"access_key": moto.access_key, "secret_key": moto.environment["AWS_SECRET_ACCESS_KEY"]}
         self.s3, self.heartbeats, self.remarks = moto.s3(), [], []
-        moto.create_bucket(self.bucket)
+        moto.create_bucket(self.bucket, **bucket)
         self.url = f"s3://{self.bucket}/prod?endpoint_url={moto.endpoint}"
-        self.host = inspect(cluster.nodes[0])
+        self.host, self.accepted = inspect(cluster.nodes[0]), ACCEPTS_FULL_KEY
 
     def describe(self, answers=(), check_mode=False, testers=(), second=None, **settings):
         answers, self.questions, heartbeats = iter(answers), [], iter(self.heartbeats)
@@ -138,7 +138,9 @@ class User:
             testers,
             check_mode=check_mode,
             second=second,
-            consent=Consent(settings.get, lambda question: ask(question, False), self.remarks.append, check_mode),
+            consent=Consent(
+                (self.accepted | settings).get, lambda question: ask(question, False), self.remarks.append, check_mode
+            ),
         )
 
     def has_remark(self, words):
@@ -795,14 +797,14 @@ def test_a_heartbeat_url_is_tested_and_its_absence_is_named(user):
 
 
 @pytest.mark.extra
-def test_the_kit_can_have_its_own_key(user):
+def test_the_kit_can_have_its_own_key(user, lab):
     """The simulated S3 accepts any secret key."""
     user.protect()
-    assert user.has_remark("can also write")
-    own = {**user.credentials, "secret_key": "only-reads"}
+    assert user.has_remark("A thief with the kit")
+    own = {**lab.moto.get_key("reader"), "secret_key": "only-reads"}
     for variables in ({"vault_kit_store_credentials": own}, {}):
         result = user.protect(**variables)
-        assert not user.has_remark("can also write")
+        assert not user.has_remark("A thief with the kit")
         assert user.kit["vault_recovery_store"][0]["secret_key"] == own["secret_key"]
         assert user.credentials["secret_key"] not in json.dumps(user.kit)
         assert own["secret_key"] not in json.dumps(result["hosts"])

@@ -9,6 +9,7 @@ import subprocess
 
 import pytest
 import yaml
+from lab.cloud import ACCEPTS_FULL_KEY
 from lab.operator_shell import create_home
 
 PROTECT = "ansible-playbook -i inventory.yml custodes.security_dr.protect_vault"
@@ -50,6 +51,7 @@ class Operator:
             vault_store_credentials={"access_key": moto.access_key, "secret_key": moto.secret_key},
             vault_kit_password="the password",
             vault_snapshot_hosts=[],
+            **ACCEPTS_FULL_KEY,
         )
 
     def set(self, file, **variables):

@@ -13,6 +13,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl i
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.pods import job as pod_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.pods.manifest import IMAGE
 from lab.binaries import OPENBAO, binary, identify
+from lab.cloud import ACCEPTS_FULL_KEY
 from lab.lab import Lab
 from lab.playbook import Playbook
 from lab.vault_pods import VaultPods
@@ -40,6 +41,7 @@ def test_takes_over_files_that_were_applied_by_hand_and_removes_them(kubernetes,
             "vault_key_shares": [],
             "vault_store": f"s3://{lab.moto.create_bucket('protected')}/prod?endpoint_url={lab.moto.endpoint}",
             "vault_store_credentials": {"access_key": lab.moto.access_key, "secret_key": lab.moto.secret_key},
+            **ACCEPTS_FULL_KEY,
         }
         environment = log_in(kubernetes, namespace, "protector", "vault-recovery.yml", "vault-snapshot.yml")
         environment.update(VAULT_TOKEN=pods.root_token, AWS_EC2_METADATA_DISABLED="true")

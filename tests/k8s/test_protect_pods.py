@@ -15,6 +15,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.kit_record import OUTDATED
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.pods.manifest import IMAGE
 from lab.binaries import OPENBAO, binary, identify
+from lab.cloud import ACCEPTS_FULL_KEY
 from lab.lab import Lab
 from lab.playbook import Playbook
 from lab.processes import LabError, wait_for
@@ -80,6 +81,7 @@ def protect_twice(operator, moto):
         vault_store=f"s3://{moto.create_bucket('protected')}/prod?endpoint_url={moto.endpoint}",
         vault_store_credentials={"access_key": moto.access_key, "secret_key": moto.secret_key},
         vault_key_shares=operator.pods.keys,
+        **ACCEPTS_FULL_KEY,
     )
     assert count_changes(first)
     assert "Proven" in first.output, first.output

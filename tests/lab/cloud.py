@@ -10,8 +10,10 @@ from __future__ import annotations
 
 import secrets
 import sys
+from collections.abc import Mapping
 from contextlib import suppress
-from functools import cached_property
+from datetime import UTC, datetime, timedelta
+from functools import cached_property, partial
 from pathlib import Path
 from typing import Any
 
@@ -28,6 +30,8 @@ _REGION = "eu-central-1"
 
 SMALL_PART_BYTES = 256 * 1024
 """The smallest part of an upload that the lab's moto accepts. S3 needs 5 MiB, which takes long to hash."""
+ACCEPTS_FULL_KEY = {"custodes_accept_risks": ["unlocked_store", "writing_kit_key"]}
+"""The variable with which protect_vault takes a server's own key, which has all permissions, for agents and kit."""
 
 
 class S3Server(Server):
@@ -78,15 +82,19 @@ class S3Server(Server):
     def _s3(self) -> Any:
         return self._client("s3")
 
-    def _client(self, service: str) -> Any:
+    def connect(self, key: Mapping[str, str]) -> Any:
+        """Return the S3 client of another key."""
+        return self._client("s3", key)
+
+    def _client(self, service: str, key: Mapping[str, str] | None = None) -> Any:
         # Ignore AWS_PROFILE, which may name a profile that does not exist.
         session = botocore.session.Session(session_vars={"profile": (None, None, None, None)})
         return boto3.session.Session(botocore_session=session).client(
             service,
             endpoint_url=self.endpoint,
             region_name=self.region,
-            aws_access_key_id=self.access_key,
-            aws_secret_access_key=self.secret_key,
+            aws_access_key_id=key["access_key"] if key else self.access_key,
+            aws_secret_access_key=key["secret_key"] if key else self.secret_key,
             config=Config(proxies={}, retries={"max_attempts": 1}),
         )
 
@@ -101,6 +109,10 @@ class Moto(S3Server):
         command = [sys.executable, "-I", str(Path(__file__).with_name("moto_server.py")), address, str(port)]
         env = {"LAB_ACCESS_KEY": self.access_key, "S3_UPLOAD_PART_MIN_SIZE": str(SMALL_PART_BYTES)}
         super().__init__("moto", command, directory, ready=self._answers, env=env)
+
+    def get_key(self, user: str) -> dict[str, str]:
+        """Return the key of the ``agent`` or of a ``reader``, whose policies are simulated."""
+        return {"access_key": f"{self.access_key}-{user}", "secret_key": self.secret_key}
 
     def create_kms_key(self) -> str:
         """Create a symmetric key and return its ID."""
@@ -133,7 +145,7 @@ class SeaweedFS(S3Server):
         # Each server has a second port, for gRPC.
         options = {f"{name}.port": port for name, port in ports.items()}
         options |= {f"{name}.port.grpc": free_port() for name in ports}
-        switches = ["webdav=false", "admin.ui=false", "master.telemetry=false"]
+        switches = ["webdav=false", "admin.ui=false", "master.telemetry=false", "s3.iam.readOnly=false"]
         # Two servers would compete for the default ports of these unused services.
         switches += ["s3.port.iceberg=0", "s3.port.lance=0", "metricsPort=0"]
         command = [
@@ -143,6 +155,24 @@ class SeaweedFS(S3Server):
         ]
         super().__init__("seaweedfs", command, directory, ready=self._answers, env=self._key())
         (directory / "data").mkdir(mode=0o700, parents=True)
+
+    def create_key(self, policy: str) -> dict[str, str]:
+        """Return the key of a new user with an IAM policy."""
+        iam, name = self._client("iam"), f"user-{secrets.token_hex(4)}"
+        iam.create_user(UserName=name)
+        created = iam.create_policy(PolicyName=name, PolicyDocument=policy)
+        iam.attach_user_policy(UserName=name, PolicyArn=created["Policy"]["Arn"])
+        key = iam.create_access_key(UserName=name)["AccessKey"]
+        return {"access_key": key["AccessKeyId"], "secret_key": key["SecretAccessKey"]}
+
+    def create_keys(self, bucket: str, prefix: str = "") -> tuple[dict[str, str], dict[str, str]]:
+        """Return the keys of the agents and of the kit, with the policies that protect_vault prints."""
+        # The other users of this file may lack the collection.
+        from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import buckets
+
+        store = {"bucket": bucket, "prefix": prefix}
+        writing, reading = buckets.format_iam_policy(store), buckets.format_iam_policy(store, only_reads=True)
+        return self.create_key(writing), self.create_key(reading)
 
     def replace_secret_key(self, secret_key: str) -> None:
         """Restart the server, so that it accepts only this secret key."""
@@ -165,9 +195,16 @@ class SeaweedFS(S3Server):
 
 def steal(s3: Any, bucket: str) -> None:
     """Do what a thief with the backup's key would do: destroy each version that allows it, and hide the others."""
+    soon = {"Mode": "GOVERNANCE", "RetainUntilDate": datetime.now(UTC) + timedelta(seconds=1)}
     for version in s3.list_object_versions(Bucket=bucket).get("Versions", ()):
         key = {"Bucket": bucket, "Key": version["Key"]}
-        with suppress(ClientError):
-            s3.delete_object(**key, VersionId=version["VersionId"], BypassGovernanceRetention=True)
-        s3.put_object(**key, Body=b"Pay us.")
-        s3.delete_object(**key)
+        exact = {**key, "VersionId": version["VersionId"]}
+        for request in (
+            partial(s3.put_object_retention, **exact, Retention=soon, BypassGovernanceRetention=True),
+            partial(s3.delete_object, **exact, BypassGovernanceRetention=True),
+            partial(s3.delete_object, **exact),
+            partial(s3.put_object, **key, Body=b"Pay us."),
+            partial(s3.delete_object, **key),
+        ):
+            with suppress(ClientError):
+                request()

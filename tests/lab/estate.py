@@ -278,11 +278,14 @@ def create(hosts: Hosts, lab: Lab, directory: Path) -> dict[str, Any]:
         lab.receiver.switches["secret_key"] = s3.replace_secret_key
         variables |= {"lab_control": f"{lab.receiver.http}/control", "lab_heartbeat": f"{lab.receiver.http}/heartbeat"}
         seals["awskms"] = format_seal("awskms", options)
+    # The long form enables Object Lock later, with the command that the assessment prints.
+    bucket = s3.create_bucket("backups", locked=len(hosts.hosts) == len(nodes))
+    variables["lab_agent_key"], variables["lab_kit_key"] = s3.create_keys(bucket, "prod")
     state = {
         "containers": [node.container for node in nodes],
         "urls": [f"https://{node.address}:8200" for node in nodes],
         "seals": seals,
-        "store": f"s3://{s3.create_bucket('backups')}/prod?endpoint_url={s3.endpoint}",
+        "store": f"s3://{bucket}/prod?endpoint_url={s3.endpoint}",
         "environment": environment,
     }
     Estate(directory, state).initialize("shamir")

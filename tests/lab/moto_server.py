@@ -20,21 +20,36 @@ import sys
 from collections.abc import Callable, Iterable
 from typing import Any
 
-_CREDENTIAL = re.compile(r"AWS4-HMAC-SHA256 Credential=([^/]+)/")
+_CREDENTIAL = re.compile(r"AWS4-HMAC-SHA256 Credential=([^/]+?)(?:-(agent|reader))?/")
 _REFUSAL = b"<Error><Code>InvalidAccessKeyId</Code><Message>This is not the access key of this lab.</Message></Error>"
+_DENIAL = b"<Error><Code>AccessDenied</Code><Message>Access Denied</Message></Error>"
 
 Application = Callable[[dict[str, Any], Callable[..., Any]], Iterable[bytes]]
 
 
+def is_allowed(user: str, environ: dict[str, Any]) -> bool:
+    """Simulate the policies that protect_vault prints."""
+    method, query = environ["REQUEST_METHOD"], environ.get("QUERY_STRING", "")
+    if user == "reader":
+        return method in ("GET", "HEAD")
+    deletes_version = method == "DELETE" and "versionId=" in query
+    return not (deletes_version or environ.get("HTTP_X_AMZ_BYPASS_GOVERNANCE_RETENTION"))
+
+
 def guarded(application: Application, access_key: str) -> Application:
-    """Return a WSGI application that answers 403 to every request without the access key in its Authorization."""
+    """Return a WSGI application that answers 403 to every request without the access key in its Authorization.
+
+    The same key with the suffix ``-agent`` or ``-reader`` has fewer permissions.
+    """
 
     def handle_request(environ: dict[str, Any], start_response: Callable[..., Any]) -> Iterable[bytes]:
-        match = _CREDENTIAL.match(environ.get("HTTP_AUTHORIZATION", ""))
+        match, body = _CREDENTIAL.match(environ.get("HTTP_AUTHORIZATION", "")), _REFUSAL
         if match and hmac.compare_digest(match[1].encode(), access_key.encode()):
-            return application(environ, start_response)
-        start_response("403 Forbidden", [("Content-Type", "application/xml"), ("Content-Length", str(len(_REFUSAL)))])
-        return [_REFUSAL]
+            if not match[2] or is_allowed(match[2], environ):
+                return application(environ, start_response)
+            body = _DENIAL
+        start_response("403 Forbidden", [("Content-Type", "application/xml"), ("Content-Length", str(len(body)))])
+        return [body]
 
     return handle_request
 

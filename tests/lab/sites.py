@@ -50,6 +50,7 @@ from botocore.config import Config
 
 from . import estate
 from .binaries import OPENBAO_2_7, PROGRAMS, VAULT_2_0, binary, server
+from .cloud import ACCEPTS_FULL_KEY
 from .hosts import Hosts
 from .lab import Lab
 from .molecule import LAUNCHER, vault_mounts
@@ -118,6 +119,7 @@ class Sites:
         variables = {
             "vault_store": self.state["store"],
             "vault_store_credentials": self.state["store_keys"],
+            **ACCEPTS_FULL_KEY,
             "vault_kit_directory": str(self.kit),
             "vault_kit_password": KIT_PASSWORD,
             "vault_key_shares": self.key_shares,

@@ -21,6 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.con
 
 from . import handmade
 from .binaries import server
+from .cloud import ACCEPTS_FULL_KEY
 from .debian import missing_sandbox
 from .estate import format_seal
 from .hosts import USER, Hosts, wheels
@@ -72,13 +73,14 @@ class World:
 
     layout = handmade
     server_name = None
+    can_lock = False
     _strip = f"{NO_MIRROR} /usr/bin/openssl"
 
     def __init__(self, lab, network, *, quick):
         self.lab, self._network, self._quick = lab, network, quick
         self.has_own_pki = server().product == "OpenBao"
         self.s3 = lab.seaweedfs
-        self.store = f"s3://{self.s3.create_bucket(BUCKET)}/prod?endpoint_url={self.s3.endpoint}"
+        self.store = f"s3://{self.s3.create_bucket(BUCKET, locked=self.can_lock)}/prod?endpoint_url={self.s3.endpoint}"
         self.ca_file = lab.authority.ca_file
         self.token, self.pki_token, self.shares = "", "", []
         self.ssh_config = lab.directory / "ssh_config"
@@ -142,6 +144,7 @@ class World:
         return {
             "vault_store": self.store,
             "vault_store_credentials": {"access_key": self.s3.access_key, "secret_key": self.s3.secret_key},
+            **ACCEPTS_FULL_KEY,
             "vault_kit_password": KIT_PASSWORD,
         }
 
@@ -172,6 +175,9 @@ class World:
             raise LabError("There is no state to return to. Lose the cluster first.")
         self._network.delete_hosts()
         self._replace_home(self._saved_kit)
+        self._reset_store()
+
+    def _reset_store(self):
         objects = self.read_objects()
         for key in objects.keys() - self._saved_objects.keys():
             self.s3.s3().delete_object(Bucket=BUCKET, Key=key)
@@ -389,6 +395,42 @@ def copy_collection(directory):
     for name, content in read_collection(ROOT).items():
         (directory / name).parent.mkdir(parents=True, exist_ok=True)
         (directory / name).write_bytes(content)
+
+
+class LockingWorld(World):
+    """The bucket can lock, and the keys have the printed policies."""
+
+    can_lock = True
+
+    def __init__(self, *arguments, **options):
+        super().__init__(*arguments, **options)
+        self.agent_key, self.kit_key = self.s3.create_keys(BUCKET, "prod")
+        self._saved_versions = None
+
+    @property
+    def protection(self):
+        return {
+            "vault_store": self.store,
+            "vault_store_credentials": self.agent_key,
+            "vault_kit_password": KIT_PASSWORD,
+        }
+
+    @property
+    def answers(self):
+        return super().answers | {"vault_store_credentials": self.agent_key}
+
+    def lose(self):
+        super().lose()
+        self._saved_versions = self._saved_versions or self._list_versions()
+
+    def _reset_store(self):
+        for key, version in self._list_versions() - self._saved_versions:
+            self.s3.s3().delete_object(Bucket=BUCKET, Key=key, VersionId=version, BypassGovernanceRetention=True)
+
+    def _list_versions(self):
+        pages = self.s3.s3().get_paginator("list_object_versions").paginate(Bucket=BUCKET)
+        versions = (one for page in pages for kind in ("Versions", "DeleteMarkers") for one in page.get(kind, ()))
+        return {(one["Key"], one["VersionId"]) for one in versions}
 
 
 @contextmanager

@@ -246,6 +246,7 @@ def test_the_review_finds_the_entries_with_only_the_kit(estate):
     estate.run(
         "protect_vault",
         vault_store="/var/backups/vault",
+        custodes_accept_risks="unlocked_store",
         vault_kit_password=PASSWORD,
         vault_key_shares=estate.keys["recovery_keys_base64"],
         vault_protect_test_on_nodes=False,

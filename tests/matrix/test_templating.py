@@ -10,6 +10,7 @@ import re
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import lock
 from lab import Lab
+from lab.cloud import ACCEPTS_FULL_KEY
 from lab.playbook import ROOT, Playbook, make_origin
 from matrix.host import check
 
@@ -65,6 +66,7 @@ class Operator:
         common = {
             "vault_store": f"s3://{self.bucket}/prod?endpoint_url={self.moto.endpoint}",
             "vault_store_credentials": {"access_key": self.moto.access_key, "secret_key": self.moto.secret_key},
+            **ACCEPTS_FULL_KEY,
             "vault_snapshot_hosts": [],
             "vault_recovery_data_path": str(self.cluster.nodes[0].data),
         }

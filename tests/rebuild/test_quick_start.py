@@ -30,6 +30,8 @@ def type_from_readme(world, playbook, directory):
     commands = re.findall(r"(?m)^ansible-playbook .*", (ROOT / "README.md").read_text())
     command = next(one for one in commands if playbook in one).replace("s3://BUCKET/prod", shlex.quote(world.store))
     answers = {
+        "Risk: An intruder on a node": "yes",
+        "Key for the kit": "",
         "(?i)password": KIT_PASSWORD,
         "access_key for s3": world.s3.access_key,
         "secret_key for s3": world.s3.secret_key,

@@ -6,6 +6,7 @@
 The previous release comes from git's history. Vault has a simulated AWS KMS.
 """
 
+import json
 import shutil
 import subprocess
 from functools import partial
@@ -15,7 +16,7 @@ import pytest
 from lab.playbook import TIMEOUT
 from lab.processes import wait_for
 from lab.sites import check
-from lab.total_loss import NEW_HOSTS, RECOVER, start_world
+from lab.total_loss import BUCKET, NEW_HOSTS, RECOVER, LockingWorld, start_world
 from rebuild import checks
 from tools import dist
 from tools.checkout import ROOT
@@ -49,9 +50,13 @@ def list_escrows(world):
     return {key for key in world.list_objects() if "/escrow/" in key}
 
 
+def read_lock_mode(world, key):
+    return world.s3.s3().head_object(Bucket=BUCKET, Key=key).get("ObjectLockMode")
+
+
 @pytest.fixture(scope="module")
 def world():
-    with start_world("vault", 2) as started:
+    with start_world("vault", 2, kind=LockingWorld) as started:
         # This link leads to the checkout.
         (started.home / ".ansible" / "collections").unlink()
         yield started
@@ -72,8 +77,13 @@ def protected(world, previous_kit, tmp_path_factory):
     escrows = list_escrows(world)
     install(world, dist.build(tmp_path_factory.mktemp("current") / "dist"))
     variables = {"vault_kit_password": world.protection["vault_kit_password"]}
-    run = world.start("-i", "inventory", "custodes.security_dr.protect_vault", cwd=world.home, **variables)
-    upgrade = check(run.finish())
+    start = partial(world.start, "-i", "inventory", "custodes.security_dr.protect_vault", cwd=world.home, **variables)
+    stopped = start().finish()
+    assert (stopped.rc, "custodes_accept_risks=writing_kit_key" in stopped.output) == (2, True), stopped.output
+    checks.back_up(world)
+    assert read_lock_mode(world, max(world.list_snapshots())) is None
+    upgrade = check(start(vault_kit_store_credentials=world.kit_key).finish())
+    assert read_lock_mode(world, max(world.list_snapshots())) == "GOVERNANCE"
     assert escrows
     assert list_escrows(world) == escrows
     checks.write_after_last_snapshot(world, "archived")
@@ -82,6 +92,11 @@ def protected(world, previous_kit, tmp_path_factory):
 
 def test_the_agents_are_upgraded(world, protected):
     assert list_outdated_agents(world) == []
+
+
+def test_stolen_credentials_are_survived(world, protected):
+    rows = json.loads((world.home / "vault-assessment.json").read_text())["disasters"]
+    assert {row["id"]: row["verdict"] for row in rows}["credentials_stolen"] == "survives", rows
 
 
 def test_the_previous_kit_reads_a_store_with_an_archived_log(world, previous_kit, protected):

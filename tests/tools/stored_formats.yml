@@ -53,6 +53,9 @@
 - data: "[record of the kit](protection.md#the-record-of-the-kit) in a store"
   file: "`kit-record.snap.json`"
   constant: vault.catalog.kit_record.FORMAT
+- data: "[test of the locks](snapshot-stores.md#locks) in a store"
+  file: "`lock-probe.json`"
+  constant: vault.stores.lock_probe.FORMAT
 - data: "[note of a restore](backup-rules.md#after-a-recovery) on a node"
   file: "`/etc/custodes/restored.json`"
   constant: vault.backup.restore_note.FORMAT

@@ -9,9 +9,11 @@ all:
     lab_remove_agent: >-
       cd /etc/systemd/system && systemctl disable --now custodes-*.timer && rm -r custodes-* /etc/custodes /opt/custodes /var/lib/custodes
     lab_answers:
+      "Risk: An intruder on a node": "yes"
       (?i)password: "{{ lab_kit_password }}"
-      access_key for s3: "{{ lab_estate.environment.AWS_ACCESS_KEY_ID }}"
-      secret_key for s3: "{{ lab_estate.environment.AWS_SECRET_ACCESS_KEY }}"
+      access_key for s3: "{{ lab_agent_key.access_key }}"
+      secret_key for s3: "{{ lab_agent_key.secret_key }}"
+      Key for the kit: "{{ lab_kit_key.access_key }} {{ lab_kit_key.secret_key }}"
       heartbeat service: ""
       key shares: "{{ lab_estate.shares | join(' ') }}"
     lab_verdicts: >-

@@ -16,7 +16,13 @@
     command: "{{ protect }} -e vault_store={{ lab_estate.store | replace('/prod', '/auto') | quote }}"
     chdir: "{{ lab_home }}"
     env: "{{ administrator }}"
-    answers: "{{ lab_answers | combine({'heartbeat service': lab_heartbeat}) }}"
+    answers: "{{ lab_answers | combine(with_full_key) }}"
+  vars:
+    with_full_key:
+      access_key for s3: "{{ lab_estate.environment.AWS_ACCESS_KEY_ID }}"
+      secret_key for s3: "{{ lab_estate.environment.AWS_SECRET_ACCESS_KEY }}"
+      Key for the kit: ""
+      heartbeat service: "{{ lab_heartbeat }}"
   register: protected
 
 - name: Verify that one run has proven a snapshot and made an escrow snapshot, in few lines
@@ -25,7 +31,7 @@
       - "'was restored on an isolated node on kv-' in protected.output"
       - lab_verdicts.seal_key_lost == 'survives'
       - "'unknown' not in lab_verdicts | dict2items | rejectattr('key', 'in', ['site_lost', 'credentials_stolen']) | map(attribute='value')"
-      - protected.output.splitlines() | reject('match', 'Work on ') | list | length <= 170
+      - protected.output.splitlines() | reject('match', 'Work on ') | list | length <= 195
       - (lab_estate.shares + [lab_heartbeat, lab_kms.secret_key]) | select('in', protected.output) | list == []
     fail_msg: "{{ protected.output.splitlines() | length }} lines: {{ protected.output }}"
 
@@ -96,8 +102,8 @@
 - name: Verify the verdicts, and move the kit to another machine
   ansible.builtin.import_tasks: move_kit.yml
   vars:
-    # The bucket has versions, but this store sets no lock.
-    stolen: unknown
+    # The agents' key may lift the lock.
+    stolen: fails
 
 - name: Lose the cluster twice, and recover it without key shares
   ansible.builtin.include_tasks: lose_and_recover.yml

@@ -23,7 +23,7 @@
 
 - name: Try to move the snapshots to that disk, which has no lock
   lab_type:
-    command: ansible-playbook -i inventory custodes.security_dr.protect_vault -e vault_store=/mnt/small -e vault_protect_confirm=prod
+    command: ansible-playbook -i inventory custodes.security_dr.protect_vault -e vault_store=/mnt/small -e custodes_accept_risks=unlocked_store
     chdir: "{{ lab_home }}"
     env: "{{ lab_estate.environment }}"
     answers: "{{ lab_answers }}"
@@ -49,5 +49,7 @@
       - -c
       - import sys, boto3; from lab.cloud import steal; steal(boto3.client('s3', endpoint_url=sys.argv[1]), 'backups')
       - "{{ lab_estate.store.partition('endpoint_url=')[2] }}"
-  environment: "{{ lab_estate.environment | dict2items | selectattr('key', 'match', 'AWS_') | items2dict }}"
+  environment:
+    AWS_ACCESS_KEY_ID: "{{ lab_agent_key.access_key }}"
+    AWS_SECRET_ACCESS_KEY: "{{ lab_agent_key.secret_key }}"
   changed_when: true

@@ -86,7 +86,7 @@ class CurrentKit:
         texts = (VaultCipher(self._templar, password).decrypt(content) for password in self._list_passwords(typed))
         return next(filter(None, texts), None)
 
-    def ask_takeover_keys(self, note: Callable[[str], None]) -> dict[str, Any]:
+    def ask_takeover_keys(self, note: Callable[[str], None], *, has_agents: bool) -> dict[str, Any]:
         """Return the secrets of a takeover. A gap is only a note, because the data must come back in any case."""
         secrets = {}
         try:
@@ -95,9 +95,11 @@ class CurrentKit:
                 password = self.find_password(typed)
             if password:
                 given = read_set(self._variables["hostvars"]["localhost"], ("vault_recovery_store", VARIABLE))
-                keys = choose_keys(self.read(password)["variables"], given, partial(ask, is_secret=True))
+                keys = choose_keys(
+                    self.read(password)["variables"], given, partial(ask, is_secret=True), has_agents=has_agents
+                )
                 secrets = {"kit_password": password, **keys}
-            gaps = self.list_takeover_gaps(password, has_writing_key="store_credentials" in secrets)
+            gaps = self.list_takeover_gaps(password, has_writing_key=has_agents or "store_credentials" in secrets)
             problem = " ".join(gap.value for gap in gaps)
         except (FileError, AnsibleError) as error:
             problem = str(error)

@@ -121,7 +121,9 @@ def _open(task: Task, settings: Settings, terminal: Terminal, previous: Mapping[
         read_kit_hosts=read_kit_hosts,
         find_edition=partial(find_edition, variables),
         read_former_records=partial(read_former_records, variables),
-        ask_takeover_keys=lambda: _open_kit(task).ask_takeover_keys(lambda text: context.say([text])),
+        ask_takeover_keys=lambda has_agents: _open_kit(task).ask_takeover_keys(
+            lambda text: context.say([text]), has_agents=has_agents
+        ),
     )
     context.decrypt = lambda content: _open_kit(task, str(kit)).decrypt(content)
     context.parse = parse_manifest

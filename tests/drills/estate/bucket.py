@@ -11,7 +11,7 @@ from functools import cached_property
 
 import boto3
 from botocore.config import Config
-from lab.cloud import Moto
+from lab.cloud import ACCEPTS_FULL_KEY, Moto
 
 _NAME = "snapshots"
 
@@ -28,6 +28,7 @@ class Bucket:
         return {
             "vault_store": f"s3://{_NAME}/prod?endpoint_url={self.endpoint}",
             "vault_store_credentials": {"access_key": self.access_key, "secret_key": self.secret_key},
+            **ACCEPTS_FULL_KEY,
         }
 
     def create(self):

@@ -56,7 +56,7 @@ class Agents:
     def _protect_vault(self):
         self._site.shell("bao", f"tar -C / -xf /srv/venv.tar; mkdir -p {_STORE}")
         variables = {"vault_store": _STORE, "vault_kit_password": self._kit_password, "vault_snapshot_heartbeat": {}}
-        self._run("protect_vault", vault_key_shares=[], **variables)
+        self._run("protect_vault", vault_key_shares=[], custodes_accept_risks="unlocked_store", **variables)
 
     def _deploy_log_pipeline(self):
         variables = {

@@ -17,7 +17,6 @@ from ..stores.base import get_type
 from .agents import require_backups
 from .estate import ALL, FAILS, NONE, SURVIVES, UNKNOWN, Estate, Verdict, rank
 from .facts import Backups, Lock, Login, NoSnapshot, Snapshot, Unknown
-from .fixes import LOCK
 from .log_archive import measure_risk
 from .places import PORTABLE_SEALS
 from .pods import require_pods
@@ -29,6 +28,8 @@ Judge = Callable[[Estate, Backups, Snapshot, Verdict], Verdict]
 """Returns the outcome of a disaster for one store. It gets the store's snapshot, and the outcome of its restore."""
 
 _LOGIN = "a login that was valid when the snapshot was taken"
+_PROBE_LIFETIME = 2 * 86400
+"""The first backup of each day tests its key. A policy may have changed since an older test."""
 
 
 def lose_node(estate: Estate) -> Verdict:
@@ -156,32 +157,39 @@ def _restore_secret(estate: Estate, _store: Backups, snapshot: Snapshot, restore
 def lose_credentials(estate: Estate) -> Verdict:
     """Return the outcome if a thief deletes and overwrites all that the backup's credentials allow."""
     verdict, fixes = require_pods(estate, _judge_stores(estate, _restore_after_theft)), estate.fixes
-    if verdict.fix == fixes.protect_elsewhere():
-        verdict = replace(verdict, fix=fixes.protect_elsewhere(**LOCK))
     if not verdict.fix or verdict.fix not in map(fixes.lock, estate.stores):
         return verdict
-    effect = f"The command locks each new snapshot for {LOCK['object_lock_days']} days, and nobody can lift that lock."
-    if "s3://" in verdict.fix:
-        effect += " The backup's credentials need s3:PutObjectRetention."
+    if "object_lock_mode=COMPLIANCE" in verdict.fix:
+        effect = "The command locks each new snapshot, and nobody can lift that lock."
+    else:
+        effect = "The command locks each new snapshot, prints the policy for the backup's key, and tests that key."
     if verdict.fix.startswith("aws "):
         effect += " The command uses the aws CLI."
     return replace(verdict, why=f"{verdict.why} {effect}")
 
 
-def _restore_after_theft(estate: Estate, store: Backups, _snapshot: Snapshot, restore: Verdict) -> Verdict:
+def _restore_after_theft(estate: Estate, store: Backups, snapshot: Snapshot, restore: Verdict) -> Verdict:
     lock, fix = store.lock, estate.fixes.lock(store)
     if isinstance(lock, Unknown):
         return restore if restore.verdict == FAILS else estate.unknown(lock, "The lock was not checked.", fix)
     mode = lock.mode if lock.until > estate.now else ""
     if not mode and not lock.is_versioned:
         return Verdict(FAILS, ALL, f"Credentials that write to {store.label} can destroy every snapshot.", fix)
+    probe = lock.probe if lock.probe and abs(snapshot.taken_at - lock.probe.time) < _PROBE_LIFETIME else None
+    if mode != "COMPLIANCE" and probe and probe.can_destroy:
+        why = f"In a test at {format_time(probe.time)}, the backup's key could destroy an object in {store.label}."
+        return Verdict(FAILS, ALL, f"{why} Deny it s3:DeleteObjectVersion and s3:BypassGovernanceRetention.", fix)
     if restore.verdict != SURVIVES:
         return restore
-    if mode != "COMPLIANCE" and not lock.is_protected:
+    held_at = probe.time if mode == "GOVERNANCE" and probe and probe.is_locked else 0
+    if mode != "COMPLIANCE" and not lock.is_protected and not held_at:
         return Verdict(UNKNOWN, UNKNOWN, _describe_weak_lock(store, lock, mode), fix)
     why = f"A retention policy of {store.label} protects the newest snapshot."
     if mode == "COMPLIANCE":
         why = f"Nobody can destroy the newest snapshot until {format_time(lock.until)}."
+    elif held_at:
+        why = f"The newest snapshot is locked until {format_time(lock.until)}."
+        why += f" In a test at {format_time(held_at)}, the backup's key could not lift such a lock."
     if lock.versions:
         return replace(estate.unknown(lock.versions, why), needs=restore.needs)
     why += " If a thief deletes or overwrites it, a recovery reads the locked version."

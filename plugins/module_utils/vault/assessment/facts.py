@@ -15,6 +15,7 @@ from ..catalog.lineage import Identity, identify_cluster
 from ..catalog.trials.proven import Trial
 from ..snapshot.manifest import Manifest
 from ..snapshot.passport import Passport
+from ..stores.lock_probe import Probe
 
 RUNNING, DISABLED, STOPPED, MISSING, UNSEEN = "running", "disabled", "stopped", "missing", "unseen"
 """The states of a timer, a service or a CronJob. A DISABLED unit runs until the next reboot."""
@@ -292,6 +293,7 @@ class Lock(NamedTuple):
         is_available: whether the store accepts a lock for a new snapshot.
         is_protected: whether a policy of the bucket or the container protects every object, see `SdkStore`.
         versions: the reason why a recovery may not get a snapshot back that a newer version hides, if any.
+        probe: the last test of the key that writes to an S3 store.
     """
 
     mode: str = ""
@@ -300,6 +302,7 @@ class Lock(NamedTuple):
     is_available: bool = False
     is_protected: bool = False
     versions: Unknown | None = None
+    probe: Probe | None = None
 
 
 class Regions(NamedTuple):

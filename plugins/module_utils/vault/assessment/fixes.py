@@ -23,6 +23,7 @@ from .facts import Backups, Cluster, Lock, Regions
 from .places import PORTABLE_SEALS, Places
 
 LOCK = {"object_lock_mode": "COMPLIANCE", "object_lock_days": 7}
+"""For Google and Azure, where the permission to set a weaker lock usually includes its removal."""
 PLACEHOLDER = re.compile(r"\b(?:BUCKET|CURRENT_INVENTORY|NEW_NODE|PROFILE|(?:STORE|CLUSTER|SEAL)_REGION|SEAL\.yml)\b")
 """The words that stand for a value that the assessment was not given."""
 
@@ -157,16 +158,16 @@ class Fixes:
         protect = self.protect()
         return f"{protect} -e vault_protect_prove_again=true" if protect else ""
 
-    def protect_elsewhere(self, **options: Any) -> str:
+    def protect_elsewhere(self) -> str:
         """Return `protect` for a bucket that the user has to name."""
-        return self.protect({**self._new_store, **options})
+        return self.protect(self._new_store)
 
     def lock(self, backups: Backups) -> str:
         """Return the command after which new snapshots are locked, or "" if there is none."""
         options = backups.options
         if options["type"] == "filesystem":
-            return self.protect_elsewhere(**LOCK)
-        protect = self.protect({**options, **LOCK})
+            return self.protect_elsewhere()
+        protect = self.protect(options if options["type"] == "s3" else {**options, **LOCK})
         lock = backups.lock
         if isinstance(lock, Lock) and (lock.is_available or lock.mode):
             return protect

@@ -13,6 +13,7 @@ from typing import Any, cast
 from ...base.errors import FileError, S3Error
 from ..catalog.copies import isolate_store
 from ..stores.base import Store
+from ..stores.lock_probe import read_probe
 from ..stores.regions import is_aws
 from ..stores.s3_client import Bucket
 from ..stores.sdk import LOCK_MODES, SdkStore
@@ -33,7 +34,10 @@ def observe_lock(backups: Backups, store: Store, options: Mapping[str, Any]) -> 
     try:
         with isolate_store(store):
             if options["type"] == "s3":
-                return observe_bucket(backups, Bucket(options), key, snapshot.passport["key_id"])
+                backups = observe_bucket(backups, Bucket(options), key, snapshot.passport["key_id"])
+                if isinstance(backups.lock, Unknown) or not backups.lock.is_versioned:
+                    return backups
+                return replace(backups, lock=backups.lock._replace(probe=read_probe(store)))
             with objects.explain(f"read the protection of {snapshot.name}"):
                 return replace(backups, lock=_read_retention(objects, key), region=objects.read_location())
     except FileError as error:
@@ -83,7 +87,7 @@ def observe_bucket(backups: Backups, bucket: Bucket, key: str, key_id: str) -> B
 
 
 def _read_lock(bucket: Bucket, key: str) -> Lock | Unknown:
-    retention = _read(bucket, "get_object_retention", "s3:GetObjectRetention", Key=key)
+    retention = _read_object_lock(bucket, key)
     versioning = _read(bucket, "get_bucket_versioning", "s3:GetBucketVersioning")
     settings = _read(bucket, "get_object_lock_configuration", "s3:GetBucketObjectLockConfiguration")
     is_versioned = isinstance(versioning, Unknown) or versioning.get("Status") == "Enabled"
@@ -98,6 +102,14 @@ def _read_lock(bucket: Bucket, key: str) -> Lock | Unknown:
     lock = Lock(mode, until.timestamp() if until else 0, is_versioned, is_available)
     # A service that locks without versions refuses to overwrite the object.
     return lock._replace(versions=_try_versions(bucket, key)) if mode and is_versioned else lock
+
+
+def _read_object_lock(bucket: Bucket, key: str) -> Response | Unknown:
+    head = _read(bucket, "head_object", "s3:GetObject", Key=key)
+    if not isinstance(head, Unknown) and head.get("ObjectLockMode"):
+        return {"Retention": {"Mode": head["ObjectLockMode"], "RetainUntilDate": head.get("ObjectLockRetainUntilDate")}}
+    # HEAD omits the lock if there is none, or if the credentials may not read it. This request shows which.
+    return _read(bucket, "get_object_retention", "s3:GetObjectRetention", Key=key)
 
 
 def _try_versions(bucket: Bucket, key: str) -> Unknown | None:

@@ -46,7 +46,7 @@ from ..catalog.kit_record import check_kit, read_kit_record
 from ..catalog.lineage import Identity, Line, Relation, identify, identify_cluster, list_replaced_names, relate
 from ..snapshot.archive import SnapshotInfo
 from ..snapshot.manifest import Manifest, Origin, build_manifest
-from . import metrics, pki_metrics, take
+from . import locks, metrics, pki_metrics, take
 from .capacity import read_free_bytes
 from .dependencies import read_dependencies
 from .download import Source
@@ -316,6 +316,7 @@ class _Run:
                     upload.maintain(partial(upload.prune, requested_at, self.line, own_names, forget, newest))
                 upload.maintain(partial(upload.report_generations, self.line, newest))
                 upload.maintain(partial(self._keep_server_files, upload))
+                upload.maintain(partial(self._keep_locked, upload))
         self._check_escrow(snapshot.manifest, previous)
         self._check_kit(snapshot.manifest)
 
@@ -428,13 +429,23 @@ class _Run:
         if record is None:
             return
         try:
-            server_files.keep(
-                destination.server_files, record.files, destination.lock_days, self.started, upload.report
-            )
+            days = locks.get_longest_days(destination)
+            server_files.keep(destination.server_files, record.files, days, self.started, upload.report)
         except CustodesError as error:
             text = f"Cannot check the saved programs: {error}"
             # Without a lock to extend, the backup only reads them.
             upload.report(OpenPoint(text) if destination.lock_days else Note(text))
+
+    def _keep_locked(self, upload: Upload) -> None:
+        if not self.state.is_first_of_day(upload.label):
+            return
+        own_names = self.state.own_snapshots.get(upload.label, ())
+        try:
+            locks.keep_locked(upload.destination, upload.entries, own_names, self.started)
+        except FileError as error:
+            text = f"Cannot maintain the locks in {upload.label}: {error}"
+            # A lock that the user has not asked for must not page.
+            upload.report(OpenPoint(text) if upload.destination.lock_days else Note(text))
 
     def _remember(self) -> None:
         """Add the verified copies of a healthy snapshot to this host's state."""

@@ -186,7 +186,7 @@ def _parse_destinations(value: object, log_days: float) -> list[Destination]:
             raise ConfigError(f"The option interval_hours is {hours!r}, but must be a positive number.")
         destinations.append(
             Destination(
-                store=open_store(options),
+                store=open_store(options, log_days),
                 required=options.get("required") is not False,
                 retention=Retention.from_options(rule) if rule else None,
                 interval=hours * 3600,

@@ -24,7 +24,7 @@ def fetch_despite_tampering(stores: Sequence[Store], fetch_from: Fetch) -> Fetch
     try:
         found = fetch_from(stores)
     except SnapshotError as error:
-        earlier, refusals = _open_earlier(stores, UNKNOWN_TIME, "")
+        earlier, refusals = open_earlier(stores, UNKNOWN_TIME, "")
         if not earlier:
             error.args = (" ".join([str(error), *refusals]),)
             raise
@@ -49,15 +49,15 @@ def _open_newer(stores: Sequence[Store], found: FetchResult) -> list[Store]:
     entry = found.copy.entry
     if found.keyring.keys and found.vouched_by is not Voucher.KEY:
         # The date of a forged snapshot must not hide the authentic ones that its writer has deleted.
-        earlier, _refusals = _open_earlier(reachable, UNKNOWN_TIME, "")
+        earlier, _refusals = open_earlier(reachable, UNKNOWN_TIME, "")
         return earlier
     # The names of one backup sort by time, so its listing can skip all older snapshots.
     start = entry.name.removesuffix(SUFFIX) if found.manifest and cluster_in_name(entry.name) else ""
-    earlier, _refusals = _open_earlier(reachable, entry.taken_at, start)
+    earlier, _refusals = open_earlier(reachable, entry.taken_at, start)
     return earlier
 
 
-def _open_earlier(stores: Sequence[Store], since: datetime, start: str) -> tuple[list[Store], list[str]]:
+def open_earlier(stores: Sequence[Store], since: datetime, start: str) -> tuple[list[Store], list[str]]:
     """Return the stores with the earlier versions, and a sentence for each store that has refused to list them."""
     earlier: list[Store] = []
     refusals = []

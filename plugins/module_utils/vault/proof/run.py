@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from ...base.errors import CustodesError, RestoredNodeError, SnapshotError
+from ...base.errors import CustodesError, RefusedError, RestoredNodeError, SnapshotError
 from ...base.times import format_utc
 from ..catalog import passed_over
 from ..catalog.fetch import FetchResult
@@ -124,5 +124,12 @@ def _store(stores: Sequence[Store], trial: Trial) -> list[str]:
         try:
             add_trial(store, trial, Keyring.of([store, *stores]))
         except CustodesError as error:
-            notes.append(f"assess_vault will not show this result, because it was not stored in {store.label}: {error}")
+            reason = str(error)
+            if isinstance(error, RefusedError):
+                reason = (
+                    "the key only reads. To store it, add -e vault_store_credentials=ask, and enter the agents' key."
+                )
+            notes.append(
+                f"assess_vault will not show this result, because it was not stored in {store.label}: {reason}"
+            )
     return notes

@@ -20,6 +20,7 @@ from ..catalog.escrows import Fit
 from ..stores.spec import StoreSpec
 from . import access
 from .destinations import log_archive, store_key
+from .destinations.exposure import ACCEPTED, describe_acceptance
 from .for_kit.saved_agent import HEARTBEAT, POD_HEARTBEAT
 from .nodes import Host
 from .observation import Cluster, Protection
@@ -48,6 +49,8 @@ class Answers:
         test_nodes: the options of the restored node of each tester that can run the test.
         target: the place of the CronJob.
         skips_shares: the user has answered the question for the key shares with nothing.
+        exposures: the risks of exposure.py. A takeover has None, because it tests nothing.
+        starts_locking: a store can lock, but its snapshots so far are not locked.
     """
 
     password: str
@@ -58,6 +61,8 @@ class Answers:
     heartbeat_url: str = ""
     key_shares: Sequence[str] = ()
     skips_shares: bool = False
+    exposures: Sequence[Risk] | None = None
+    starts_locking: bool = False
 
 
 @dataclass(frozen=True, repr=False)
@@ -164,7 +169,8 @@ class Plan:
         repeats_proof = self.run.settings.prove_again or bool(self.protection.standing.failures)
         if self.starts_authentication or (repeats_proof and not self.missing_for_proof):
             return True
-        return self.changes_vault or bool(self.answers.key_shares) or self.protection.lacks_snapshot
+        lacks_snapshot = self.protection.lacks_snapshot or self.answers.starts_locking
+        return self.changes_vault or bool(self.answers.key_shares) or lacks_snapshot
 
     @property
     def is_watched(self) -> bool:
@@ -199,6 +205,17 @@ class Plan:
             setting = Setting(CONFIRM, str(self.cluster.health.cluster_name))
             yield Risk("weaker_store", f"The plan would {'. It would '.join(weakenings)}.", setting=setting)
         yield from self.answers.target.risks
+        yield from (risk for risk in self.answers.exposures or () if not self._was_accepted(risk))
+
+    def _was_accepted(self, risk: Risk) -> bool:
+        return describe_acceptance(risk.name, self.answers.stores) in self.run.kit.get(ACCEPTED, ())
+
+    @property
+    def accepted_risks(self) -> list[str]:
+        """The kit's variable ACCEPTED. It loses a risk that has ended, so that its return is a new question."""
+        if self.answers.exposures is None:
+            return list(self.run.kit.get(ACCEPTED, ()))
+        return [describe_acceptance(risk.name, self.answers.stores) for risk in self.answers.exposures]
 
     def _iter_steps(self, former: Sequence[str]) -> Iterator[str]:
         run, stores = self.run, self.answers.stores
@@ -257,6 +274,9 @@ class Plan:
     def iter_remarks(self) -> Iterator[Remark]:
         """Yield the open points and the notes that are known before the hosts are changed."""
         yield from self.cluster.remarks
+        yield from (
+            Note(f"Accepted risk: {risk.text}") for risk in self.answers.exposures or () if self._was_accepted(risk)
+        )
         yield from map(Note, (*self.notes, *self.answers.target.notes, *self.placement.notes))
         for store in self.answers.stores:
             if store.is_directory:
@@ -278,11 +298,6 @@ class Plan:
             yield Note(
                 "Nobody is notified if the backups stop, unless your Prometheus has the rules of deploy_monitoring. "
                 "To use a heartbeat service, set vault_snapshot_heartbeat to {url: ...}, and run this playbook again."
-            )
-        if self.answers.stores[0].has_credentials and not self.answers.kit_key:
-            yield Note(
-                "The kit has the agent's key, which can also write and delete snapshots. To give it a key that only "
-                "reads, run this playbook with -e vault_kit_store_credentials=ask."
             )
 
 

@@ -29,7 +29,7 @@ from ..snapshot.key_check import shares_match
 from ..stores.spec import StoreSpec
 from . import access, own_connection
 from .access import Logins
-from .destinations import log_archive, moves, store_key
+from .destinations import exposure, log_archive, moves, store_key
 from .destinations.store_choice import StoreChoice
 from .destinations.weakening import list_weakenings
 from .for_kit.kit_options import PREVIOUS, describe_kit
@@ -137,7 +137,12 @@ class Preparation:
         kit_key = choice.find_kit_key(stores)
         target = choose_target(run, interview, stores) if run.is_in_pods else Target()
         self._require_answers(is_enough_for_a_plan=True)
-        return Answers(password, stores, kit_key, test_nodes, target)
+        starts_locking = any(map(exposure.lacks_first_lock, stores))
+        exposures = list(exposure.iter_store_risks(stores, run.report, may_write=not run.check_mode))
+        exposures += exposure.iter_kit_risks(stores, kit_key)
+        return Answers(
+            password, stores, kit_key, test_nodes, target, exposures=exposures, starts_locking=starts_locking
+        )
 
     def _require_answers(self, *, is_enough_for_a_plan: bool) -> None:
         unanswered = self.interview.unanswered

@@ -15,6 +15,7 @@ from ...report.risks import Consent, Risk
 from ...settings.declaration import Basis, Kept, Options, Variables
 from ..backup.objective import Objective
 from ..stores.spec import StoreSpec, read_stores
+from .destinations.exposure import ACCEPTED, describe_acceptance
 from .for_kit import saved_agent
 from .hosts.installed import InstalledAgent, read_test_settings
 from .merge import Installed, merge, select_kept
@@ -71,6 +72,12 @@ class Run:
             return self.settings.confirm if name == CONFIRM else self.consent.read(name)
 
         replace(self.consent, read=read).require(*risks)
+
+    def has_accepted(self, name: str, stores: Sequence[StoreSpec]) -> bool:
+        """Return whether a variable or the kit accepts a risk of exposure.py."""
+        return describe_acceptance(name, stores) in self.kit.get(ACCEPTED, ()) or self.consent.is_accepted(
+            Risk(name, "")
+        )
 
     def report(self, *remarks: Remark) -> None:
         """Add remarks to the result of the run."""

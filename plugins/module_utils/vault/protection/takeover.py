@@ -75,10 +75,13 @@ def list_gaps(kit: Mapping[str, Any], *, has_writing_key: bool = False) -> list[
     return gaps
 
 
-def choose_keys(kit: Mapping[str, Any], given: Mapping[str, Any], ask: Callable[[str], str | None]) -> Options:
+def choose_keys(
+    kit: Mapping[str, Any], given: Mapping[str, Any], ask: Callable[[str], str | None], *, has_agents: bool = False
+) -> Options:
     """Return those of ``store_credentials`` and ``kit_store_credentials`` that replace the kit's. Raises StoreError.
 
     `given` has the variables of this run. Its store has another key than the kit's if that key was refused.
+    With `has_agents`, a new node gets the key of the living ones.
     """
     saved = read_stores(kit.get(_STORE), _STORE)[0]
     used = saved.find_in(read_stores(given.get(_STORE), _STORE)) or saved
@@ -93,7 +96,8 @@ def choose_keys(kit: Mapping[str, Any], given: Mapping[str, Any], ask: Callable[
         return {"store_credentials": key}
 
     keys = {"kit_store_credentials": key} if is_renewed and is_lasting else {}
-    if (has_own_key or is_renewed) and SavedAgent.from_kit(kit).has_key:
+    lacks_key = not has_agents if has_own_key else is_renewed
+    if lacks_key and SavedAgent.from_kit(kit).has_key:
         subject = f"with which the new nodes write to {saved.label}"
         answers = {name: (ask(f"{name} {subject}") or "").strip() for name in QUESTIONS.get(saved["type"], ())}
         if answers and all(answers.values()):

@@ -8,9 +8,10 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from typing import Any, cast
 
-from ...base.durations import Duration
+from ...base.durations import Duration, parse_duration
 from ...base.errors import StoreError
 from ...base.hiding.secret_values import clean_secrets
 from ...base.times import parse_time
@@ -50,11 +51,12 @@ _ENDPOINT = r"(https://[^/?#@\s]+|http://(127\.0\.0\.1|localhost|\[::1\])(:\d+)?
 _REQUIRED_TOGETHER = (("access_key", "secret_key"), ("object_lock_mode", "object_lock_days"))
 
 
-def open_store(options: Mapping[str, Any] | str) -> Store:
+def open_store(options: Mapping[str, Any] | str, log_days: float = 0) -> Store:
     """Return the store that these options describe, without sending a request or writing a file.
 
     Args:
         options: a store in any form that `parse_store` accepts. An option that is None counts as not set.
+        log_days: days for which the store keeps the archived log that the caller writes.
 
     Returns:
         The store.
@@ -76,11 +78,20 @@ def open_store(options: Mapping[str, Any] | str) -> Store:
     _check_names(kind, store_options)
     _check_values(kind, store_options)
     store: Any = _open_plain_store(kind, store_options)
+    if kind == "s3" and "object_lock_mode" not in store_options:
+        store.use_default_lock(_read_kept_days(set_options.get("retention")), log_days)
     if rate := store_options.get("max_mib_per_second"):
         store = MeteredStore(store, limit_rate(rate * 2**20))
     if store_options.keys() & {"age_recipients", "age_identity"}:
         store = EncryptedStore(store, store_options.get("age_recipients", ()), store_options.get("age_identity", ""))
     return cast("Store", store)
+
+
+def _read_kept_days(retention: object) -> float:
+    """A caller without a retention may share the store with an agent, whose default keeps all for at least a day."""
+    with suppress(ValueError, LookupError, TypeError):
+        return parse_duration(cast("Any", retention)["max_age_days"], "d")
+    return 1
 
 
 def _open_plain_store(kind: str, options: Mapping[str, Any]) -> Store:

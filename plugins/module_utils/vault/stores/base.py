@@ -170,7 +170,7 @@ class Store(Protocol):
         """
 
     def extend_lock(self, name: str, until: datetime) -> None:
-        """Keep a snapshot locked at least until this time, if the options have an object lock."""
+        """Keep a snapshot and its manifest locked at least until this time, if the store locks its snapshots."""
 
     def write_manifest(self, name: str, manifest: Mapping[str, Any]) -> None:
         """Write ``<name>.json``."""

@@ -8,7 +8,7 @@ from __future__ import annotations
 import json
 import os
 from abc import ABC, abstractmethod
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from datetime import datetime
 from types import SimpleNamespace
@@ -223,6 +223,13 @@ class ObjectStore(StoreType, ABC):
         except StoreError as error:
             if not self.is_missing(error):
                 raise
+
+    def _extend_with_manifest(self, name: str, extend: Callable[[str], None]) -> None:
+        """Without its manifest, a snapshot is neither verified nor authentic."""
+        check_name(name)
+        extend(name)
+        if self.exists(self.prefix + name + MANIFEST_SUFFIX, f"look for the manifest of {name}"):
+            extend(name + MANIFEST_SUFFIX)
 
     @contextmanager
     def _enter(self, manager: AbstractContextManager[Any], action: str) -> Iterator[Any]:

@@ -24,7 +24,9 @@ from .base import MANIFEST_SUFFIX, MAX_NAME_BYTES, StoredSnapshot, describe_obje
 from .objects import get_content_type
 from .options import BUCKET, CONNECTION_OPTIONS, KEY_ID, LOCK_OPTIONS, PREFIX, SECRET, TEXT
 from .s3_client import Bucket, quote_safely
-from .s3_encryption import DEFAULT, find_substitute, get_attributes, is_chosen, is_refusal, open_for_tests
+from .s3_encryption import DEFAULT, KEY_ADVICE, find_substitute, get_attributes, is_chosen, is_refusal, open_for_tests
+from .s3_lock import MODE, PROBE, DefaultLock
+from .s3_settings import list_weaknesses
 from .s3_upload import Upload, UploadedObject, is_stored, put_object
 from .s3_versions import find_missing_rules, list_layers, list_originals
 from .versions import EarlierVersions, Layer, Version, VersionedStore
@@ -34,7 +36,6 @@ Response = Mapping[str, Any]
 _HOST = r"s3(?:[.-]dualstack)?(?:[.-](?P<region>(?:[a-z]{2}|eusc)(?:-[a-z]+)+-\d))?\.amazonaws\.(?:com\.cn|com|eu)"
 _CHUNK = 1024 * 1024
 _ROUNDING = timedelta(seconds=1)
-_KEY_ADVICE = "Set kms_key_id to the ARN of a key in the bucket's account, other than Vault's seal key."
 
 
 class ArchivedManifestError(S3RefusedError, ManifestError):
@@ -95,6 +96,8 @@ class S3Store(VersionedStore):
         self._substitute: Mapping[str, Any] = {}
         """The options of the encryption in use, if the service has refused the default."""
         self._now = now
+        self.default_lock: DefaultLock | None = None
+        """See `use_default_lock`."""
         self._written: dict[str, UploadedObject] = {}
         self._requested: dict[str, dict[str, Any]] = {}
         self._without_manifest: set[str] = set()
@@ -102,6 +105,10 @@ class S3Store(VersionedStore):
         """Checksum algorithm that the service accepted for the last snapshot."""
         self.clock_offset: int | None = None
         """Seconds by which the clock of the service was ahead of this host's clock in the last listing."""
+
+    def use_default_lock(self, days: float, log_days: float) -> None:
+        """Lock the snapshots and the archived log, which the retention keeps for these days, if the bucket can."""
+        self.default_lock = DefaultLock(self._bucket, days, log_days)
 
     def exists(self, key: str, action: str) -> bool:
         # One result is enough: if the key exists, it is the first of the keys with this prefix.
@@ -111,7 +118,13 @@ class S3Store(VersionedStore):
     @contextmanager
     def upload(self, key: str, *, is_manifest: bool) -> Iterator[Any]:
         name, attributes = self._name(key), self._attributes()
-        amend = partial(self._replace_encryption, attributes)
+        has_default_lock = self._add_default_lock(name, attributes, is_manifest=is_manifest)
+
+        def amend(error: S3Error) -> bool:
+            if self._replace_encryption(attributes, error):
+                return True
+            return bool(has_default_lock and self.default_lock and self.default_lock.give_up(attributes, error))
+
         if is_manifest:
             # The manifest is small and often read, so it uses the standard storage class. It gets the same object lock
             # as the snapshot, because a snapshot without a manifest counts as not verified.
@@ -129,6 +142,9 @@ class S3Store(VersionedStore):
         except BaseException:
             upload.abort()
             raise
+        if has_default_lock:
+            # Only a lock that the options demand may fail the backup. `probe_lock` tests this one.
+            attributes.pop("ObjectLockMode", None)
         self._requested[name] = attributes
         self.upload_checksum = self._written[name].algorithm
 
@@ -221,6 +237,8 @@ class S3Store(VersionedStore):
     def check_protection(self, name: str) -> list[Remark]:
         """See `Store`. Some services accept the headers for encryption and object lock, and then ignore them."""
         remarks = self._compare_protection(name)
+        if self.default_lock and self.default_lock.refusal:
+            remarks.append(Note(f"{self.label} refuses to lock {name}. Allow s3:PutObjectRetention for its key."))
         if self._substitute:
             used = " and ".join(f"{option}={value}" for option, value in self._substitute.items())
             text = (
@@ -231,9 +249,15 @@ class S3Store(VersionedStore):
         return remarks
 
     def extend_lock(self, name: str, until: datetime) -> None:
-        if not (mode := self.options.get("object_lock_mode")):
-            return
-        lock = self._read_lock(name, {})
+        if mode := self.options.get("object_lock_mode"):
+            self._extend_with_manifest(name, partial(self._extend_lock, mode, until))
+        elif self.default_lock and self.default_lock.is_available():
+            with suppress(RefusedError):
+                self._extend_with_manifest(name, partial(self._extend_lock, MODE, until))
+
+    def _extend_lock(self, mode: str, until: datetime, name: str) -> None:
+        key = self.prefix + name
+        lock = self._read_lock(name, self._bucket.send("head_object", f"read the lock of {name}", Key=key))
         end = lock["RetainUntilDate"].timestamp() if lock.get("RetainUntilDate") else 0
         if end >= until.timestamp():
             return
@@ -241,9 +265,7 @@ class S3Store(VersionedStore):
         if end > self._now().timestamp():
             mode = lock.get("Mode", mode)
         retention = {"Mode": mode, "RetainUntilDate": until}
-        self._bucket.send(
-            "put_object_retention", f"extend the lock of {name}", Key=self._key(name), Retention=retention
-        )
+        self._bucket.send("put_object_retention", f"extend the lock of {name}", Key=key, Retention=retention)
 
     def _compare_protection(self, name: str) -> list[Remark]:
         requested = self._requested.get(name, {})
@@ -301,28 +323,7 @@ class S3Store(VersionedStore):
         return cleaned
 
     def list_weaknesses(self) -> list[str]:
-        """See `Store`. Also name each setting that the credentials cannot read."""
-        weaknesses = []
-        has_versions = False
-        for operation, (setting, missing_code, check) in _CHECKS.items():
-            response: Response
-            try:
-                response = self._bucket.send(operation, f"check {setting}")
-            except S3Error as error:
-                if error.code == "NoSuchBucket" or (error.status >= 500 and error.status != 501):
-                    raise
-                if error.code != missing_code:
-                    code = quote_safely(self.options, error.code)
-                    weaknesses.append(f"{self.label}: cannot check {setting}: {error.status} {code}.")
-                    continue
-                response = {}
-            weaknesses += [f"{self.label}: {weakness}" for weakness in check(response, self.options)]
-            if operation == "get_bucket_versioning":
-                # With suspended versioning, a deletion still leaves a marker.
-                has_versions = response.get("Status") in ("Enabled", "Suspended")
-        if has_versions:
-            weaknesses += self.check_log_lifecycle()
-        return weaknesses
+        return list_weaknesses(self, self._bucket)
 
     def find_missing_rules(self, prefix: str) -> list[str]:
         return find_missing_rules(self._bucket, prefix)
@@ -333,7 +334,7 @@ class S3Store(VersionedStore):
         # HEAD omits the lock if there is none, or if the credentials may not read it. This request shows which.
         try:
             response = self._bucket.send(
-                "get_object_retention", f"check the object lock of {name}", Key=self._key(name)
+                "get_object_retention", f"check the object lock of {name}", Key=self.prefix + name
             )
         except S3Error as error:
             if error.status in (400, 404, 405, 501):
@@ -359,6 +360,15 @@ class S3Store(VersionedStore):
         del attributes["ServerSideEncryption"]
         attributes.update(get_attributes(self._substitute))
         return bool(self._substitute)
+
+    def _add_default_lock(self, name: str, attributes: dict[str, Any], *, is_manifest: bool) -> bool:
+        """Return whether the object gets that lock. A record that is replaced, such as the kit's, gets none."""
+        is_log = name.startswith(f"{LOG_FOLDER}/")
+        is_lasting = not is_manifest or is_log or name == PROBE or name.removesuffix(MANIFEST_SUFFIX) in self._written
+        until = self.default_lock.find_end(self._now(), is_log=is_log) if self.default_lock and is_lasting else None
+        if until:
+            attributes.update(ObjectLockMode=MODE, ObjectLockRetainUntilDate=until)
+        return bool(until)
 
     def _attributes(self) -> dict[str, Any]:
         """Return the attributes of every object, with their names in the S3 API."""
@@ -392,7 +402,7 @@ def _check_key_account(subject: str, head: Response, read_head: Callable[..., Re
         except StoreError as error:
             if isinstance(error, S3Error) and error.status == 403:
                 problem = f"{subject} is encrypted with {key[0]}, but the bucket belongs to another account."
-                return [Note(f"{problem} If the account {key[1]} is lost, the copy is unreadable. {_KEY_ADVICE}")]
+                return [Note(f"{problem} If the account {key[1]} is lost, the copy is unreadable. {KEY_ADVICE}")]
     return []
 
 
@@ -402,80 +412,3 @@ def _compare_lock(requested: Mapping[str, Any], lock: Mapping[str, Any]) -> Iter
         yield f"object_lock_mode is {requested['ObjectLockMode']}, but the service reports {lock.get('Mode') or 'none'}"
     elif until is None or until.timestamp() < (wanted - _ROUNDING).timestamp():
         yield f"the object lock must last until {wanted:%Y-%m-%d %H:%M}Z, but the service reports {until or 'no date'}"
-
-
-def _check_versioning(response: Response, options: Mapping[str, Any]) -> Iterator[str]:  # noqa: ARG001
-    if response.get("Status") != "Enabled":
-        yield "versioning is not enabled: anyone with write access can overwrite every snapshot. Enable it."
-
-
-def _check_object_lock(response: Response, options: Mapping[str, Any]) -> Iterator[str]:
-    if response.get("ObjectLockConfiguration", {}).get("ObjectLockEnabled") == "Enabled":
-        return
-    lock_mode = options.get("object_lock_mode")
-    yield "object lock is not enabled: anyone with delete permission can destroy every snapshot." + (
-        f" object_lock_mode {lock_mode} will be refused until you enable object lock." if lock_mode else ""
-    )
-
-
-def _check_encryption(response: Response, options: Mapping[str, Any]) -> Iterator[str]:
-    rules = response.get("ServerSideEncryptionConfiguration", {}).get("Rules")
-    if not rules:
-        yield (
-            "default encryption is not enabled, so objects are encrypted only if the upload requests it. Enable it, "
-            "preferably with a KMS key."
-        )
-        return
-    encryption, key = options.get("server_side_encryption") or DEFAULT, options.get("kms_key_id") or ""
-    # These values are the choice of a user who has no KMS key for the bucket.
-    if encryption == "AES256" or (encryption == "none" and options.get("endpoint_url")):
-        return
-    default = rules[0].get("ApplyServerSideEncryptionByDefault", {})
-    default_key = default.get("KMSMasterKeyID") or ""
-    default_names = (default_key, default_key.rpartition("/")[2])
-    if not default.get("SSEAlgorithm", "").startswith("aws:kms"):
-        yield "default encryption uses no KMS key. Set one, or set server_side_encryption to AES256."
-    elif encryption != "none" and default_key and not key.startswith("arn:") and key not in default_names:
-        yield (
-            f"the backup uses the key {key or 'aws/s3'} in the account of its credentials, not the bucket's default "
-            f"key {quote_safely(options, default_key)}. {_KEY_ADVICE}"
-        )
-
-
-def _check_public_access(response: Response, options: Mapping[str, Any]) -> Iterator[str]:  # noqa: ARG001
-    block = response.get("PublicAccessBlockConfiguration", {})
-    names = ("BlockPublicAcls", "IgnorePublicAcls", "BlockPublicPolicy", "RestrictPublicBuckets")
-    missing = [name for name in names if not block.get(name)]
-    if missing:
-        yield (
-            f"public access is not blocked ({', '.join(missing)} is off): a policy could make the bucket public. Block "
-            "public access."
-        )
-
-
-def _check_region(response: Response, options: Mapping[str, Any]) -> Iterator[str]:
-    headers = response.get("ResponseMetadata", {}).get("HTTPHeaders", {})
-    region = response.get("BucketRegion") or headers.get("x-amz-bucket-region")
-    if region is None:
-        return
-    if options.get("region") and region != options["region"]:
-        yield f"the bucket is in {region}, but the region option is {options['region']}. Correct the option."
-    if region == options.get("vault_region"):
-        yield (
-            f"the bucket and Vault are both in {region}: one outage can affect both. Add a destination in another "
-            "region."
-        )
-
-
-_CHECKS: dict[str, tuple[str, str, Callable[[Response, Mapping[str, Any]], Iterator[str]]]] = {
-    "head_bucket": ("its region", "", _check_region),
-    "get_bucket_versioning": ("versioning", "", _check_versioning),
-    "get_object_lock_configuration": ("object lock", "ObjectLockConfigurationNotFoundError", _check_object_lock),
-    "get_bucket_encryption": (
-        "default encryption",
-        "ServerSideEncryptionConfigurationNotFoundError",
-        _check_encryption,
-    ),
-    "get_public_access_block": ("public access", "NoSuchPublicAccessBlockConfiguration", _check_public_access),
-}
-"""For each request: the checked setting, the error code for a missing setting, and the check of the response."""

@@ -21,6 +21,7 @@ from .s3_client import Bucket
 Options = Mapping[str, Any]
 
 DEFAULT = "aws:kms"
+KEY_ADVICE = "Set kms_key_id to the ARN of a key in the bucket's account, other than Vault's seal key."
 _PART = {"Body": b"check", "ContentMD5": "C6RDnumkbZ2fFMYPiPRfhw=="}
 """A bucket with a default object lock refuses a part without a checksum."""
 

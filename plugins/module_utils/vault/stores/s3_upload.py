@@ -275,12 +275,12 @@ def _is_own(bucket: Bucket, key: str, action: str, written: UploadedObject) -> b
 def _negotiate(
     bucket: Bucket, send: Callable[[str], _Result], attributes: Mapping[str, Any], amend: Amend | None
 ) -> _Result:
-    try:
-        return _negotiate_checksum(bucket, send, attributes)
-    except S3Error as error:
-        if not (amend and amend(error)):
-            raise
-    return _negotiate_checksum(bucket, send, attributes)
+    while True:
+        try:
+            return _negotiate_checksum(bucket, send, attributes)
+        except S3Error as error:
+            if not (amend and amend(error)):
+                raise
 
 
 def _negotiate_checksum(bucket: Bucket, send: Callable[[str], _Result], attributes: Mapping[str, Any]) -> _Result:

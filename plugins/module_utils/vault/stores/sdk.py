@@ -11,6 +11,7 @@ from abc import abstractmethod
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from datetime import datetime, timedelta, timezone
+from functools import partial
 from itertools import islice
 from typing import Any, NamedTuple, Optional, TypeVar
 
@@ -187,15 +188,17 @@ class SdkStore(VersionedStore):
         return [Note(message)] if missing else []
 
     def extend_lock(self, name: str, until: datetime) -> None:
-        if not (retention := self.get_retention()):
-            return
+        if retention := self.get_retention():
+            self._extend_with_manifest(name, partial(self._extend_lock, retention[0], until))
+
+    def _extend_lock(self, mode: str, until: datetime, name: str) -> None:
         with self.explain(f"extend the lock of {name}"):
-            found = self.describe(self._key(name))
+            found = self.describe(self.prefix + name)
             if found.locked_until and found.locked_until >= until:
                 return
             # The backup's key may not change the mode of an existing retention.
-            mode = str(found.lock_mode).capitalize() if found.locked_until else retention[0]
-            self.set_retention(self._key(name), mode, until)
+            mode = str(found.lock_mode).capitalize() if found.locked_until else mode
+            self.set_retention(self.prefix + name, mode, until)
 
     def clean(self, older_than: timedelta) -> list[str]:  # noqa: ARG002 - Store interface
         """Return nothing, because both services discard an unfinished upload after a week."""

@@ -41,6 +41,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessm
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.kit_record import describe_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.trials.proven import PROOF, make_trial
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.passport import get_passport
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.lock_probe import Probe
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.options import parse_store
 from lab.reports import as_text, as_words
 
@@ -85,6 +86,10 @@ NEED_SNAPSHOTS = ("site_lost", "cluster_lost", "secret_deleted", "credentials_st
 
 def store(**changes):
     return [replace(STORE, **changes)]
+
+
+def probed(mode, probe):
+    return store(lock=Lock(mode, NOW + DAY, is_versioned=True, probe=probe))
 
 
 def snapshot(**changes):
@@ -376,6 +381,17 @@ def test_a_protected_cluster_survives_everything():
         ("credentials_stolen", {"stores": store(lock=Lock(is_versioned=True))}, "unknown", "unknown"),
         ("credentials_stolen", {"stores": store(lock=Lock("GOVERNANCE", NOW + DAY, True))}, "unknown", "unknown"),
         ("credentials_stolen", {"stores": store(lock=Lock("COMPLIANCE", NOW - 1, True))}, "unknown", "unknown"),
+        ("credentials_stolen", {"stores": probed("GOVERNANCE", Probe(True, False, NOW - DAY))}, "survives", "some"),
+        (
+            "credentials_stolen",
+            {"stores": probed("GOVERNANCE", Probe(True, False, NOW - 3 * DAY))},
+            "unknown",
+            "unknown",
+        ),
+        ("credentials_stolen", {"stores": probed("GOVERNANCE", Probe(False, False, NOW))}, "unknown", "unknown"),
+        ("credentials_stolen", {"stores": probed("GOVERNANCE", Probe(True, True, NOW))}, "fails", "all"),
+        ("credentials_stolen", {"stores": probed("", Probe(True, False, NOW))}, "unknown", "unknown"),
+        ("credentials_stolen", {"stores": probed("", Probe(False, True, NOW))}, "fails", "all"),
         ("credentials_stolen", {"stores": store(lock=DENIED)}, "unknown", "unknown"),
         ("credentials_stolen", {"stores": store(lock=STORE.lock._replace(versions=DENIED))}, "unknown", "unknown"),
     ],
@@ -461,7 +477,7 @@ def test_an_unreadable_directory_is_fixed_with_a_locked_bucket():
     fix = row("credentials_stolen", stores=store(options=DIRECTORY, snapshot=Unknown("It is missing.")), rpo=1800)[
         "fix"
     ]
-    assert all(part in fix for part in ("protect_vault", "s3://BUCKET", "COMPLIANCE", "vault_rpo=30m"))
+    assert all(part in fix for part in ("protect_vault", "s3://BUCKET", "vault_rpo=30m"))
 
 
 def test_the_report_shows_outside_text_as_text(tmp_path):

@@ -149,7 +149,7 @@ class World:
         self.now = NOW
         self.metrics = directory / "vault_snapshot.prom"
 
-    def open_store(self, options: Mapping[str, Any]) -> MemoryStore:
+    def open_store(self, options: Mapping[str, Any], _log_days: float = 0) -> MemoryStore:
         """Replace stores.open_store."""
         return self.store(options["path"])
 

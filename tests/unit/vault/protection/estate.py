@@ -28,7 +28,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
     takeover,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import host as inspection
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import store_choice
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import (
+    exposure,
+    store_choice,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.former_hosts import Cleanup
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.hosts import agent, restore_test
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.hosts.jobs import (
@@ -98,7 +101,8 @@ class Estate:
         self.facts = {name: describe_blank_host(name) for name in ADDRESSES}
         self.files, self.said, self.applied, self.written, self.issued = {}, [], [], [], []
         self.remarks = []
-        self.seal = "awskms"
+        self.seal, self.weakness = "awskms", ""
+        self.accepted = {"custodes_accept_risks": exposure.WRITING_KIT_KEY}
         for owner, name, simulation in (
             (preparation, "check_run", lambda *_arguments: None),
             (preparation, "observe_cluster", self._observe),
@@ -113,6 +117,9 @@ class Estate:
             (observation, "_lacks_canary", lambda *_arguments: False),
             (store_choice.StoreChoice, "check", lambda _self, store, _cluster: store),
             (store_choice, "open_store", lambda _store: SimpleNamespace(list_snapshots=list)),
+            (exposure, "_find_weakness", lambda *_arguments, **_options: self.weakness),
+            (exposure, "lacks_first_lock", lambda _store: False),
+            (exposure, "_find_ability", lambda _store: ""),
             (heartbeat, "ping", lambda *_arguments, **_options: None),
             (Kubectl, "get", lambda _self, *names, **_options: self._get_object(*names)),
             (Kubectl, "run", lambda *_arguments, **_options: "production"),
@@ -165,7 +172,9 @@ class Estate:
             nodes,
             self._list_hosts(testers, variables),
             read_manifest=lambda _path: self.written,
-            consent=Consent(variables.get, lambda question: ask(question, False), self.remarks.append),
+            consent=Consent(
+                (self.accepted | variables).get, lambda question: ask(question, False), self.remarks.append
+            ),
         )
 
     def _prepare(self, run):

@@ -88,7 +88,9 @@ def test_a_bucket_that_refuses_the_controller_has_its_region(answers):
 
 
 def test_a_conflict_ends_a_multipart_upload(answers):
-    answers += [(200, {}, b"<R><IsTruncated>false</IsTruncated></R>"), (200, {}, b"<R><UploadId>1</UploadId></R>")]
+    answers += [(200, {}, b"<R><IsTruncated>false</IsTruncated></R>")]
+    # The bucket has no Object Lock.
+    answers += [(404, {}, b""), (200, {}, b"<R><UploadId>1</UploadId></R>")]
     answers += [(200, {"ETag": "e"}, b"")] * 2
     answers += [(409, {}, b"<Error><Code>ConditionalRequestConflict</Code></Error>"), (404, {}, b""), (204, {}, b"")]
     store = open_store({**BUCKET, "part_size_mib": 5})

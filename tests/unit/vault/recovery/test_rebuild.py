@@ -248,6 +248,11 @@ def test_the_agents_of_a_takeover_get_a_lasting_key_that_writes(only_reads, used
     assert choose_keys(kit, {"vault_recovery_store": bucket | used}, lambda _question: "typed") == expected
 
 
+def test_a_replaced_node_gets_the_key_of_the_living_ones_without_a_question():
+    kit = {"vault_recovery_store": {"type": "s3", "bucket": "backups"} | OLD, "vault_kit_store_credentials": OLD}
+    assert choose_keys(kit, kit, pytest.fail, has_agents=True) == {}
+
+
 def test_with_ssh_only_the_hosts_need_to_resolve_the_name_of_the_certificate(start, monkeypatch, tmp_path):
     report = answer(resolved={"a": [IP]}, chain=Authority(tmp_path / "ca").issue("x", ["a"])[0].read_text())
     with pytest.raises(RecoveryError, match="vault_server_tls_cert"):

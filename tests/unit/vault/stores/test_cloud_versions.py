@@ -200,7 +200,8 @@ def test_a_lock_is_extended_but_not_shortened(service, kind):
     service.answer = lambda request, body: sent.append(f"{request.headers}{body}") or (200, {}, "{}")
     store = service.open(kind, object_lock_mode="COMPLIANCE", object_lock_days=14)
     store.describe = lambda _key: Properties(4, None, "locked", datetime(2090, 1, 1, tzinfo=timezone.utc))
+    store.exists = lambda *_arguments: True
     for year in (2089, 2091):
         store.extend_lock(NAME, datetime(year, 1, 1, tzinfo=timezone.utc))
-    (request,) = [text for text in sent if "Locked" in text]
-    assert "2091" in request
+    of_snapshot_and_manifest = [text for text in sent if "Locked" in text]
+    assert ["2091" in request for request in of_snapshot_and_manifest] == [True, True]

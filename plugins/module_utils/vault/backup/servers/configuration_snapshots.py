@@ -29,8 +29,10 @@ from ....base.disk.paths import make_directory, make_temporary_directory
 from ....base.errors import ConfigurationError, CustodesError, FileError
 from ....report.model import Note, Remark
 from ...catalog.copies import Copy, list_copies, sort_newest_first
+from ...catalog.tampering import open_earlier
 from ...snapshot.authentication import Keyring, Record
 from ...snapshot.manifest import FORMAT, Manifest
+from ...snapshot.names import UNKNOWN_TIME
 from ...stores import open_store
 from ...stores.base import Store, limit_size
 from ..take import verify_new_copy
@@ -154,6 +156,9 @@ def fetch(stores: Sequence[Mapping[str, Any]], name: str, directory: Path) -> di
     opened = [_open(one, "age_identity") for one in stores]
     keyring = Keyring.of(opened)
     copies, unreachable = list_copies(opened)
+    # No retention deletes these snapshots, so only a person hides one.
+    if earlier := open_earlier(opened, UNKNOWN_TIME, "")[0]:
+        copies += list_copies(earlier)[0]
     unverified = [one.entry for one in copies if not one.entry.has_manifest]
     copies = sort_newest_first(copies, datetime.now(timezone.utc))
     requested = [one for one in copies if name in ("latest", one.entry.name)]
@@ -182,6 +187,8 @@ def fetch(stores: Sequence[Mapping[str, Any]], name: str, directory: Path) -> di
         except (FileError, OSError, tarfile.TarError) as error:
             problems.append(str(error))
             continue
+        if copy.store in earlier:
+            problems.append(f"{copy.entry.name} was deleted or overwritten, so its earlier version is used.")
         problems += [f"{one} is newer, but the log_key does not authenticate it." for one in skipped]
         problems += [f"{one.name} is newer, but has no manifest." for one in unverified if one.name > copy.entry.name]
         hosts = {}

@@ -21,7 +21,11 @@ from ...stores.s3_encryption import is_chosen, list_choices, open_for_tests, rea
 from ...stores.sdk import SdkStore
 
 _OF_THE_CONTROLLER = ("profile", "ca_cert", "age_identity", "log_key")
-_READ_ACTIONS = ("s3:ListBucket", "s3:ListBucketVersions", "s3:GetObject", "s3:GetObjectVersion", "kms:Decrypt")
+_READ_ACTIONS = (
+    *("s3:ListBucket", "s3:ListBucketVersions", "s3:GetObject", "s3:GetObjectVersion", "kms:Decrypt"),
+    # The assessment in a kit reads the lock.
+    *("s3:GetObjectRetention", "s3:GetBucketVersioning", "s3:GetBucketObjectLockConfiguration"),
+)
 _PARTITIONS = {"cn-": "aws-cn", "us-gov-": "aws-us-gov", "eusc-": "aws-eusc"}
 _OTHER_ACCOUNT = (
     "If the bucket is in another account, also add the S3 statements to its bucket policy, and allow the KMS actions "
@@ -41,7 +45,7 @@ def prepare_bucket(
     Args:
         seal_key: the AWS KMS key of Vault's seal, "?" if it is unknown, or "" for another type of seal.
         installed: the options with which agents already write to this store. Only changed options are tested.
-        say: shows the IAM policy for a bucket on AWS.
+        say: shows the IAM policy for the bucket.
         report: takes a note on a choice that the user would not expect.
 
     Raises:
@@ -158,17 +162,17 @@ def _try_upload(store: Options) -> bool:
 
 
 def _show_policy(store: Options, default_key: str, say: Callable[[str], None]) -> None:
-    if store.get("endpoint_url"):
-        return
     uses_default = store.get("server_side_encryption", "none") == "none"
     options = {"kms_key_id": default_key, **store} if uses_default else store
-    say(f"The agent needs this IAM policy for {identify(store).label}:\n{format_iam_policy(options)}\n{_OTHER_ACCOUNT}")
+    advice = "" if store.get("endpoint_url") else f"\n{_OTHER_ACCOUNT}"
+    writing = format_iam_policy(options)
+    say(f"The agent needs this IAM policy for {identify(store).label}, and no more:\n{writing}{advice}")
     reading = format_iam_policy(options, only_reads=True)
     say(f"A key for the kit (vault_kit_store_credentials) needs only this:\n{reading}")
 
 
 def format_iam_policy(store: Mapping[str, Any], *, only_reads: bool = False) -> str:
-    """Return the IAM policy that the agent and the assessment need for a bucket on AWS, or that of a recovery."""
+    """Return the IAM policy that the agent and the assessment need for a bucket, or that of a recovery."""
     region, key = str(store.get("region") or "*"), str(store.get("kms_key_id") or "")
     partition = next((name for start, name in _PARTITIONS.items() if region.startswith(start)), "aws")
     bucket = f"arn:{partition}:s3:::{store['bucket']}"
@@ -180,7 +184,6 @@ def format_iam_policy(store: Mapping[str, Any], *, only_reads: bool = False) -> 
         "LifecycleConfiguration",
     )
     objects = ["GetObject", "GetObjectVersion", "PutObject", "AbortMultipartUpload", "DeleteObject"]
-    # With these, a lock can be added later without a new policy.
     objects += ["GetObjectRetention", "PutObjectRetention"]
     objects += ["PutObjectTagging"] if store.get("tags") else []
     actions = {

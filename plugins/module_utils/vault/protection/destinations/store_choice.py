@@ -25,7 +25,7 @@ from ..for_kit.saved_agent import KIT_KEY, SavedAgent
 from ..observation import Cluster
 from ..questions import Interview
 from ..run import Run
-from . import buckets, storage
+from . import buckets, exposure, storage
 
 _CREDENTIALS = "vault_store_credentials"
 _HIDDEN_FROM_SERVICE = r"/(home|root|tmp|var/tmp|run/user)(/|$)"
@@ -166,9 +166,11 @@ class StoreChoice:
         is_from_kit = self._run.is_in_kit and given == self._run.kit.get(KIT_KEY)
         if given is None or is_from_kit:
             given = self.recall_kit_key(store)
+            is_accepted = self._run.has_accepted(exposure.WRITING_KIT_KEY, stores)
+            if store.has_credentials and not (given or is_accepted):
+                given = self._ask_kit_key(store)
         elif given == "ask":
-            names, subject = QUESTIONS[store["type"]], f"with which the kit reads {store.label}"
-            given = self._interview.ask_for(names, subject, "the kit may have the agent's key", KIT_KEY)
+            given = self._ask_kit_key(store, KIT_KEY)
         if not given:
             return {}
         _check_credentials(given, store, f"{KIT_KEY} must be the word ask, or a dictionary")
@@ -179,6 +181,16 @@ class StoreChoice:
         except StoreError as error:
             raise ProtectionError(f"{error} This is the kit's key. To enter another, add -e {KIT_KEY}=ask.") from error
         return key
+
+    def _ask_kit_key(self, store: StoreSpec, variable: str = "") -> Options:
+        names = QUESTIONS[store["type"]]
+        parts = " and ".join(names) + (", with a space between them" if len(names) > 1 else "")
+        question = f"Key for the kit that only reads {store.label} ({parts}). Leave it empty if you have none"
+        answer = self._interview.ask(question, variable) or ""
+        values = answer.split(maxsplit=len(names) - 1)
+        if 0 < len(values) < len(names):
+            values.append(self._interview.ask(f"{names[-1]} of that key", variable) or "")
+        return dict(zip(names, values))
 
 
 def _check_place(store: StoreSpec) -> None:

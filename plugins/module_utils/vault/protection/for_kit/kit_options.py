@@ -17,6 +17,7 @@ from ...kit.former_stores import HISTORY, extend_history
 from ...stores.spec import StoreSpec
 from ..access import Logins
 from ..destinations import storage, store_key
+from ..destinations.exposure import ACCEPTED
 from ..hosts.plans import describe_seal, list_servers
 from ..merge import select_kept
 from ..observation import LOGINS, list_escrow_stores
@@ -74,6 +75,7 @@ def _list_stores(plan: Plan, since: str) -> Options:
         "vault_escrow_stores": [dict(store) for store in list_escrow_stores(run)],
         "vault_recovery_rpo": run.merged["vault_rpo"],
         KIT_KEY: answers.kit_key,
+        ACCEPTED: plan.accepted_risks,
         HISTORY: extend_history(run.kit, stores, drops_keys=gets_own_key),
     }
     if run.is_in_pods:

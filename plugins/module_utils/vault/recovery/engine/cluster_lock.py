@@ -18,7 +18,7 @@ from contextlib import suppress
 from datetime import datetime, timedelta, timezone
 from typing import Any
 
-from ....base.errors import FileError, RecoveryError
+from ....base.errors import FileError, RecoveryError, RefusedError
 from ....base.text import escape_line
 from ....base.times import parse_datetime
 from ....base.untrusted import sanitize
@@ -30,6 +30,10 @@ from ...stores.base import LOCK, MANIFEST_SUFFIX, Store
 EXPIRES_AFTER = timedelta(hours=24)
 """Lifetime of a lock in the snapshot store. An older lock belongs to a previous incident."""
 _ADVICE = "This recovery continues. Make sure that no other operator starts a second recovery."
+
+
+class _ReadOnlyError(RefusedError):
+    """The store has shown its locks, and has refused a new one."""
 
 
 def lock_cluster(
@@ -84,6 +88,9 @@ def lock_cluster(
                 problem = f"Cannot read a lock in the store: {unread} Another recovery may be running. {_ADVICE}"
                 return {"store": writes, "problem": problem}
             return {"store": writes}
+    except _ReadOnlyError as error:
+        # The key of a kit only reads. It has seen the locks of others, and the nodes have this one.
+        reasons += [] if nodes_locked else [str(error)]
     except FileError as error:
         reasons.append(str(error))
     if not reasons:
@@ -116,7 +123,12 @@ def lock_store(
         # The retention policy of a bucket can keep the lock. This run ignores it anyway.
         with suppress(FileError):
             unlock_store(store, {"id": force_unlock})
-    store.write_manifest(_get_lock_name(holder), {**holder, "format": FORMAT, "nodes": list(nodes)})
+    try:
+        store.write_manifest(_get_lock_name(holder), {**holder, "format": FORMAT, "nodes": list(nodes)})
+    except RefusedError as error:
+        if unread:
+            raise
+        raise _ReadOnlyError(str(error)) from error
     try:
         return _refuse_if_locked(store, holder, nodes, force_unlock, now)
     except RecoveryError:

@@ -23,7 +23,8 @@ class Inventory:
         kit: the directory of the kit that the run is inside of.
         read_kit_hosts: returns the variables of each host in a group of a kit's own inventory.
         read_former_records: gets the stores of this run, and returns the record in each former store of the kit.
-        ask_takeover_keys: returns the secrets that a takeover needs, from the kit or from the operator.
+        ask_takeover_keys: returns the secrets that a takeover needs, from the kit or from the operator. Its argument
+            says whether living nodes have the key that writes.
     """
 
     hostvars: Mapping[str, Any] = field(default_factory=dict)
@@ -31,4 +32,4 @@ class Inventory:
     read_kit_hosts: Callable[[Path, str], Mapping[str, Any]] = lambda _kit, _group: {}
     find_edition: Callable[[], Edition | None] = lambda: None
     read_former_records: Callable[[list[dict[str, Any]]], Mapping[str, KitRecord]] = lambda _stores: {}
-    ask_takeover_keys: Callable[[], dict[str, Any]] = dict
+    ask_takeover_keys: Callable[[bool], dict[str, Any]] = lambda _has_agents: {}

@@ -18,9 +18,9 @@ from ..restore.succession import describe_restore
 from .progress import RebuildRun
 
 
-def ask_keys(context: Context) -> None:
+def ask_keys(context: Context, *, has_agents: bool = False) -> None:
     """Get the secrets of the takeover before the first change."""
-    context.keep_answer(TAKEOVER_KEYS, context.inventory.ask_takeover_keys())
+    context.keep_answer(TAKEOVER_KEYS, context.inventory.ask_takeover_keys(has_agents))
 
 
 def describe_takeover(context: Context) -> dict[str, Any]:

@@ -5,6 +5,8 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 from ..common import prompts
 from ..common.end_steps import discard
 from ..engine.step import BaseStep, Interview, OnHosts, Work
@@ -31,7 +33,7 @@ class Step(BaseStep):
     ASK_KEY_SHARES = Work(2, need=key_shares.QUESTION)
     CHECK_KEY_SHARES = Work(2, key_shares.check)
     END_WITH_PLAN = Work(2, discard)
-    ASK_TAKEOVER_KEYS = Work(2, takeover_steps.ask_keys)
+    ASK_TAKEOVER_KEYS = Work(2, partial(takeover_steps.ask_keys, has_agents=True))
     LOCK = Work(2, host_steps.lock, OnHosts("Lock the nodes", request_locks))
     INSTALL = Work(3, host_steps.note_install, OnHosts("Install the server", request_install))
     REMOVE_BLOCKING = Work(3, membership.remove_blocking)

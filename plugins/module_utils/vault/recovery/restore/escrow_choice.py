@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from datetime import datetime, timezone
 from typing import NamedTuple
 
@@ -15,11 +16,13 @@ from ....vault_api.products import is_enterprise
 from ...catalog.clusters import read_keys
 from ...catalog.copies import Copy, may_affect_one_item
 from ...catalog.escrows import Escrow, list_escrows, list_opened_marks
+from ...catalog.tampering import open_earlier
 from ...catalog.trials.proven import Trial
 from ...snapshot.authentication import Keyring
 from ...snapshot.chosen import ChosenSnapshot
 from ...snapshot.keys import Keys
 from ...snapshot.manifest import Manifest
+from ...snapshot.names import UNKNOWN_TIME
 from ...snapshot.passport import Passport, get_passport
 from ...stores.base import Store
 
@@ -63,6 +66,9 @@ def _iter_escrows(stores: Sequence[Store], note: Callable[[str], None]) -> Itera
             yield from list_escrows(store, datetime.now(timezone.utc), Keyring.of(stores))
         except FileError as error:
             note(f"Skipped a store, which may have an escrow snapshot. {error}")
+        for earlier in open_earlier([store], UNKNOWN_TIME, "")[0]:
+            with suppress(FileError):
+                yield from list_escrows(earlier, datetime.now(timezone.utc), Keyring.of(stores))
 
 
 def _is_escrow_of(candidate: Candidate, chosen: ChosenSnapshot) -> bool:

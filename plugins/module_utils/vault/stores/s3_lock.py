@@ -1,0 +1,71 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The lock of an S3 store whose options name none. It never fails an upload."""
+
+from __future__ import annotations
+
+import math
+import time
+from collections.abc import Mapping
+from datetime import datetime, timedelta
+from typing import Any
+
+from ...base.errors import S3Error, StoreError
+from .s3_client import Bucket
+
+MODE = "GOVERNANCE"
+"""An administrator can lift a lock in this mode."""
+PROBE = "lock-probe.json"
+"""See lock_probe.py."""
+_MARGIN = timedelta(hours=1)
+"""The retention counts from the start of a backup, which is earlier than its uploads."""
+_MAX_DAYS = 3650
+_RECHECK_SECONDS = 600
+"""The agent that archives the log runs for months, and must notice a new setting or permission."""
+
+
+def read_lock_settings(bucket: Bucket) -> Mapping[str, Any] | None:
+    """Return the ObjectLockConfiguration, which is empty if the bucket cannot lock, or None if it cannot be read."""
+    try:
+        response = bucket.send("get_object_lock_configuration", "read the settings of the object lock")
+    except StoreError as error:
+        has_no_setting = isinstance(error, S3Error) and error.status in (400, 404, 405, 501)
+        return {} if has_no_setting else None
+    settings: Mapping[str, Any] = response.get("ObjectLockConfiguration", {})
+    return settings if settings.get("ObjectLockEnabled") == "Enabled" else {}
+
+
+class DefaultLock:
+    """Decides whether new objects are locked.
+
+    Attributes:
+        refusal: whether the service has refused the lock, although the bucket has the feature.
+    """
+
+    def __init__(self, bucket: Bucket, days: float, log_days: float) -> None:
+        self._bucket, self._days, self._log_days = bucket, days, log_days
+        self._checked_at, self._is_enabled = -math.inf, False
+        self.refusal = False
+
+    def is_available(self) -> bool:
+        """Return False also if the bucket may have a default retention, which this lock would replace."""
+        if time.monotonic() - self._checked_at > _RECHECK_SECONDS:
+            settings = read_lock_settings(self._bucket) or {}
+            self._is_enabled = bool(settings) and not settings.get("Rule", {}).get("DefaultRetention")
+            self._checked_at, self.refusal = time.monotonic(), False
+        return self._is_enabled and not self.refusal
+
+    def find_end(self, now: datetime, *, is_log: bool) -> datetime | None:
+        """Return the end of the lock for a new object, or None if it gets no lock."""
+        days = min(self._log_days if is_log else self._days, _MAX_DAYS)
+        end = now + timedelta(days=days) - _MARGIN
+        return end if end > now and self.is_available() else None
+
+    def give_up(self, attributes: dict[str, Any], error: S3Error) -> bool:
+        """Remove the lock from a request if the error may be about it. See `Amend`."""
+        if error.status not in (400, 403, 501) or "ObjectLockMode" not in attributes:
+            return False
+        del attributes["ObjectLockMode"], attributes["ObjectLockRetainUntilDate"]
+        self.refusal = True
+        return True

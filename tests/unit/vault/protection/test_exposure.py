@@ -1,0 +1,67 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The risks of a store and of a kit's key are accepted once. estate.py simulates the hosts and the keys."""
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import RiskError
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import exposure
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import read_stores
+from unit.vault.protection.estate import Estate
+
+WRITER = {"access_key": "writer", "secret_key": "writes"}
+FIRST = {"vault_store": "s3://backups/prod", "vault_store_credentials": WRITER}
+
+
+@pytest.fixture
+def estate(tmp_path, monkeypatch):
+    estate = Estate(tmp_path, monkeypatch)
+    estate.accepted = {}
+    return estate
+
+
+@pytest.mark.parametrize(
+    "answers", [{"Key for the kit": " reader  reads "}, {"for the kit": "reader", "of that key": "reads"}]
+)
+def test_the_first_run_asks_for_the_key_of_the_kit(estate, answers):
+    estate.protect(FIRST, **answers)
+    estate.protect({})
+    store = estate.kit["vault_recovery_store"]
+    assert (store["access_key"], store["secret_key"]) == ("reader", "reads")
+    assert "writes" not in str(estate.kit)
+
+
+def test_a_role_needs_no_key_for_the_kit(estate):
+    estate.protect(FIRST | {"vault_store_credentials": "role"}, **{"Key for the kit": "reader reads"})
+    assert "reads" not in str(estate.kit)
+
+
+def test_a_risk_is_accepted_once_for_its_store_and_survives_a_takeover(estate):
+    estate.weakness = "It has no lock."
+    with pytest.raises(RiskError, match="custodes_accept_risks=unlocked_store,writing_kit_key"):
+        estate.protect(FIRST)
+    assert not estate.kit_path.exists()
+    estate.protect(FIRST, **{"Key for the kit": "", "Type yes": "yes"})
+    estate.take_over({})
+    estate.protect({}, **{"Key for the kit": "not asked"})
+    assert sum(remark.text.startswith("Accepted risk") for remark in estate.remarks) == 2
+    with pytest.raises(RiskError, match="unlocked_store,writing_kit_key"):
+        estate.protect(FIRST | {"vault_store": "s3://other/prod"})
+
+
+def test_a_risk_that_returns_is_a_new_question(estate):
+    estate.weakness = "It has no lock."
+    estate.protect(FIRST | {"vault_store_credentials": "role", "custodes_accept_risks": "unlocked_store"})
+    estate.weakness = ""
+    estate.protect({})
+    estate.weakness = "It has no lock."
+    with pytest.raises(RiskError, match="unlocked_store"):
+        estate.protect({})
+
+
+@pytest.mark.parametrize(
+    ("others", "is_risk"), [([], True), (["gs://b?object_lock_mode=COMPLIANCE&object_lock_days=1"], False)]
+)
+def test_a_directory_is_a_risk_unless_another_store_is_locked(others, is_risk):
+    risks = exposure.iter_store_risks(read_stores([*others, "/mnt/backups"]), pytest.fail, may_write=False)
+    assert [risk.name for risk in risks] == ["unlocked_store"] * is_risk
