@@ -10,9 +10,11 @@ import json
 import re
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import health, job, keyed
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import create_finding
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import installation, view
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.detection.hosts import Request
 
 pytestmark = pytest.mark.slow
 
@@ -121,3 +123,15 @@ def test_the_record_of_a_rollout_depends_on_the_key(host):
         return host.real_path("/state/installed.json").read_text()
 
     assert record(OURS) == record(OURS) != record(GUESSER)
+
+
+def test_the_key_of_the_operator_replaces_that_of_a_host_unless_it_is_short():
+    def install(secret):
+        request = Request("detect", "", {}, {}, {}, verify=True, state="present", purge=False, digest_key=secret)
+        return request.to_arguments(usual_key=OURS)["config"]["digest_key"]
+
+    assert install("") == OURS
+    assert re.fullmatch(installation.KEY_PATTERN, install("x" * 32))
+    assert len({OURS, install("x" * 32), install("y" * 32)}) == 3
+    with pytest.raises(ConfigError, match="32 characters"):
+        install("hunter2")
