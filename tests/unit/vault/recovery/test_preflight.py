@@ -494,10 +494,18 @@ DIED = member(URL, 429, "id-2", leader=None)
     ("nodes", "facts", "urls"),
     [
         pytest.param([member(URL)], LOST_KEYS, [URL], id="the keys were not saved"),
-        pytest.param([member(URL), member(OTHER, 429), fresh_node(THIRD)], LOST_KEYS, [URL, OTHER], id="one joined"),
+        pytest.param(
+            [member(URL), member(OTHER, 429), fresh_node(THIRD)],
+            LOST_KEYS,
+            [URL, OTHER, THIRD],
+            id="one has joined, and one can still join",
+        ),
+        pytest.param(
+            [member(URL), fresh_node(OTHER)], {**LOST_KEYS, "movable": {URL}}, [URL], id="an empty node without a host"
+        ),
         pytest.param([sealed_member()], LOST_KEYS, [URL], id="never unsealed"),
         pytest.param([member(URL, shares=0, threshold=0)], LOST_KEYS, [URL], id="died before it made key shares"),
-        pytest.param([fresh_node(), fresh_node(OTHER)], LOST_KEYS, [URL], id="died with only a Raft configuration"),
+        pytest.param([fresh_node(), fresh_node(OTHER)], LOST_KEYS, [URL, OTHER], id="died with only its Raft state"),
         pytest.param([DIED, *MAJORITY], SPLIT, [URL, OTHER, THIRD], id="the leader died during the restore"),
         pytest.param(
             [fresh_node(), member(OTHER, 429)],

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import suppress
+from dataclasses import replace
 from typing import Any
 
 from ....base.errors import Code, CustodesError, RecoveryError, VaultError
@@ -124,9 +125,9 @@ def fail(context: Context) -> None:
 
 def _show_result(context: Context, record: RecoveryRecord) -> None:
     """Ansible shows the reason as the error of the task, so the result only refers to it."""
-    shown = context.clean(record.copy())
-    shown["problem"] = "The error below has the reason."
-    context.show(render_brief(build_report(shown)))
+    report = build_report(context.clean(record.copy()))
+    summary = f"{report.summary} The error below has the reason."
+    context.show(render_brief(replace(report, summary=summary, attention=[])))
 
 
 def _describe_changes(context: Context, failure: Failure) -> Iterator[str]:

@@ -85,15 +85,20 @@ def find_leader(nodes: Sequence[NodeState]) -> str | None:
 
 
 def find_nodes_to_set_aside(inputs: PlanInputs) -> list[str]:
-    """Return the nodes with unusable data of this recovery, if the playbook can move the data of all these nodes."""
+    """Return the nodes with unusable data of this recovery, if the playbook can move the data of all these nodes.
+
+    The empty nodes are included, because they can join the unusable cluster at any moment until it has stopped.
+    """
     if not all(node["reachable"] for node in inputs.nodes):
         return []
     # Only the source cluster's ID proves that the single node of a split cluster has the data of the snapshot.
     is_proven_split = _is_split(inputs) and bool(inputs.origin_id)
     nodes = inputs.initialized_nodes if is_proven_split else _find_keyless_nodes(inputs)
-    urls = [node["url"] for node in nodes]
-    are_movable = set(urls).issubset(inputs.movable)
-    return urls if are_movable else []
+    unusable = {node["url"] for node in nodes}
+    if not unusable or not unusable.issubset(inputs.movable):
+        return []
+    empty = {node["url"] for node in inputs.nodes if not node["initialized"]}.intersection(inputs.movable)
+    return [node["url"] for node in inputs.nodes if node["url"] in unusable | empty]
 
 
 def _assess_keys(inputs: PlanInputs) -> TemporaryKeys:
