@@ -266,6 +266,8 @@ class Ledger:
                 **dict.fromkeys(_SUSPICIONS, self.is_suspect),
                 "damaged": trial.is_damaged(state),
                 "log_unusable": is_log_damaged or trial.list_damaged(Kind.BACKUP) or self.is_suspect,
+                # Only the other cluster of the event `foreign` stores a snapshot without the key.
+                "unauthentic": not state.name.startswith("prod-"),
                 "new_root_key": trial.is_seal_lost and self.keys_changed_at,
                 "no_manifest": not any(one.kind is Kind.BACKUP and one.name == state.name for one in trial.stored),
                 **dict.fromkeys(_TOO_LATE, trial.until < math.inf or trial.offer),
