@@ -331,8 +331,10 @@ def test_a_call_that_names_no_key_restores_none(world, tmp_path):
     job = make_job(world, tmp_path)
     comparison = compare(job, ["secret/app/api", "transit/"])
     assert comparison["confirmation"] == f"{len(TRANSIT_KEYS) + 3} keys"
-    assert [one["path"] for one in restore(job, comparison, grants=[])["objects"]] == ["secret/app/api"]
-    restore(job, comparison, grants=["transit/keys/signer"])
+    restored = [one["path"] for one in restore(job, comparison, grants=[])["objects"]]
+    assert restored == ["sys/mounts/transit", "secret/app/api"]
+    assert not list(world.live.list_keys("transit/keys"))
+    restore(job, compare(job, ["transit/"]), grants=["transit/keys/signer"])
     assert list(world.live.list_keys("transit/keys")) == ["signer"]
     with pytest.raises(VaultApiError, match="not exportable"):
         world.live.read("transit/export/signing-key/signer")

@@ -437,7 +437,7 @@ def test_promoted_non_voters_stay_voters(lab: Lab, tmp_path: Path) -> None:
     shutil.copytree(tmp_path / "denied", tmp_path / "allowed")
 
     result = denied.run()
-    assert (result.rc, result.record["redundant"]) == (0, False), result.output
+    assert (result.rc, result.record["redundant"]) == (2, False), result.output
     assert all(f"bao operator raft promote {node.name}" in result.flat_output for node in survivors), result.output
 
     result = recovery("allowed", token=cluster.root_token).run()

@@ -60,7 +60,8 @@ def test_nodes_that_cannot_restart_continue_and_can_be_recovered_again(lose_clus
     assert [action for action in finished.record["required_actions"] if read_names(cluster)[0] in action]
 
     again = recovery.run(confirm=name, target_token=token)
-    assert again.rc == 0, again.output
+    assert (again.rc, again.record["status"]) == (2, "recovered"), again.output
+    assert "The playbook could not restart them" in again.flat_output
     (manifest,) = recovery.directory.glob(f"{name}-*.snap.json")
     assert json.loads(manifest.read_text())["cluster_name"] == name
 

@@ -14,7 +14,7 @@ from pathlib import Path
 from ....base.disk.files import write_json
 from ....base.disk.paths import discard_tree, make_temporary_directory
 from ....base.errors import RecoveryError, SnapshotError
-from ....report.model import Fact, OpenPoint
+from ....report.model import Fact
 from ...catalog.fetch import fetch
 from ...catalog.request import Kind, Request
 from ...snapshot.chosen import ChosenSnapshot, describe_content
@@ -76,7 +76,8 @@ def _compare_with_sent(context: Context) -> None:
         f"A previous run has sent {sent_name} with the leases of {', '.join(sorted(paths - sent_paths))}. Leaving "
         "them out takes another restore, which needs vault_recovery_confirm or empty nodes."
     )
-    context.report(OpenPoint(text))
+    # The plan refuses the run, or that other restore follows. Either way, no point stays open.
+    context.note(text)
 
 
 def _fetch_chosen(context: Context, directory: Path) -> ChosenSnapshot:
