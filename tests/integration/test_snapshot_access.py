@@ -10,6 +10,7 @@ from typing import Any
 
 import hvac
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.own_addresses import list_source_networks
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import approle
 from lab.lab import Lab
 from lab.vault import VaultCluster
@@ -83,6 +84,16 @@ def test_bounds_are_enforced_idempotent_and_removable(node: VaultCluster, access
         access.check_and_apply_twice(bound_cidrs=networks)
         log_in(node, access, login)
     assert "Nothing was changed" in access.fails(bound_cidrs=["vault-1"])["msg"]
+
+
+@pytest.mark.both_products
+def test_a_secret_id_works_from_the_subnets_of_a_named_node(node: VaultCluster, access: Granter) -> None:
+    networks = list_source_networks("https://localhost:8200")
+    assert "127.0.0.1" in networks
+    access.options.update(new_secret_id=True, secret_id_cidrs=[*networks, "198.51.100.0/24"])
+    login = access()
+    log_in(node, access, login)
+    assert not access(current_secret_id=login["secret_id"])["changed"]
 
 
 @pytest.mark.both_products
