@@ -17,6 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST, Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.escrow import _find_existing
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.authentication import NO_KEYS
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.s3 import S3Store
 from botocore.exceptions import ClientError
 from botocore.response import StreamingBody
@@ -90,4 +91,4 @@ def test_message_is_short_and_names_the_next_step_if_all_manifests_are_archived(
 
 
 def test_archived_manifest_does_not_prevent_an_escrow_snapshot(client: Any) -> None:
-    assert _find_existing(make_bucket(client, [f"{NAMES[-1]}.json"]), "0" * 64) is None
+    assert _find_existing(make_bucket(client, [f"{NAMES[-1]}.json"]), "0" * 64, NO_KEYS) is None

@@ -21,6 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST, Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.escrow import _find_existing
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.cluster_lock import lock_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.authentication import NO_KEYS
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.filesystem import FilesystemStore
 from unit.test_untrusted import hostile
 from unit.vault.backup.world import LINE, NOW, MemoryStore
@@ -109,7 +110,7 @@ def test_many_damaged_manifests_hide_nothing(directory: Path, tmp_path: Path) ->
     store = FilesystemStore(str(directory))
     assert fetch([store], NEWEST, tmp_path, 3, NOW).copy.entry.name == GOOD
     assert summarize_stores([store], 5, NOW)["latest"]["name"] == GOOD
-    assert _find_existing(store, "0" * 64) is None
+    assert _find_existing(store, "0" * 64, NO_KEYS) is None
     upload = run_retention(store)
     assert (upload.problem, upload.prune_problem, upload.pruned, len(upload.remarks)) == (None, None, [OLD], 4)
 
