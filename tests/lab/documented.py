@@ -56,7 +56,7 @@ _RUN_ELSEWHERE = ("ansible-builder", "ansible-vault", "aws")
 # Programs that are not compared with their help, and the reason.
 UNCHECKED = {
     **dict.fromkeys(("grep", "last", "ls", "mountpoint", "mv", "tail", "python3"), "standard tool on every host"),
-    **dict.fromkeys(("df", "du", "sha256sum", "tar", "timedatectl"), "standard tool on every host"),
+    **dict.fromkeys(("cat", "df", "du", "sha256sum", "ssh-add", "tar", "timedatectl"), "standard tool on every host"),
     **dict.fromkeys(("cd", "export", "source"), "shell builtin"),
     "age": "test_restore_by_hand.py runs this command",
     **dict.fromkeys(("echo", "mkdir", "printf", "systemd-run", "tee"), "`make compat` runs these commands"),
