@@ -29,7 +29,7 @@ OWN = {"card": r"\b\d{4}[ -]?\d{4}[ -]?\d{4}[ -]?\d{4}\b", "email": r"[\w.+-]+@[
 LINES = {
     "vault_token": [f"with «hvs.{RANDOM}».", f"«s.{RANDOM}» «b.AAAA{RANDOM}»", f"docs.{RANDOM}",
                     *(f"a{prefix}«{kind}{RANDOM}»" for kind in ("s.", "b.AAAA")
-                      for prefix in (r"\n", r"\t", r"\u000a", "\x1b[32m", "\x1b[m", r"\u001b[0m", "%3D", "%20"))],
+                      for prefix in (r"\n", r"\t", r"\u000a", "\x1b[32m", "\x1b[m", r"\u001b[0m", "%3D", "%20", "_"))],
     "aws_key": [f"id «AKIA{'Q7' * 8}», «ASIA{'Q7' * 8}»", f'"SecretAccessKey": "«{RANDOM}/{RANDOM}»"',
                 f"?X-Amz-Security-Token=«{RANDOM}%2B{RANDOM}»&a=b"],
     "authorization": ["Authorization: Basic «dTpw» ok", '{"authorization":["Bearer «a1»"]}', f"bearer «{RANDOM}»",

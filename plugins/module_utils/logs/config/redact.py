@@ -24,8 +24,8 @@ from .linear_patterns import translate
 from .lua import build_lua_filter, quote
 
 _SCHEMES = ("basic", "bearer", "token", "apikey", "splunk", "negotiate")
-_ESCAPES = (r"\\[bfnrt]", r"\\u00\w\w", r"%\w\w", r"[\d\[]m")
-"""The escapes of JSON and URLs, and the end of a color code. No word boundary follows them."""
+_ESCAPES = (r"\\[bfnrt]", r"\\u00\w\w", r"%\w\w", r"[\d\[]m", "_")
+"""The escapes of JSON and URLs, the end of a color code, and an underscore. No word boundary follows them."""
 _PATTERNS = {
     # OpenBao and Vault before 1.10 issue tokens without hv.
     # One pattern for each letter is faster than [sr], because a line without "s." or "r." is then not searched.
