@@ -18,6 +18,8 @@ from unit.planted_secrets import MODULES, read_spec
 ROOT = Path(__file__).resolve().parents[2]
 ONLY_SECRETS = re.compile(
     r"(\w+_)?(token|password|secret|secret_id|secrets|key_shares|jwt|age_identity|(secret|log|api|account|digest)_key)|key"
+    # A one-time pad.
+    r"|pad"
     # Each value of these dictionaries is the content of one secret file.
     r"|((host_detection|vault_canary|vault_restore_test|vault_snapshot|watchdog)_)?credentials"
 )

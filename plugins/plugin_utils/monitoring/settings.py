@@ -95,7 +95,7 @@ def read_forecast(task: Task, *, predicts: bool) -> dict[str, Any]:
 
 def read_stack(task: Task, function: str, settings: AssessmentSettings, **further: Any) -> dict[str, Any]:
     """Return the result of a function in assessment/tasks.py, which also gets `further`. Raises CustodesError."""
-    arguments = {**_build_location(settings), "generated": find_password(variables=task.variables), **further}
+    arguments = {**_build_location(settings), "generated_password": find_password(variables=task.variables), **further}
     for _attempt in range(2):
         result: dict[str, Any] = to_plain(task.call(function, arguments))
         if result.get("failed"):

@@ -75,6 +75,7 @@ class SshSigner:
         with tempfile.TemporaryDirectory() as directory:
             # Standard input is for the passphrase, which ssh-keygen leaves unread if ssh-agent has the key.
             message, signature = Path(directory, "digest"), Path(directory, "digest.sig")
+            # Not through base/: the file is in that directory.
             message.write_text(digest)
             argv = ["ssh-keygen", "-q", "-Y", "sign", "-f", self.key, "-n", NAMESPACE, str(message)]
             status, _output, stderr = self._run(argv, f"{self._passphrase}\n".encode())

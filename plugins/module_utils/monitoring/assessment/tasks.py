@@ -28,7 +28,7 @@ class Location:
     """The servers, and how to reach them.
 
     Attributes:
-        generated: the password of the login that the roles generate.
+        generated_password: the password of the login that the roles generate.
         ca_pem: CA certificates from the controller.
         ca_file: CA certificates on this host.
         kubernetes: the options of `Servers`, if the servers are pods.
@@ -38,7 +38,7 @@ class Location:
     alertmanagers: Sequence[str]
     username: str = ""
     password: Secret[str] = ""
-    generated: Secret[str] = ""
+    generated_password: Secret[str] = ""
     ca_pem: str = ""
     ca_file: str = ""
     kubernetes: dict[str, Any] | None = None
@@ -51,7 +51,7 @@ class Location:
             raise AlertingError(f"Cannot use the CA certificates: {error.strerror or error}.") from error
         pods = Servers(self.kubernetes) if self.kubernetes else None
         login = (self.username, self.password)
-        return Stack(Access(self.prometheus, self.alertmanagers, context, *login, pods, self.generated))
+        return Stack(Access(self.prometheus, self.alertmanagers, context, *login, pods, self.generated_password))
 
 
 @on_host
