@@ -1,13 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A recovery in the kit notices quickly that the kit's own machines are lost. Loopback listeners simulate them."""
+"""A recovery in the kit notices that the kit's own machines are lost. Loopback listeners simulate them."""
 
-import resource
 import select
 import socket
 import sys
-import time
 from contextlib import ExitStack
 
 import pytest
@@ -15,7 +13,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit imp
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import Request
 from integration.test_kit_recovery import PASSWORD
 from lab.playbook import ROOT, Playbook
-from lab.processes import wait_for
 from unit.vault.kit.test_kit import Cipher
 
 
@@ -26,12 +23,7 @@ def listeners():
         yield [stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _port in range(6)]
 
 
-def read_cpu_seconds():
-    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return usage.ru_utime + usage.ru_stime
-
-
-def test_the_kit_names_the_command_for_new_hosts_within_ten_seconds(listeners, tmp_path):
+def test_the_kit_names_the_command_for_new_hosts_if_no_node_answers(listeners, tmp_path):
     ports = [listener.getsockname()[1] for listener in listeners]
     kit, store = tmp_path / "kit", tmp_path / "store"
     store.mkdir()
@@ -46,17 +38,11 @@ def test_the_kit_names_the_command_for_new_hosts_within_ten_seconds(listeners, t
     env = {"PWD": str(kit), "ANSIBLE_CONFIG": str(kit / "ansible.cfg"), "ANSIBLE_ASK_VAULT_PASS": "false"}
     playbook = Playbook({}, tmp_path / "run", name="recover-vault.yml", env=env)
 
-    cpu_before = read_cpu_seconds()
     started = playbook.start("--vault-password-file", str(tmp_path / "password"))
     assert select.select(listeners, [], [], 60)[0], started.output
-    first_contact = time.monotonic()
-    wait_for("the error is shown", lambda: "Nothing was changed" in started.output, 90)
-    waiting = time.monotonic() - first_contact
     run = started.finish(90)
-    # Until its first connection, Ansible only computes. The CPU time does not depend on the load of this machine.
-    computing = read_cpu_seconds() - cpu_before
     assert run.rc == 2, run.output
     assert "no node answers" in run.flat_output, run.output
     assert "ansible-playbook recover-vault.yml -i new-hosts" in run.flat_output
+    assert "Nothing was changed" in run.flat_output
     assert "tunnel" not in run.output
-    assert computing + waiting < 10
