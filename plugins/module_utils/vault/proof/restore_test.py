@@ -403,7 +403,7 @@ def _write_beside(store: Store, snapshot: FetchResult, report: Report, keyring: 
     result.update(format=manifests.FORMAT, tested_at=report["started"], sha256=stored.to_dict()["sha256"])
     with isolate_store(store):
         if any(entry.name == report["snapshot"] for entry in store.list_snapshots()):
-            record = keyring.authenticate(cast("Manifest", result), Record.RESTORE_TEST)
+            record: Manifest = keyring.authenticate(cast("Manifest", result), Record.RESTORE_TEST)
             store.write_manifest(get_restore_test_name(snapshot.copy.entry.name), record)
 
 
