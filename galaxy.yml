@@ -31,6 +31,7 @@ build_ignore:
   - .hypothesis
   - .mypy_cache
   - .pytest_cache
+  - .python-version
   - .ruff_cache
   - .venv
   - .venv.lock

@@ -28,7 +28,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import TextIO
 
-from lab.binaries import NEWEST_PYTHON, missing_python, missing_vault
+from lab.binaries import OLDEST_PYTHON, SANITY_PYTHON, missing_python, missing_vault
 from lab.cache import cache_directory
 from lab.debian import missing_sandbox
 from lab.hosts import missing_hosts
@@ -118,7 +118,7 @@ LAYERS: dict[str, Callable[[], list[Command]]] = {
         [PYTHON, "-m", "tools.reference", "--check"],
     ],
     "docs": lambda: [[PYTHON, "-m", "tools.artefact"], [PYTHON, "-m", "tools.docs"], [*PYTEST, "tests/docsite"]],
-    "sanity": lambda: [[PYTHON, "-m", "tools.sanity"]],
+    "sanity": lambda: [[PYTHON, "-m", "matrix", "sanity"]],
     "integration": lambda: _integration("not (quick or vault or extra)", 4, f"--ignore={DRILLS}"),
     "integration-vault": lambda: _integration("(vault or both_products) and not extra", 2),
     "integration-extra": lambda: _integration("extra and not (vault or weekly)", 3),
@@ -155,7 +155,7 @@ LAYERS: dict[str, Callable[[], list[Command]]] = {
     "regressions": lambda: [[PYTHON, "-m", "histories", "--regressions", "--shrink=0", "--jobs=3"]],
     "other-servers": lambda: [[*PYTEST, "--verbose", "tests/compat/test_other_servers.py"]],
     "oldest-ansible": lambda: [[PYTHON, "-m", "matrix", "oldest"]],
-    "newest-ansible": lambda: [[PYTHON, "-m", "matrix", "newest"]],
+    "older-ansible": lambda: [[PYTHON, "-m", "matrix", "older"]],
 }
 
 SERVERS = {
@@ -193,14 +193,15 @@ NEEDS: dict[str, list[Callable[[], str]]] = {
     "drill-estate": [missing_hosts, missing_sandbox],
     "regressions": [missing_sandbox, missing_vault],
     "oldest-ansible": [missing_sandbox, missing_vault],
-    "newest-ansible": [lambda: missing_python(NEWEST_PYTHON)],
+    "sanity": [lambda: missing_python(SANITY_PYTHON)],
+    "older-ansible": [lambda: missing_python(OLDEST_PYTHON)],
 }
 """Each function returns what this machine lacks for the layer, or ""."""
 
 PORT_RANGES = {
     **dict.fromkeys(("modules", "integration", "logs"), 0),
     **dict.fromkeys(("integration-vault", "integration-extra-vault"), 4),
-    **dict.fromkeys(("demo", "newest-ansible", "failover", "pki"), 6),
+    **dict.fromkeys(("demo", "older-ansible", "failover", "pki"), 6),
     **dict.fromkeys(("sites-vault", "rebuild-vault", "upgrade", "controllers", "variations-sites-vault"), 7),
     "drill-estate": 7,
     **dict.fromkeys(("molecule-alerts", "drills", "other-servers", "oldest-ansible", "molecule"), 8),
@@ -227,7 +228,7 @@ REST_LANES: list[list[str]] = [
     ["molecule-alerts", "drills", "molecule"],
     ["molecule-vault"],
     ["unit-slow", "integration-vault"],
-    ["failover", "fleet", "newest-ansible", "lint"],
+    ["failover", "fleet", "older-ansible", "lint"],
     ["sanity"],
 ]
 # The lanes of `make test-all`. pki is a weekly job of its own, because it first compiles SPIRE.
@@ -237,7 +238,7 @@ ALL_LANES: list[list[str]] = [
         *("logs", "oldest-ansible", "other-servers"),
         *("molecule-alerts", "molecule", "drills", "modules", "integration"),
     ],
-    ["rebuild", "sites", "failover", "fleet", "demo", "newest-ansible"],
+    ["rebuild", "sites", "failover", "fleet", "demo", "older-ansible"],
     ["controllers", "rebuild-vault", "sites-vault", "drill-estate"],
     ["unit-all", "integration-extra-vault", "molecule-vault", "integration-vault"],
     ["ruff", "mypy", "lint", "sanity", "docs"],

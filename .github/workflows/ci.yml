@@ -32,11 +32,11 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-python@a26af69be951a213d495a4c3e4e4022e16d87065  # v5.6.0
         with:
-          python-version: "3.12"
+          python-version-file: .python-version
       - uses: actions/setup-go@40f1582b2485089dde7abd97c1529aa768e1baff  # v5.6.0
         if: contains(fromJSON('["test-all", "compat", "kubernetes", "pki"]'), matrix.command)
         with:
-          go-version: stable
+          go-version: "1.27"
           cache-dependency-path: tests/lab/servers/*/go.sum
       - uses: actions/cache@0057852bfaa89a56745cba8c7296529d2fc39830  # v4.3.0
         with:
@@ -57,14 +57,3 @@ jobs:
           SEED: ${{ github.run_number }}
       - run: sudo chown --recursive root . && sudo env "PATH=$PATH" make ${{ matrix.command }}
         if: matrix.command == 'matrix' || matrix.command == 'kubernetes'
-
-  # The job above runs only the demo with the newest pair of Python and ansible-core.
-  newest:
-    runs-on: ubuntu-latest
-    timeout-minutes: 20
-    steps:
-      - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262  # v4.4.0
-      - uses: actions/setup-python@a26af69be951a213d495a4c3e4e4022e16d87065  # v5.6.0
-        with:
-          python-version: "3.14"
-      - run: make unit-all PYTHON_BIN=python3.14

@@ -266,7 +266,7 @@ SPIRE_AGENT = Built("spire-agent", "SPIRE agent", "spire", "github.com/spiffe/sp
 SPIRE_WORKLOAD = Built("spire-workload", "a SPIFFE workload", "spire", "./workload", "1 minute")
 SEAWEEDFS = Packaged("weed", "SeaweedFS", "seaweedfs", "bin/weed", "48 MB")
 GO = Packaged("go", "Go", "go", "go/bin/go", "75 MB")
-OLDEST_GO = (1, 26)
+OLDEST_GO = (1, 27)
 """Minimum version of Go to build all modules."""
 PROGRAMS: dict[str, Program] = {
     "vault": VAULT,
@@ -284,7 +284,9 @@ TESTED = {"Vault": ("1.19", "1.21", "2.0"), "OpenBao": ("2.6", "2.7")}
 
 PYTHONS = ("3.11", "3.12", "3.13", "3.14", "3.15")
 """The Pythons of a controller."""
-NEWEST_PYTHON = PYTHONS[-1]
+OLDEST_PYTHON = PYTHONS[0]
+SANITY_PYTHON = "3.14"
+"""The newest for ansible-core 2.21. The sanity tests of 2.22 need a package that is not on PyPI."""
 
 
 @dataclass(frozen=True)

@@ -5,8 +5,8 @@
 
     python -m matrix [NAME ...]     # NAME:unit runs only the steps with that word in their name
 
-By default, all rows run but `oldest` and `newest`, which are layers of tests/layers.py. The other layers cover
-the locked ansible-core with Python 3.11, and Debian 12.
+By default, all rows run but `oldest`, `older` and `sanity`, which are layers of tests/layers.py. The other layers cover
+the newest ansible-core with the Python of .python-version, and Debian 12.
 Each row runs in its own copy of the checkout, and writes its output to build/matrix/NAME.log.
 The exit code is 0 if all rows passed, 1 if one failed or could not run, and 2 for an unknown name.
 """
@@ -23,13 +23,13 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
 
-from lab.binaries import NEWEST_PYTHON, python_binary
+from lab.binaries import OLDEST_PYTHON, SANITY_PYTHON, python_binary
 from lab.processes import LabError
 from tools.checkout import ROOT, copy_checkout
 
 OUTPUT = ROOT / "build" / "matrix"
 FAILURE_LINES = 50
-CONTROLLERS = {"2.19": ("3.13",), "2.20": ("3.13", "3.14"), "2.21": ("3.12", "3.14"), "2.22": ("3.14", "3.15")}
+CONTROLLERS = {"2.19": ("3.11", "3.13"), "2.20": ("3.13", "3.14"), "2.21": ("3.12", "3.14"), "2.22": ("3.14",)}
 """Python versions by ansible-core series."""
 TEXT_STEPS = {"backup and recovery with braces in the data": "pytest tests/matrix/test_templating.py"}
 PLAYBOOK_STEPS = {"recovery and drill": "pytest tests/matrix/test_controller.py"}
@@ -71,16 +71,14 @@ ROWS = {
         for core, pythons in CONTROLLERS.items()
         for python in pythons
     },
-    # The sanity tests of 2.22 need a package that is not on PyPI.
-    "sanity": Row("ansible-core 2.21", {"sanity": "python -m tools.sanity"}, "2.21", "3.14"),
+    "sanity": Row("ansible-core 2.21", {"sanity": "python -m tools.sanity"}, "2.21", SANITY_PYTHON),
     "oldest": Row("ansible-core 2.16", TEXT_STEPS, "2.16", "3.11"),
     # The unit tests need ansible-core 2.19.
     **{
         f"{core}-py3.12": Row(f"ansible-core {core}, Python 3.12", TEXT_STEPS | PLAYBOOK_STEPS, core, "3.12")
         for core in ("2.16", "2.17", "2.18")
     },
-    "newest": Row("the newest pair", {"demo": "python -m demo"}, python=NEWEST_PYTHON, server=""),
-    "upgrade": Row("the newest pair", {"upgrade": "pytest tests/rebuild/test_upgrade.py"}, python=NEWEST_PYTHON),
+    "older": Row("Debian 12's Python", {"demo": "python -m demo"}, python=OLDEST_PYTHON, server=""),
     "pip": Row("the manual's `pip install` with each Python", {"tests": "pytest tests/matrix/test_pip_commands.py"}),
     "debian-13": Row("Debian 13 hosts", HOST_STEPS, suite="trixie"),
     "python-3.9": Row("a host with Python 3.9", {"tests": "pytest tests/matrix/test_python_3_9.py"}),
@@ -163,7 +161,7 @@ def main(names: list[str]) -> int:
         return 2
     OUTPUT.mkdir(parents=True, exist_ok=True)
     table = "\n| row | tested | date | result |\n| --- | --- | --- | --- |"
-    for name in names or [name for name in ROWS if name not in ("oldest", "newest")]:
+    for name in names or [name for name in ROWS if name not in ("oldest", "older", "sanity")]:
         with tempfile.TemporaryDirectory(prefix="custodes-") as directory:
             # Some tests run the Python of the checkout as another user.
             Path(directory).chmod(0o755)

@@ -31,50 +31,28 @@ if command -v flock >/dev/null; then
 fi
 
 hash_of() { "$1" -c 'import hashlib, sys; print(hashlib.sha256(sys.stdin.buffer.read()).hexdigest())'; }
-wanted() { { cat "$lock"; printf '%s\n' "$root${ANSIBLE_CORE:-}" "$("$1" -VV)"; } | hash_of "$1"; }
+wanted() { { cat "$lock" "$root/.python-version"; printf '%s\n' "$root${ANSIBLE_CORE:-}" "$("$1" -VV)"; } | hash_of "$1"; }
 
 if [ -x "$venv/bin/python" ] && [ -f "$stamp" ] && [ "$(cat "$stamp")" = "$(wanted "$venv/bin/python" 2>/dev/null)" ]; then
     exit 0
 fi
 
-# The lock has wheels for Python 3.11 to 3.15. Each candidate is run, because version managers leave stubs on PATH. The result is
-# the base interpreter, because an activated .venv is about to be removed. The Python of the distribution is first: it is
-# optimized, and needs a third less CPU time than a default build of pyenv. PYTHON_BIN chooses another one.
-find_python() {
-    local candidate candidates=(python3.14 python3.13 python3.12 python3.11 python3.15 python3)
-    [[ ":$PATH:" != *:/usr/bin:* ]] || candidates=(/usr/bin/python3 "${candidates[@]}")
-    [ -z "${PYTHON_BIN:-}" ] || candidates=("$PYTHON_BIN")
-    for candidate in "${candidates[@]}"; do
-        "$candidate" -c '
-import sys, ensurepip, venv
-if not (3, 11) <= sys.version_info[:2] <= (3, 15):
-    sys.exit(1)
-print(getattr(sys, "_base_executable", sys.executable))' 2>/dev/null && return
-    done
-    return 1
-}
+# The tests use the Python of .python-version. PYTHON_BIN chooses another one, as `make matrix` does: the lock also has
+# wheels for the older Pythons of a controller. The candidate is run, because version managers leave stubs on PATH. The
+# result is the base interpreter, because an activated .venv is about to be removed.
+series="$(cat "$root/.python-version")"
+python="$("${PYTHON_BIN:-python$series}" -c '
+import os, sys, ensurepip, venv
+print(os.path.realpath(sys.executable))' 2>/dev/null)" ||
+    die "Cannot run ${PYTHON_BIN:-python$series} with its venv and ensurepip modules. Put Python $series on PATH, for example with" \
+        "'uv python install $series', or name it in PYTHON_BIN. Then run make again."
 
-missing=()
-command -v git >/dev/null || missing+=(git)
-python="$(find_python)" || missing+=(python3 python3-venv)
-
-if [ "${#missing[@]}" -gt 0 ]; then
-    # Without apt, or if apt has only the installed Python, a list of packages would not help.
-    if ! command -v apt-get >/dev/null || { [ -z "$python" ] && python3 -c 'import ensurepip, venv' 2>/dev/null; }; then
-        die "missing on this machine: ${missing[*]/python3-venv/}." \
-            "This system's python3 is $(python3 -V 2>&1 || true). The tests need a Python of 3.11 to 3.15, with its venv and" \
-            "ensurepip modules. Put one on PATH, or name it in PYTHON_BIN, then run make again."
-    fi
-    [ "$(id -u)" -eq 0 ] ||
-        die "missing on this machine: ${missing[*]}. Run this command, then make again:" \
-            "    sudo apt-get update && sudo apt-get install --yes --no-install-recommends ca-certificates ${missing[*]}"
-    say "installing from Debian: ca-certificates ${missing[*]}"
+if ! command -v git >/dev/null; then
+    [ "$(id -u)" -eq 0 ] && command -v apt-get >/dev/null || die "git is missing on this machine. Install it, then run make again."
+    say "installing from Debian: ca-certificates git"
     export DEBIAN_FRONTEND=noninteractive
     apt-get update -qq >&2
-    apt-get install --yes -qq --no-install-recommends --no-upgrade ca-certificates "${missing[@]}" >&2
-    python="$(find_python)" ||
-        die "no Python of 3.11 to 3.15 with the venv module, and this system's python3 is $(python3 -V 2>&1)." \
-            "Put one on PATH, or name it in PYTHON_BIN, then run make again."
+    apt-get install --yes -qq --no-install-recommends --no-upgrade ca-certificates git >&2
 fi
 
 say "creating .venv with $("$python" -V) ($python)"

@@ -52,7 +52,7 @@ def test_the_controller_has_the_library_for_aws_login() -> None:
     assert "[crt]" not in lock
 
 
-@pytest.mark.parametrize("python", ["3.9", "3.10", "3.11", "3.14"])
+@pytest.mark.parametrize("python", ["3.9", "3.10", "3.11", "3.15"])
 def test_lock_of_the_hosts_satisfies_the_requirements(python: str) -> None:
     versions = {}
     for line in (FILES / "requirements.lock").read_text().replace("\\\n", "").splitlines():

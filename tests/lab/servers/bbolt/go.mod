@@ -1,7 +1,7 @@
 // Builds the command line of bbolt, whose check judges the databases that the collection writes.
 module custodes.invalid/lab/bbolt
 
-go 1.25.0
+go 1.27.0
 
 tool go.etcd.io/bbolt/cmd/bbolt
 

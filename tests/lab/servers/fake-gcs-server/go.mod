@@ -1,7 +1,7 @@
 // Builds the emulator of Google Cloud Storage that the tests run, from Go modules alone.
 module custodes.invalid/lab/fake-gcs-server
 
-go 1.26
+go 1.27.0
 
 tool github.com/fsouza/fake-gcs-server
 

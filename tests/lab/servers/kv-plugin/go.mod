@@ -1,7 +1,7 @@
 // Builds an external plugin for the tests of plugin dependencies.
 module custodes.invalid/lab/kv-plugin
 
-go 1.25.1
+go 1.27.0
 
 tool github.com/hashicorp/vault-plugin-secrets-kv/cmd/vault-plugin-secrets-kv
 

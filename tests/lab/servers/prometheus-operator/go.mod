@@ -1,7 +1,7 @@
 // Builds the monitoring of the tests' Kubernetes cluster, from Go modules alone.
 module custodes.invalid/lab/prometheus-operator
 
-go 1.26.0
+go 1.27.0
 
 tool (
 	github.com/prometheus-operator/prometheus-operator/cmd/operator

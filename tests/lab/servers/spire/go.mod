@@ -1,7 +1,7 @@
 // Builds the SPIRE server and agent that the tests run, from Go modules alone.
 module custodes.invalid/lab/spire
 
-go 1.25.3
+go 1.27.0
 
 tool (
 	github.com/spiffe/spire/cmd/spire-agent

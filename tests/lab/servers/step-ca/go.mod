@@ -1,7 +1,7 @@
 // Builds the step-ca server that the lab and the tests run, from Go modules alone.
 module custodes.invalid/lab/step-ca
 
-go 1.25.0
+go 1.27.0
 
 tool github.com/smallstep/certificates/cmd/step-ca
 
