@@ -6,10 +6,18 @@
 from __future__ import annotations
 
 import os
+import sys
 from pathlib import Path
 
 import pytest
 from unit.vault_api.fake import Clock, FakeVault
+
+
+@pytest.fixture(autouse=True)
+def forget_secrets():
+    """ansible-core 2.22 masks a secret until its process ends, which would change the output of later tests."""
+    if module := sys.modules.get("ansible.module_utils._internal._secrets"):
+        module._secret_masker.__init__()
 
 
 @pytest.fixture

@@ -304,7 +304,8 @@ def list_programs(renew: Json) -> list[str]:
     """Return the programs, scripts and started units in dr_drill_certificates_renew. Other words can be secrets."""
     by_host = renew["commands"] if isinstance(renew.get("commands"), Mapping) else {}
     names = set()
-    for program, *arguments in filter(is_command, [renew.get("command"), *by_host.values()]):
+    commands: list[Any] = [renew.get("command"), *by_host.values()]
+    for program, *arguments in filter(is_command, commands):
         starts_unit = program == "systemctl" and arguments[:1] in (["start"], ["restart"])
         pattern = r"[\w@.-]+\.service" if starts_unit else r"/[\w./-]+"
         names.update([str(program), *(word for word in map(str, arguments) if re.fullmatch(pattern, word))])

@@ -171,7 +171,8 @@ class Spool:
         first_pending_seq: dict[str, int] = {}
         for entry in self.pending_alerts(name):
             fingerprint = entry["event"]["fingerprint"]
-            first_pending_seq[fingerprint] = min(entry["seq"], first_pending_seq.get(fingerprint, entry["seq"]))
+            seq: int = entry["seq"]
+            first_pending_seq[fingerprint] = min(seq, first_pending_seq.get(fingerprint, seq))
         resolved = [entry for entry in self.value["queue"] if self._resolves_open_alert(name, entry)]
         return [
             entry

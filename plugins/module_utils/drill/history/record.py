@@ -320,24 +320,22 @@ def render_metrics(records: Sequence[tuple[str, Mapping[str, Any]]]) -> str:
                 last_passed[part["name"]] = max(last_passed[part["name"]], finished_at)
     findings = [finding for finding in (drills[-1][1]["findings"] if drills else []) if finding["status"] == "open"]
     not_drilled = History(upgraded).find_last_quarter().not_drilled if upgraded else [*PART_LABELS]
-    return textfile.render_gauges(
-        "custodes_drill_",
-        [
-            (
-                "last_passed_timestamp_seconds",
-                "Unix time of the last drill that passed this part.",
-                [({"part": name}, finished_at) for name, finished_at in last_passed.items()] or [({}, 0)],
-            ),
-            (
-                "last_run_timestamp_seconds",
-                "End of the last drill.",
-                [({}, max((finished_at for finished_at, _record in drills), default=0))],
-            ),
-            ("open_findings", "Number of open findings of the last drill.", [({}, len(findings))]),
-            (
-                "parts_not_drilled",
-                "Number of parts that the quarter of the last drill lacks.",
-                [({}, len(not_drilled))],
-            ),
-        ],
-    )
+    families: list[textfile.Family] = [
+        (
+            "last_passed_timestamp_seconds",
+            "Unix time of the last drill that passed this part.",
+            [({"part": name}, finished_at) for name, finished_at in last_passed.items()] or [({}, 0)],
+        ),
+        (
+            "last_run_timestamp_seconds",
+            "End of the last drill.",
+            [({}, max((finished_at for finished_at, _record in drills), default=0))],
+        ),
+        ("open_findings", "Number of open findings of the last drill.", [({}, len(findings))]),
+        (
+            "parts_not_drilled",
+            "Number of parts that the quarter of the last drill lacks.",
+            [({}, len(not_drilled))],
+        ),
+    ]
+    return textfile.render_gauges("custodes_drill_", families)

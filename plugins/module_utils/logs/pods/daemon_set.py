@@ -78,7 +78,7 @@ class DaemonSet:
 
     def _is_outdated(self, pod: Object) -> bool:
         """Fluent Bit reads both objects only when it starts. A node's clock can be behind that of the API server."""
-        started_at = get_container_state(pod, "running").get("startedAt")
+        started_at: str = get_container_state(pod, "running").get("startedAt") or ""
         return bool(started_at) and max(started_at, pod["metadata"]["creationTimestamp"]) < self.configured_at
 
 

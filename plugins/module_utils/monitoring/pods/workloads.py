@@ -106,7 +106,8 @@ def _iter_vaults(kubectl: Kubectl) -> Iterator[Found]:
 
 
 def _get_server(pod: Object) -> Object:
-    return next(one for one in pod["containers"] if one["name"] in SERVER_CONTAINERS)
+    containers: list[Object] = pod["containers"]
+    return next(one for one in containers if one["name"] in SERVER_CONTAINERS)
 
 
 def _iter_shippers(kubectl: Kubectl) -> Iterator[Found]:
