@@ -326,6 +326,8 @@ def _check_adhoc(arguments: Sequence[str]) -> Iterator[str]:
 
 def _check_doc(arguments: Sequence[str]) -> Iterator[str]:
     code, output = _run(_ansible("ansible-doc"), *arguments)
+    # ansible-core 2.22 warns about a collection of its own.
+    output = "\n".join(line for line in output.splitlines() if "ansible/_protomatter" not in line)
     # ansible-doc exits with 0 even if it finds nothing.
     if code or "[WARNING]" in output or arguments[-1] not in output:
         yield f"nothing on {arguments[-1]}: {output.strip()}"

@@ -105,7 +105,8 @@ argument_specs:
       vault_snapshot_bound_cidrs:
         description: >-
           Networks from which the AppRole can log in, such as V(192.0.2.10/32). If empty, the role binds the secret ID of a Vault node to
-          the IP address in the node's own URL. On other hosts, the secret ID works from any address, which the result notes.
+          the IP address in the node's own URL, or to its subnets if that URL has its name.
+          On other hosts, the secret ID works from any address, which the result notes.
           A change immediately applies to all secret IDs and new tokens. To allow every address, list V(0.0.0.0/0) and V(::/0).
         type: list
         elements: str

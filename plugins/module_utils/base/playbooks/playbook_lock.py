@@ -168,8 +168,11 @@ def _is_held_by(lock_data: Mapping[str, object], holder: Mapping[str, object]) -
 def _start_keeper(file: IO[str], pid: int, path: Path) -> None:
     pidfd = -1
     try:
-        with suppress(AttributeError):  # macOS has no pidfd_open, so the keeper polls instead.
+        if hasattr(os, "pidfd_open"):
             pidfd = os.pidfd_open(pid)
+        else:
+            # macOS and some builds of Python lack that function, so the keeper polls instead.
+            os.kill(pid, 0)
         fds = [file.fileno(), *([pidfd] if pidfd >= 0 else [])]
         # pylint: disable-next=ansible-bad-function
         subprocess.Popen(  # The keeper outlives this process.
