@@ -94,6 +94,8 @@ _FILES = {
     "etc/ssh/sshd_config.d/lab.conf": "AuthorizedKeysFile /etc/ssh/lab_keys\nStrictModes no\nUseDNS no\n",
     # Installed packages do not need to survive a power failure here.
     "etc/dpkg/dpkg.cfg.d/lab": "force-unsafe-io\npath-exclude=/usr/share/doc/*\npath-exclude=/usr/share/man/*\n",
+    # Without this directory, the module apt of ansible-core 2.22 contacts Debian's mirror.
+    "var/lib/apt/lists/lock": "",
 }
 _AGENT_LOCK = Path(__file__).resolve().parents[2] / "roles/vault_snapshot/files/requirements.lock"
 _LABEL = "custodes-lab"
@@ -430,10 +432,10 @@ def _bootstrap(archive: Path) -> None:
             _run("debootstrap", "--variant=minbase", f"--include={_INCLUDE}", _SUITE, str(root), root=True)
             account = ("--create-home", "--shell=/bin/bash", f"--uid={_UID}", USER)
             _run("chroot", str(root), "useradd", *account, root=True)
+            _run("rm", "-rf", *(str(root / path) for path in ("var/cache/apt", "var/lib/apt/lists")), root=True)
             for path, content in _FILES.items():
                 _run("mkdir", "-p", str((root / path).parent), root=True)
                 _run("tee", str(root / path), root=True, given=content)
-            _run("rm", "-rf", *(str(root / path) for path in ("var/cache/apt", "var/lib/apt/lists")), root=True)
             _run("tar", "-C", str(root), "-c", "--zstd", "-f", str(unfinished), ".", root=True)
         finally:
             _run("rm", "-rf", str(root), root=True)

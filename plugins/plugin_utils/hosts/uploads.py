@@ -6,7 +6,10 @@
 from __future__ import annotations
 
 import hashlib
+import os
+import re
 import shlex
+import socket
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any
@@ -23,9 +26,9 @@ def uploaded(connection: Any, host: str, sources: Mapping[str, str]) -> Iterator
     if not sources:
         yield {}
         return
-    prefix = _get_prefix(host)
-    script = shlex.quote(f"rm -rf {prefix}.*; mktemp -d {prefix}.XXXXXXXX")
-    status, out, error = connection.exec_command(f"sh -c {script}", sudoable=False)
+    remove_leftovers(connection, host)
+    command = f"mktemp -d {_get_own_prefix(host)}{os.getpid()}.XXXXXXXX"
+    status, out, error = connection.exec_command(command, sudoable=False)
     if status:
         raise AnsibleError(f"Cannot create a directory in {UPLOAD_DIRECTORY}: {error.decode(errors='replace')}")
     directory = out.decode().split()[-1]
@@ -39,11 +42,36 @@ def uploaded(connection: Any, host: str, sources: Mapping[str, str]) -> Iterator
 
 
 def remove_leftovers(connection: Any, host: str) -> None:
-    """Remove the files of a killed run. Raises AnsibleError."""
-    script = shlex.quote(f"rm -rf {_get_prefix(host)}.*")
-    connection.exec_command(f"sh -c {script}", sudoable=False)
+    """Remove the files of killed runs, but not those of a run that still works. Raises AnsibleError.
+
+    Only this controller's processes can be checked, so the files of another controller stay for a day.
+    """
+    own = _get_own_prefix(host)
+    script = f"find {_get_prefix(host)}.* -maxdepth 0 -mtime +0 -exec rm -rf {{}} +; ls -d {own}*"
+    _status, out, _error = connection.exec_command(f"sh -c {shlex.quote(script)}", sudoable=False)
+    found = re.findall(rf"({own}([0-9]{{1,9}})\.\w+)", out.decode(errors="replace"))
+    if abandoned := [path for path, pid in found if not _is_running(int(pid))]:
+        connection.exec_command(shlex.join(["rm", "-rf", *abandoned]), sudoable=False)
+
+
+def _is_running(pid: int) -> bool:
+    try:
+        os.kill(pid, 0)
+    except OSError:
+        # A process of another user has only inherited the ID.
+        return False
+    return True
 
 
 def _get_prefix(host: str) -> str:
     """By this prefix, the next run finds the files of a killed run. Several inventory hosts can be one machine."""
-    return f"{UPLOAD_DIRECTORY}/custodes-upload-{hashlib.sha256(host.encode()).hexdigest()[:12]}"
+    return f"{UPLOAD_DIRECTORY}/custodes-upload-{_abbreviate(host)}"
+
+
+def _get_own_prefix(host: str) -> str:
+    """Return the prefix for this user of this controller. The ID of the process that uploads follows it."""
+    return f"{_get_prefix(host)}.{_abbreviate(f'{os.getuid()}@{socket.gethostname()}')}-"
+
+
+def _abbreviate(name: str) -> str:
+    return hashlib.sha256(name.encode()).hexdigest()[:12]

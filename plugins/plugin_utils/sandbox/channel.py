@@ -40,8 +40,9 @@ from ..values import read_set
 Execute = Callable[..., Mapping[str, Any]]
 """An action's ``_low_level_execute_command``."""
 
+# Portable builds of Python have no os.memfd_create. The flag 1 is MFD_CLOEXEC.
 _LOADER = (
-    "import base64, os, sys; code = open(os.memfd_create('code'), 'wb'); "
+    "import base64, ctypes, sys; code = open(ctypes.CDLL(None).memfd_create(b'code', 1), 'wb'); "
     "code.write(base64.b64decode(sys.stdin.readline())); code.flush(); "
     "sys.path.insert(0, f'/proc/self/fd/{code.fileno()}'); "
     f"from {zipapp.PACKAGE}.vault.protection.proving.sandbox_jobs import main; main()"

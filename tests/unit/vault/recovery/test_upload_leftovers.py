@@ -3,6 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Test that the run after a kill frees the room of the uploaded snapshot before it plans again."""
 
+import os
 import subprocess
 from pathlib import Path
 from types import SimpleNamespace
@@ -20,13 +21,32 @@ class LocalConnection:
         Path(dest).write_text(source)
 
 
-def test_the_inspection_of_written_data_removes_only_the_uploads_of_its_host(tmp_path, monkeypatch):
+def test_the_inspection_of_written_data_removes_only_abandoned_uploads_of_its_host(tmp_path, monkeypatch):
     monkeypatch.setattr(uploads, "UPLOAD_DIRECTORY", str(tmp_path))
     connection = LocalConnection()
     task = SimpleNamespace(connection=connection, host="one", check_mode=False, call=lambda _name, _arguments: {})
-    files = {"snapshot": "data"}
+    with subprocess.Popen(["true"]) as killed:
+        killed.wait()
+    other_controller = f"{uploads._get_prefix('one')}.other-{killed.pid}"
+    directories = {
+        "killed": Path(f"{uploads._get_own_prefix('one')}{killed.pid}.a"),
+        "other host": Path(f"{uploads._get_own_prefix('two')}{killed.pid}.a"),
+        "other controller": Path(f"{other_controller}.a"),
+        "other controller, long ago": Path(f"{other_controller}.b"),
+    }
 
-    with uploads.uploaded(connection, "one", files) as own, uploads.uploaded(connection, "two", files) as other:
+    with uploads.uploaded(connection, "one", {"snapshot": "data"}) as running:
+        for directory in directories.values():
+            directory.mkdir()
+        os.utime(directories["other controller, long ago"], (0, 0))
         perform(task, "inspect_data", HostSettings(lock_path=""), {"path": "/data"})
 
-        assert [Path(paths["snapshot"]).exists() for paths in (own, other)] == [False, True]
+        assert Path(running["snapshot"]).exists()
+    assert [name for name, path in directories.items() if path.exists()] == ["other host", "other controller"]
+
+
+def test_two_runs_on_one_host_keep_their_uploads(tmp_path, monkeypatch):
+    monkeypatch.setattr(uploads, "UPLOAD_DIRECTORY", str(tmp_path))
+    connection, files = LocalConnection(), {"snapshot": "data"}
+    with uploads.uploaded(connection, "one", files) as first, uploads.uploaded(connection, "one", files) as second:
+        assert [Path(paths["snapshot"]).exists() for paths in (first, second)] == [True, True]

@@ -127,7 +127,8 @@ def test_an_overloaded_service_gets_the_configured_tries(service, delays, kind, 
 @every_store
 @every_step
 def test_an_expired_token_is_reported_with_the_response(service, kind, method):
-    service.faults[method] = [EXPIRED[kind]]
+    # botocore repeats such a request, in case its credentials were refreshed.
+    service.faults[method] = [EXPIRED[kind]] * 10
     with pytest.raises(StoreError, match=r"Too late.*expired"):
         put(service.open(kind))
     assert not service.is_complete
