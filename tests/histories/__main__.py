@@ -50,10 +50,12 @@ def main():
     except ValueError as error:
         parser.error(str(error))
     print(f"{len(histories)} histories, seed {options.seed}. S3 and the agent's clock step are simulated.", flush=True)
-    started, ranges = time.monotonic(), multiprocessing.SimpleQueue()
+    # Another start method cannot import the functions of a package's __main__.
+    context = multiprocessing.get_context("fork")
+    started, ranges = time.monotonic(), context.SimpleQueue()
     for number in range(options.jobs):
         ranges.put(int(os.environ.get("LAB_PORT_RANGE", "0")) + number)
-    with ProcessPoolExecutor(options.jobs, initializer=take_ports, initargs=(ranges,)) as pool:
+    with ProcessPoolExecutor(options.jobs, context, initializer=take_ports, initargs=(ranges,)) as pool:
         jobs = [pool.submit(judge, history, options.shrink) for history in histories]
         passed = sum(job.result() for job in as_completed(jobs))
     print(f"{passed} of {len(histories)} histories passed in {time.monotonic() - started:.0f} s.")

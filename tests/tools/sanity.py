@@ -118,6 +118,9 @@ def main(arguments: list[str]) -> int:
             subprocess.run([*command, "--prime-venvs"], cwd=target, env=environment, check=True)
         for site_packages in home.glob(_SITE_PACKAGES):
             collect_garbage_rarely(site_packages)
+            # The pinned docutils warns when Python compiles it, and any such output fails the test changelog.
+            if (docutils := site_packages / "docutils").is_dir():
+                subprocess.run([sys.executable, "-W", "ignore", "-m", "compileall", "-q", str(docutils)], check=True)
         runs = [subprocess.Popen([*command, *selection], cwd=target, env=environment) for selection in selections]
         exit_codes = [run.wait() for run in runs]
     return int(any(exit_codes))
