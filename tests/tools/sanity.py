@@ -28,7 +28,8 @@ HALVES = [
 ]
 """Arguments of two runs that take about the same time. They share no virtual environment, so they run side by side."""
 
-_SITE_PACKAGES = ".ansible/test/venv/sanity*/*/*/lib/*/site-packages"
+_VERSION = f"{sys.version_info.major}.{sys.version_info.minor}"
+_SITE_PACKAGES = f".ansible/test/venv/sanity*/{_VERSION}/*/lib/*/site-packages"
 
 GET_PIP = '''"""Replacement of get-pip.py that runs pip from the wheel that comes with Python."""
 import ensurepip
@@ -111,8 +112,7 @@ def main(arguments: list[str]) -> int:
             name: value for name, value in os.environ.items() if name not in ("XDG_CONFIG_HOME", "PYTHONPATH")
         }
         environment |= {"HOME": str(home), "LC_ALL": "C.UTF-8"}
-        version = f"{sys.version_info.major}.{sys.version_info.minor}"
-        command = ["ansible-test", "sanity", "--local", "--requirements", "--python", version, "--color", "no"]
+        command = ["ansible-test", "sanity", "--local", "--requirements", "--python", _VERSION, "--color", "no"]
         selections = [arguments] if arguments else HALVES
         if not arguments and not any(home.glob(_SITE_PACKAGES)):
             subprocess.run([*command, "--prime-venvs"], cwd=target, env=environment, check=True)
