@@ -19,3 +19,6 @@ bugfixes:
     fluent_bit - with redaction, a client of Vault could make an audit entry unreadable, and remove the HMACs of the next 200 entries.
     The rule ``key_value`` now keeps Vault's HMACs in every input.
   - Canary, review_lost_window - an audit device with ``log_raw`` is also reported if the log pipeline has redacted its tokens.
+  - >-
+    fluent_bit - redaction keeps JavaScript stack frames, words after ``Bearer``, a port before a mail address, and the text after a mention of a PEM header.
+    It now removes more forms of ``Authorization`` headers, AWS secrets, JWTs and database passwords, and the last line of a private key inside JSON or logfmt.

@@ -5,9 +5,14 @@
 
 from __future__ import annotations
 
+import base64
+import hashlib
 import json
+import random
 import re
 import socket
+import string
+import textwrap
 from pathlib import Path
 
 import pytest
@@ -23,6 +28,8 @@ from lab.receiver import Receiver
 pytestmark = pytest.mark.usefixtures("fluent_bit_path")
 FORMATS = pytest.mark.parametrize("config_format", ["yaml", "classic"])
 RANDOM = "Zq7" * 8
+AWS_SECRET = f"{RANDOM}/Zq7+{RANDOM[:11]}"
+HEADER, FOOTER = "-----BEGIN PRIVATE KEY-----", "-----END PRIVATE KEY-----"
 HMAC = f"hmac-sha256:{'5e' * 32}"
 OWN = {"card": r"\b\d{4}[ -]?\d{4}[ -]?\d{4}[ -]?\d{4}\b", "email": r"[\w.+-]+@[\w.-]+", "pin": r"(?i)pin \$\{(\d+)\}"}
 # Each line contains its secrets between « and ».
@@ -31,13 +38,30 @@ LINES = {
                     *(f"a{prefix}«{kind}{RANDOM}»" for kind in ("s.", "b.AAAA")
                       for prefix in (r"\n", r"\t", r"\u000a", "\x1b[32m", "\x1b[m", r"\u001b[0m", "%3D", "%20", "_"))],
     "aws_key": [f"id «AKIA{'Q7' * 8}», «ASIA{'Q7' * 8}»", f'"SecretAccessKey": "«{RANDOM}/{RANDOM}»"',
-                f"?X-Amz-Security-Token=«{RANDOM}%2B{RANDOM}»&a=b"],
+                f"?X-Amz-Security-Token=«{RANDOM}%2B{RANDOM}»&a=b", "«ASIAZQXWKVBJZQXWKVBJ»",
+                *(f"{name}«{AWS_SECRET}»" for name in ('"secret_key":"', "secret_key    ", "fs.s3a.secret.key=",
+                                                       "Secret access key: ", "--secret-key ", "security_token  ")),
+                *(f'"Token" : "«{start}{AWS_SECRET}==»",' for start in ("IQoJb3JpZ2luX2Vj", "FwoGZXIvYXdzE"))],
     "authorization": ["Authorization: Basic «dTpw» ok", '{"authorization":["Bearer «a1»"]}', f"bearer «{RANDOM}»",
                       "the bearer of bad news", "authorization failed for user alice", "Authorization: denied by rule",
-                      f"Authorization: «{RANDOM}»"],
-    "jwt": [f"id=«eyJ{RANDOM}.eyJ{RANDOM}.{RANDOM}» ok"],
+                      f"Authorization: «{RANDOM}»", "Authorization: Bearer «changeme»",
+                      "[(b'authorization', b'Basic «dTpw»')]", "'authorization', 'Basic «dTpw»'",
+                      '{"Authorization":[]string{"Basic «dTpw»"}}', '{"name":"Authorization","value":"NTLM «dTpw»"}',
+                      'Authorization: OAuth «realm="", oauth_token="a1"» ok', 'Authorization: Token «token="a1"»',
+                      r'{"h":"Authorization: Digest «username=\"a b\", nc=1, response=\"a1\"»","n":"c"}',
+                      "Authorization: AWS4-HMAC-SHA256 «Credential=a/b, SignedHeaders=a;b, Signature=a1» ok",
+                      "failed authorization: Proxy-Authorization: Basic «YQ==» user=bob",
+                      f"Bearer «production-service-account-internal-credential-{RANDOM}»"],
+    "jwt": [f"id=«eyJ{RANDOM}.eyJ{RANDOM}.{RANDOM}» ok",
+            *(f"id=«{start}{RANDOM}.eyAi{RANDOM}.{RANDOM}» ok" for start in ("eyAi", "ewog", "ew0K", "ewki"))],
     "url_password": ["postgres://app:«p@s:s»@db:5432/x redis://:«pw»@cache", r'"https:\/\/a:«pw»@b\/"',
-                     "https://example.com:8443/users/a@b"],
+                     "https://example.com:8443/users/a@b", "postgres://app:«12345»@db redis://:«1?a»@cache",
+                     f"postgres://app:«ab/{RANDOM}»@db/x amqp://app:«/{RANDOM}=»@mq", f"https://«{RANDOM}»@git/x.git",
+                     "jdbc:postgresql://db/x?user=u&password=«a;b»&ssl=true", "Server=db;Uid=u;Pwd=«a&b»;Encrypt=yes",
+                     "jdbc:sqlserver://db:1433;user=a@b;password=«pw»", "host=db password=«pw» dbname=x",
+                     "dbname=x password=«'a b'» user=u", '{"dsn":"app:«p@s:s/»@tcp(db:3306)/x"}',
+                     "app:«pw»@unix(/run/db)/x", "mysql://app:«pw»@tcp(db)/x",
+                     "jdbc:oracle:thin:scott/«pw»@db:1521/x"],
     "key_value": ["DB_PASSWORD=«a&b\"c» next", "GET /?api_key=«abc»&page=2", r'{"password": "«a \"b\\»", "n": 1}',
                   r'"{\"token\":\"«a\\\"b»\",\"n\":1}"', "secret => '«a b»' x", 'passwd="«no end»', "X-Api-Key: «abc»",
                   '{"msg":"token=«abc»","token":null}', "Failed password for root", "max_tokens=5 PWD=/root",
@@ -48,6 +72,22 @@ LINES = {
     "email": ["from «a.b@example.com» to «c@example.org»"],
     "pin": ["PIN ${«1234»}"],
 }  # fmt: skip
+HARMLESS = [
+    "at r.processTicksAndRejections (x.js)", "at s.handleIncomingRequestError(app.js:1:2)",
+    "at s.decodeUTF8ToBase64URLv2JSON (app.js:1:2)", "TypeError: r.getSelectedCustomerAddress is not a function",
+    "region ASIAPACIFICSOUTHEAST ok", "surveyJsonSerializerConfigurationProvider failed",
+    "org.springframeworkcontrib.security.web.FilterChainProxy", "Bearer authentication-scheme is unsupported",
+    "secret_key /etc/application/credentials/production/main", 'WWW-Authenticate: Bearer error_description="expired"',
+    "missing authorization bearer token", "authorization: token expired", "Authorization: Bearer token is missing",
+    "authorization: insufficient_permissions", '{"authorization":"","request_1234567890":1}',
+    "url=http://api:8080?mail=bob@example.com", "http://api:8080,bob@example.com,200", "http://[::1]:80?to=a@b",
+    "http://api,12:00,bob@example.com", "http://host:port/users/bob@example.com", "file://C:/Users/bob@example",
+    "docker://nginx:1.25@sha256:5e5e", "https://platform-infrastructure-team@git/x.git", "root@tcp(db:3306)/x",
+    "TTY=pts/0 ; PWD=/root ; USER=root", "HOME=/root;PWD=/root", "login password=missing",
+    f"a key lies between {HEADER} and {FOOTER}", f"expected {HEADER} but found a certificate", "Started",
+    "da39a3ee5e6b4b0d3255bfef95601890afd80709", "/var/lib/app/data/file", f"the file must begin with {HEADER}",
+    "5e" * 32, "/var/lib/Application/data/customers/attachments/originals/file", f"digest {AWS_SECRET}Zq7=", "ok 1",
+]  # fmt: skip
 OWN_RULES = [{"name": name, "pattern": pattern} for name, pattern in OWN.items()]
 
 
@@ -91,6 +131,41 @@ def test_the_precise_rules_apply_without_a_setting(tmp_path: Path) -> None:
     assert b"hvs." not in queue
 
 
+def test_the_precise_rules_keep_harmless_lines(tmp_path: Path) -> None:
+    with LocalPipeline(tmp_path) as pipeline:
+        pipeline.append(*HARMLESS)
+        assert [record["log"] for record in pipeline.wait_records(len(HARMLESS))] == HARMLESS
+
+
+def test_random_tokens_are_not_kept_as_words(tmp_path: Path) -> None:
+    generator = random.Random(0)  # noqa: S311
+    tokens = ["".join(generator.choices(string.ascii_letters + string.digits, k=24)) for _number in range(5000)]
+    with LocalPipeline(tmp_path) as pipeline:
+        pipeline.append(*(f"s.{token} Bearer {token}" for token in tokens))
+        after = {record["log"] for record in pipeline.wait_records(len(tokens))}
+    assert after == {"[REDACTED:vault_token] Bearer [REDACTED:authorization]"}
+
+
+def test_an_own_rule_replaces_words_under_any_name(tmp_path: Path) -> None:
+    with LocalPipeline(tmp_path, redact=[{"name": "authorization", "pattern": r"code (\w+)"}]) as pipeline:
+        pipeline.append("code correct_horse_staple")
+        assert pipeline.wait_records(1)[0]["log"] == "code [REDACTED:authorization]"
+
+
+def test_a_wrapped_key_loses_each_line_and_keeps_the_text_around_it(tmp_path: Path) -> None:
+    forms = ["§", "12:00 INFO §", r'{"log": "§\n", "stream": "stdout"}', 'id="a1" msg="§" app="b2"', '    "§",']
+    lines, expected = [], []
+    for form in forms:
+        # The last line has 4, 24, 56 or 64 characters.
+        for size in (97, 114, 138, 144):
+            body = textwrap.wrap(base64.b64encode(hashlib.shake_128().digest(size)).decode(), 64)
+            lines += [form.replace("§", part) for part in (HEADER, *body, FOOTER, "a1")]
+            expected += [form.replace("§", part) for part in (HEADER, *["[REDACTED:private_key]"] * 3, FOOTER, "a1")]
+    with LocalPipeline(tmp_path) as pipeline:
+        pipeline.append(*lines)
+        assert [record["log"] for record in pipeline.wait_records(len(lines))] == expected
+
+
 def format_entry(**request: object) -> str:
     """Return a simulated audit entry. Vault hashes no path, no name of a field, and no number."""
     fields = {"client_token": HMAC, "id": "1", "operation": "update", "path": "app/a", **request}
@@ -99,13 +174,15 @@ def format_entry(**request: object) -> str:
 
 
 def test_a_client_of_vault_cannot_damage_audit_entries(tmp_path: Path) -> None:
-    header = "-----BEGIN PRIVATE KEY-----"
     kept = [
-        format_entry(data={header: HMAC}),
-        format_entry(data={"authorization": 10**20, "session_token": 10**50}),
+        format_entry(data={HEADER: HMAC}),
+        format_entry(data={"authorization": 10**20, "session_token": 10**50, "secret_key": 10**50}),
+        format_entry(data={"authorization": [-(10**20)], "?password=": HMAC, "a:b": "@tcp("}),
         format_entry(path=f"app/AKIA{'Q7' * 8}", headers={"authorization": [HMAC]}),
     ]
-    names = [f'{header}"', f"{header}\\", f"\r.{RANDOM}", f"\x1eyJ{RANDOM * 2}", f"authorization:\n{RANDOM}"]
+    names = [f'{HEADER}"', f"{HEADER}\\", f"\r.{RANDOM}", f"\x1eyJ{RANDOM * 2}", f"authorization:\n{RANDOM}"]
+    starts = ("authorization: OAuth a=", 'authorization: OAuth a="b', "?password=a", "dbname=a password='", "a://b:c/D")
+    names += [f"{start}{end}" for start in starts for end in ("", "\\", '"', '\\"@', "\n@tcp(")]
     lines = [*(format_entry(data={name: HMAC}) for name in names), *kept]
     with LocalPipeline(tmp_path) as pipeline:
         pipeline.append(*lines)
@@ -145,18 +222,25 @@ def test_a_marker_survives_every_rule(tmp_path: Path) -> None:
         assert pipeline.wait_records(1)[0]["log"].endswith(f" custodes: log delivery check {name}")
 
 
-def test_hostile_lines_do_not_stall_the_pipeline(tmp_path: Path) -> None:
+@pytest.mark.parametrize(
+    "start",
+    ["@tcp( dbname= PRIVATE KEY authorization: oauth ", format_entry(), f"{HEADER}\nauthorization token"],
+    ids=["plain", "audit_entry", "open_key"],
+)
+def test_hostile_lines_do_not_stall_the_pipeline(tmp_path: Path, start: str) -> None:
     # With quadratic time, each of these lines would take about a minute.
     units = ["a", "1", " ", "\\", '"', "a@", "://", "://a:", "://a:@", "eyJ", "s.", "token", "token=", 'token="',
              "token=&", 'token"=', 'token=\\\\"\\"', 'token=a",', "token=[REDACTED:a]", "bearer ", "authorization: ",
-             "-----BEGIN ", "-----BEGIN PRIVATE KEY-----", "A" * 39 + " ", "1111 "]  # fmt: skip
+             "-----BEGIN ", "-----BEGIN PRIVATE KEY-----", "A" * 39 + " ", "1111 ", "authorization=", "ewo", "a:",
+             "authorization: token ", "authorization: oauth a=", "a=b,", "://aa:A/", "jdbc:oracle:a:a/", "password=",
+             "password='", ";pwd=/", "https://", ".eyJ", "s.handleIncomingRequestError ", "/"]  # fmt: skip
     port = free_port()
     inputs = [{"type": "syslog", "port": port, "framing": "newline"}]
     unrotated = {"path": str(tmp_path / "local"), "max_bytes": 50_000_000}
     with LocalPipeline(tmp_path, inputs=inputs, redact=["all", *OWN_RULES], local_file=unrotated) as pipeline:
-        for start in ("@ PRIVATE KEY ", format_entry(), "-----BEGIN PRIVATE KEY-----\nauthorization token"):
-            send(port, "".join(f"{start}{unit * (300_000 // len(unit))}\n" for unit in units).encode())
-        assert len(pipeline.wait_records(4 * len(units))) == 4 * len(units)
+        send(port, "".join(f"{start}{unit * (300_000 // len(unit))}\n" for unit in units).encode())
+        count = len(units) * len(start.splitlines())
+        assert len(pipeline.wait_records(count)) == count
 
 
 def test_a_failing_rule_replaces_the_field_and_logs_an_error(tmp_path: Path) -> None:
