@@ -27,6 +27,8 @@ Result = dict[str, Any]
 
 OLDEST = "2.16"
 _HAS_TAGS = hasattr(template, "trust_as_template")
+_DEPRECATED = {"skipped_reason": "skipped", "frame": "period"}
+"""Ansible warns when these fields of an empty loop or of a timeout are read. Each has a neighbor that identifies it."""
 
 
 def check_version() -> None:
@@ -87,7 +89,8 @@ def _parse_version(version: str) -> list[int]:
 def to_plain(value: Any) -> Any:
     """Return a variable with Python's own types. This also renders its templates and decrypts it."""
     if isinstance(value, Mapping):
-        return {to_plain(str(name)): to_plain(item) for name, item in value.items()}
+        names = [name for name in value if name not in _DEPRECATED or _DEPRECATED[name] not in value]
+        return {to_plain(str(name)): to_plain(value[name]) for name in names}
     if isinstance(value, (list, tuple)):
         return [to_plain(item) for item in value]
     if value is None or isinstance(value, bool):
