@@ -46,8 +46,9 @@
     __alert_delivery_urls: "{{ __alert_delivery_listed or [alertmanager_routes_url | default('http://127.0.0.1:9093')] }}"
     __alert_delivery_pods_ca: "{{ monitoring_ca_cert | default('', true) | custodes.security_dr.controller_path if __alert_delivery_in_pods | bool else '' }}"
     __alert_delivery_login: >-
-      {{ {'url_username': __alert_delivery_found.username | default(''), 'url_password': monitoring_password | default(monitoring_rules_password) | default('')}
-      | custodes.security_dr._call('monitoring.login.choose_for_delivery_test') }}
+      {{ __alert_delivery_urls[item] | custodes.security_dr._call('monitoring.login.choose_for_delivery_test',
+      __alert_delivery_pods if __alert_delivery_in_pods | bool else __alert_delivery_found,
+      monitoring_username | default(''), monitoring_password | default(monitoring_rules_password) | default('')) }}
     __alert_delivery_arguments:
       kubernetes: "{{ __alert_delivery_pods.kubernetes | default(omit) }}"
       ca_cert: "{{ __alert_delivery_found.ca_cert | default('') or alertmanager_routes_ca_cert | default('') or __alert_delivery_pods_ca or omit }}"

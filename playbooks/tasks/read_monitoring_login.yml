@@ -1,6 +1,15 @@
 ---
 # Read the generated login from the hosts of the servers that the roles install, also from those outside of --limit.
 # The lookups of plugin_utils/monitoring/login.py use the result. For a team's own servers, no host is read.
+
+# A role knows from its variables what it installs. A job asks the servers, without become and only from the hosts of its play.
+- name: Check whether the monitoring demands a login
+  custodes.security_dr._call:
+    on_controller: monitoring.assessment.probe_login
+  when: ansible_role_name is not defined
+  run_once: false
+  register: __monitoring_login_probe
+
 - name: Read the login of the monitoring
   custodes.security_dr._call:
     on_host: monitoring.login.tasks.observe

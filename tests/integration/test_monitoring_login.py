@@ -4,7 +4,10 @@
 """Real servers with the files of the generated login. Each test has a server without them as its control."""
 
 import grp
+import json
 import os
+import shutil
+import sys
 import time
 from contextlib import ExitStack
 from http.server import BaseHTTPRequestHandler, HTTPServer
@@ -23,8 +26,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.lo
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import api
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring.login import derive_cluster_key
 from lab.alertmanager import Alertmanager
+from lab.playbook import Playbook
 from lab.processes import free_port, wait_for
 from lab.prometheus import Prometheus
+from lab.watched import find_promtool
 
 PASSWORD = "5e" * 24
 LOGIN = (files.USERNAME, PASSWORD)
@@ -120,7 +125,7 @@ def test_the_clients_reach_the_servers_and_an_open_api_is_found(tmp_path, start,
 
     lacking = [] if is_guarded else ["the job their-name", "the section alerting"]
     assert clients.list_open_sections(client) == {"prometheus": [], "alertmanager": lacking}
-    stack = Stack(Access([prometheus.url], generated=PASSWORD))
+    stack = Stack(Access([prometheus.url], generated=PASSWORD, holders=[prometheus.url]))
     assert [notifier.url for notifier in stack.notifiers] == [alertmanager.url]
     assert stack.open_urls == (set() if is_guarded else {prometheus.url, alertmanager.url})
     assert stack._choose_login(alertmanager.url) == (LOGIN if is_guarded else ("", ""))
@@ -128,6 +133,38 @@ def test_the_clients_reach_the_servers_and_an_open_api_is_found(tmp_path, start,
     target, settings = watchdog.Target("prometheus", "a", prometheus.url, None), watchdog.Settings(*[5] * 8)
     assert not watchdog.check_target(target._replace(username=LOGIN[0], password=PASSWORD), settings, 0).problem
     assert ("HTTP 401" in watchdog.check_target(target, settings, 0).problem) == is_guarded
+
+
+@pytest.mark.extra
+@pytest.mark.parametrize("is_guarded", [False, True])
+def test_the_jobs_find_the_login_without_the_variables_of_the_deployment(tmp_path, directory, start, is_guarded):
+    alertmanager = start(Alertmanager(tmp_path / "am", "http://127.0.0.1:1/"), is_guarded=is_guarded)
+    login = files.CLIENT_OPTIONS["basic_auth"] | {"password_file": files.PASSWORD_FILE}
+    reach = {"static_configs": [{"targets": [alertmanager.address]}], **({"basic_auth": login} if is_guarded else {})}
+    prometheus = Prometheus(tmp_path / "prometheus")
+    prometheus.configure({"alertmanager": reach}, scrape_interval="1s", scrape_timeout="1s")
+    prometheus._config["alerting"] = {"alertmanagers": [reach]}
+    start(prometheus, is_guarded=is_guarded)
+    # The host's Python sees its own /etc, which has the password.
+    etc, python = tmp_path / "etc", tmp_path / "python"
+    shutil.copytree(directory, etc / "custodes/monitoring")
+    shutil.copy("/etc/passwd", etc)
+    script = f'mount --bind {etc} /etc && exec {sys.executable} "$@"'
+    python.write_text(f"#!/bin/sh\nexec unshare -rm sh -c '{script}' sh \"$@\"\n")
+    python.chmod(0o700)
+    host = {"ansible_connection": "local", "ansible_python_interpreter": str(python), "ansible_become": False}
+    host |= {"monitoring_rules_url": prometheus.url, "alertmanager_routes_url": alertmanager.url}
+    inventory = tmp_path / "inventory.json"
+    inventory.write_text(json.dumps({group: {"hosts": {"mon-1": host}} for group in ("prometheus", "alertmanager")}))
+
+    for name, option, expected in (("test_alert_delivery", "-Cv", "planned"), ("assess_monitoring", "-v", "paged")):
+        variables = {"monitoring_rules_promtool": find_promtool()}
+        result = Playbook(variables, tmp_path / name, inventory, f"playbooks/{name}.yml").run(option)
+        assert result.rc == 0, result.output
+        assert expected in result.output
+        # Only the task that reads the password has items whose output is hidden.
+        assert ("(item=(censored" in result.output or "(item=None)" in result.output) == is_guarded, result.output
+        assert not [text for text in (PASSWORD, "HTTP 401", "DEPRECATION") if text in result.output], result.output
 
 
 @pytest.fixture

@@ -8,11 +8,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 from pathlib import Path
 
+from ansible.errors import AnsibleError
+
 from ...filter.controller_path import controller_path
 from ...module_utils.base.errors import AlertingError, CustodesError
 from ...module_utils.door.marks import on_controller
 from ...module_utils.monitoring.assessment import report
 from ...module_utils.monitoring.assessment.settings import AssessmentSettings
+from ...module_utils.monitoring.login.files import USERNAME
 from ...module_utils.monitoring.prometheus.api import Http
 from ...module_utils.report.model import NEVER, Fix, Note, OpenPoint
 from .. import run_state
@@ -20,7 +23,8 @@ from ..ansible_core import Result, is_controller
 from ..door.task import Task
 from ..inputs.variables import Reader
 from ..terminal.reports import conclude, list_inventories
-from .settings import choose_host, read_place, read_settings, read_stack
+from .login import list_holders, locate_servers
+from .settings import build_location, choose_host, read_place, read_settings, read_stack
 
 _CANNOT_ASSESS = "Cannot assess the monitoring."
 
@@ -32,6 +36,31 @@ def choose_assessor(task: Task, hosts: Sequence[str]) -> Result:
         return {"host": choose_host(read_place(task.templar, task.variables), hosts)}
     except CustodesError as error:
         raise AlertingError(f"{_CANNOT_ASSESS} {error}") from error
+
+
+@on_controller
+def probe_login(task: Task) -> Result:
+    """Return whether the job ``needs_login``, as seen from this task's host. The job itself reports each error."""
+    try:
+        return _probe_login(task)
+    except (CustodesError, AnsibleError):
+        return {}
+
+
+def _probe_login(task: Task) -> Result:
+    own = locate_servers(task)
+    if own is None:
+        return {}
+    settings = read_settings(task.templar, task.variables)
+    has_generated_login = settings.username == USERNAME and settings.password
+    if settings.kubernetes or has_generated_login:
+        return {}
+    arguments = {**build_location(settings), "own_alertmanager": own.get("alertmanager", "")}
+    if "prometheus" not in own:
+        arguments["prometheus"] = settings.prometheus
+    result = task.call("monitoring.assessment.tasks.probe_login", arguments)
+    # With the facts, Ansible remembers the host's Python.
+    return {"needs_login": bool(result.get("needs_login")), "ansible_facts": result.get("ansible_facts", {})}
 
 
 @on_controller
@@ -61,19 +90,20 @@ def _assess(task: Task) -> Result:
 
 @on_controller
 def list_alertmanagers(task: Task) -> Result:
-    """Return the addresses for the delivery test, and the CA file on the host of this task."""
+    """Return the addresses for the delivery test, the ``holders`` of the generated login, and the host's CA file."""
     try:
         settings = read_settings(task.templar, task.variables)
         ca_cert = controller_path(settings.ca_cert) if is_controller(task.variables) else settings.rules_ca_cert
         if settings.alertmanager:
             # The playbook shows the addresses. The client refuses one that contains a password.
             urls = [Http(url, server_name="Alertmanager").url for url in settings.alertmanager]
-            return {"urls": urls, "ca_cert": ca_cert, "username": settings.username}
+            holders = list_holders(urls, task.variables)
+            return {"urls": urls, "ca_cert": ca_cert, "holders": holders, "username": settings.username}
         # A discovered address does not get the operator's login.
         result = read_stack(task, "monitoring.assessment.tasks.list_alertmanagers", settings)
     except CustodesError as error:
         raise AlertingError(f"Cannot find the Alertmanagers. {error}") from error
-    return {"urls": result["urls"], "ca_cert": ca_cert}
+    return {"urls": result["urls"], "ca_cert": ca_cert, "holders": result["holders"]}
 
 
 def _describe_access(settings: AssessmentSettings) -> dict[str, str]:

@@ -9,10 +9,11 @@ The hosts of the servers keep the password. playbooks/tasks/read_monitoring_logi
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime, timezone
 from typing import Any, Literal
+from urllib.parse import urlsplit
 
 from ansible.errors import AnsibleError
 from ansible.template import Templar
@@ -25,18 +26,22 @@ from ...module_utils.base.errors import AlertingError
 from ...module_utils.door.marks import as_filter, as_lookup, on_controller
 from ...module_utils.estate.inventory import Inventory
 from ...module_utils.monitoring.login import files, order
+from ...module_utils.net.addresses import normalize_address
 from ...module_utils.report.model import Fix, OpenPoint
 from ...module_utils.report.risks import Risk
-from ...module_utils.settings.parsers import to_bool
+from ...module_utils.settings.parsers import to_bool, to_words
 from .. import run_state
-from ..ansible_core import Result, evaluate, to_plain
+from ..ansible_core import Result, evaluate, is_controller, to_plain
 from ..door.task import Task
 from ..inputs.inventory import open_inventory
+from ..values import read_set
 
 Kind = Literal["prometheus", "alertmanager"]
 
 _ITEM = "__monitoring_login_host"
 _REGISTERED = "__monitoring_login_hosts"
+_PROBE = "__monitoring_login_probe"
+_LOOPBACK = ("localhost", "127.0.0.1", "::1")
 _ROLES = {"prometheus": "monitoring_rules", "alertmanager": "alertmanager_routes"}
 _SERVICES = {"prometheus": "prometheus", "alertmanager": "prometheus-alertmanager"}
 _URLS = {"prometheus": "http://127.0.0.1:9090", "alertmanager": "http://127.0.0.1:9093"}
@@ -89,6 +94,12 @@ class _Estate:
         """Return the kinds of servers whose clients need the login."""
         return [kind for kind, hosts in self.servers.items() if any(self.wants_login(host, kind) for host in hosts)]
 
+    def list_addresses(self, host: str) -> list[str]:
+        """Return the names by which the inventory knows the host of a server."""
+        urls = [self.read(host, kind, "url") for kind, hosts in self.servers.items() if host in hosts]
+        names = [host, self._inventory.get_address(host), *(_parse_host(str(url)) for url in urls if url)]
+        return [name.lower() for name in names if name and name not in _LOOPBACK]
+
     def list_clients(self) -> list[str]:
         """Return the further hosts whose agents query the servers."""
         hosts = self._inventory.select("monitoring_watchdog_hosts", "watchdog")
@@ -114,17 +125,46 @@ class _Estate:
         return {"url": _URLS[kind], **{option: str(value) for option, value in given.items() if value}}
 
 
+def _parse_host(url: str) -> str:
+    with suppress(ValueError):
+        return urlsplit(normalize_address(url, "prometheus")).hostname or ""
+    return ""
+
+
+def locate_servers(task: Task) -> dict[str, str] | None:
+    """Return the address of each kind of server on the task's host, or None if a probe from there finds nothing."""
+    estate, host = _Estate(task.templar, task.variables, ""), task.variables["inventory_hostname"]
+    kinds = [kind for kind, hosts in estate.servers.items() if host in hosts]
+    if kinds or (is_controller(task.variables) and any(estate.servers.values())):
+        return {kind: estate.read(host, kind, "url") or _URLS[kind] for kind in kinds}
+    return None
+
+
+def _list_hosts_of_job(estate: _Estate, variables: Mapping[str, Any]) -> list[dict[str, Any]]:
+    """A job may lack the variables of the deployment, so it reads all servers if a probe has met the login."""
+    probes = [variables["hostvars"][host].get(_PROBE) or {} for host in variables["ansible_play_hosts"]]
+    servers = [(host, kind) for kind, hosts in estate.servers.items() for host in hosts]
+    if not any(probe.get("needs_login") for probe in probes):
+        servers = [server for server in servers if estate.wants_login(*server)]
+    return [
+        {"name": name, "addresses": estate.list_addresses(name), "has_alertmanager": (name, "alertmanager") in servers}
+        for name in sorted(dict(servers))
+    ]
+
+
 @as_lookup
 def list_hosts(
     kind: str, reads_clients: bool, *, templar: Templar, variables: Mapping[str, Any]
 ) -> list[dict[str, Any]]:
-    """Return the ``name`` of each host to read. Each item also has the ``kinds`` of servers that have the login.
+    """Return the ``name`` of each host to read. For a role, each item has the ``kinds`` of servers with the login.
 
     Args:
         kind: the kind of server that the calling role manages, or "".
         reads_clients: whether the role has to decide if its server may demand the login.
     """
     estate = _Estate(templar, variables, kind)
+    if "ansible_role_name" not in variables:
+        return _list_hosts_of_job(estate, variables)
     kinds = estate.list_guarded_kinds()
     if not kinds:
         return []
@@ -158,13 +198,46 @@ def _read_hosts(variables: Mapping[str, Any]) -> dict[str, order.Host]:
 
 
 def _list_kinds(variables: Mapping[str, Any]) -> list[str]:
-    return next((result[_ITEM]["kinds"] for result in _list_results(variables)), [])
+    return next((result[_ITEM].get("kinds", []) for result in _list_results(variables)), [])
 
 
 @as_lookup
 def find_password(kind: str = "", *, variables: Mapping[str, Any]) -> str:
     """Return the password that the hosts have, or "". With a `kind`, only if those servers have the login."""
-    return order.choose_password(_read_hosts(variables)) if not kind or kind in _list_kinds(variables) else ""
+    has_login = not kind or kind in _list_kinds(variables) or _is_known_in_drill(variables)
+    return order.choose_password(_read_hosts(variables)) if has_login else ""
+
+
+def _find_holders(variables: Mapping[str, Any]) -> dict[str, list[str]]:
+    """Return the addresses of each host on which a job has read the estate's password."""
+    hosts = _read_hosts(variables)
+    password = order.choose_password(hosts)
+    items = [result[_ITEM] for result in _list_results(variables)] if password else []
+    return {item["name"]: item.get("addresses", []) for item in items if hosts[item["name"]].password == password}
+
+
+def is_holder(variables: Mapping[str, Any]) -> bool:
+    """Return whether the task's host has the estate's password."""
+    return variables["inventory_hostname"] in _find_holders(variables)
+
+
+def list_holders(urls: Sequence[str], variables: Mapping[str, Any]) -> list[str]:
+    """Return the `urls` that lead to a host with the estate's password, as seen from the task's host."""
+    known = {address for addresses in _find_holders(variables).values() for address in addresses}
+    known.update(_LOOPBACK if is_holder(variables) else ())
+    return [url for url in urls if _parse_host(url) in known]
+
+
+def _is_known_in_drill(variables: Mapping[str, Any]) -> bool:
+    """A drill sends one login to all Alertmanagers, so each one must have it. A lost host does not count."""
+    hosts = _read_hosts(variables)
+    items = [result[_ITEM] for result in _list_results(variables) if result[_ITEM].get("has_alertmanager")]
+    read = {item["name"] for item in items if not hosts[item["name"]].problem}
+    if not read or not read <= _find_holders(variables).keys():
+        return False
+    given = to_words(read_set(variables, ["dr_drill_alertmanagers"]).get("dr_drill_alertmanagers") or [])
+    known = {address for item in items for address in item["addresses"]}
+    return all(_parse_host(url) in known or list_holders([url], variables) for url in given)
 
 
 @as_lookup
@@ -256,9 +329,20 @@ def add_to_watchdog(settings: Mapping[str, Any], *, variables: Mapping[str, Any]
 
 
 @as_filter
-def choose_for_delivery_test(given: Mapping[str, str], *, variables: Mapping[str, Any]) -> dict[str, str]:
-    """Return ``url_username`` and ``url_password``: the operator's, or else the generated ones, or else neither."""
-    if given["url_username"]:
-        return dict(given)
-    password = find_password("alertmanager", variables=variables)
-    return {"url_username": files.USERNAME, "url_password": password} if password else {}
+def choose_for_delivery_test(
+    url: str, found: Mapping[str, Any], username: str, password: str, *, variables: Mapping[str, Any]
+) -> dict[str, str]:
+    """Return ``url_username`` and ``url_password`` for an Alertmanager, or neither.
+
+    Args:
+        found: the result of `assessment.list_alertmanagers`, or nothing for the Alertmanager of the task's host.
+        username, password: the operator's login.
+    """
+    own = {"url_username": username, "url_password": password} if username else {}
+    if found.get("username"):
+        return {"url_username": found["username"], "url_password": password}
+    generated = password if username == files.USERNAME and password else find_password(variables=variables)
+    login = {"url_username": files.USERNAME, "url_password": generated} if generated else {}
+    if "urls" in found:
+        return login if url in found.get("holders", ()) else {}
+    return login if is_holder(variables) else own

@@ -24,7 +24,7 @@ from ..door.task import Task
 from ..inputs.inventory import open_inventory, read_certificates
 from ..inputs.paths import controller_kubeconfig
 from ..inputs.variables import Reader
-from .login import find_password
+from .login import find_password, is_holder, list_holders
 
 _PLAYBOOK = "assess_monitoring"
 
@@ -95,7 +95,12 @@ def read_forecast(task: Task, *, predicts: bool) -> dict[str, Any]:
 
 def read_stack(task: Task, function: str, settings: AssessmentSettings, **further: Any) -> dict[str, Any]:
     """Return the result of a function in assessment/tasks.py, which also gets `further`. Raises CustodesError."""
-    arguments = {**_build_location(settings), "generated_password": find_password(variables=task.variables), **further}
+    location = build_location(settings)
+    holders = list_holders([*settings.prometheus, *settings.alertmanager], task.variables)
+    if not settings.prometheus and is_holder(task.variables):
+        holders.append(settings.rules_url)
+    arguments = {**location, "generated_password": find_password(variables=task.variables), "holders": holders}
+    arguments.update(further)
     for _attempt in range(2):
         result: dict[str, Any] = to_plain(task.call(function, arguments))
         if result.get("failed"):
@@ -107,7 +112,7 @@ def read_stack(task: Task, function: str, settings: AssessmentSettings, **furthe
     raise AlertingError("A server's configuration has changed during the assessment. Run it again.")
 
 
-def _build_location(settings: AssessmentSettings) -> dict[str, Any]:
+def build_location(settings: AssessmentSettings) -> dict[str, Any]:
     """Return the fields of `Location`. Without an address, the host's own Prometheus is read as the role reads it."""
     addresses = settings.prometheus
     pods = select_cluster(settings.kubernetes) if settings.kubernetes else {}

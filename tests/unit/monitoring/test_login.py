@@ -10,11 +10,14 @@ from unittest.mock import Mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.api import Alertmanager
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.config import (
     describe_exposed_urls,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.delivery import DeliveryTest
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.login import clients, order, units
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.login.order import Host
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring import login
 
 PASSWORD, OTHER = "a" * 48, "b" * 48
 OPEN = {"prometheus": False, "alertmanager": False}
@@ -56,6 +59,58 @@ def test_the_password_that_a_server_demands_wins():
     guarded = Host(password=OTHER, is_guarded={"alertmanager": True})
     assert order.choose_password({"a": Host(), "b": SERVER, "c": guarded}) == OTHER
     assert order.choose_password({"a": Host(password="weak")}) == ""
+
+
+def build_variables(own="m1", **passwords):
+    """Return the variables after a job has read the Alertmanagers' hosts. None stands for a lost host."""
+    results = [
+        {
+            "__monitoring_login_host": {"name": name, "addresses": [name], "has_alertmanager": True},
+            "host": None if password is None else {"password": password},
+        }
+        for name, password in passwords.items()
+    ]
+    return {"inventory_hostname": own, "__monitoring_login_hosts": {"results": results}}
+
+
+@pytest.mark.parametrize(("own", "holders"), [("m1", ["m1", "127.0.0.1"]), ("team", ["m1"])])
+def test_only_an_address_of_a_host_with_the_password_gets_it(own, holders):
+    urls = [f"http://{name}:9093" for name in ("m1", "team", "elsewhere", "127.0.0.1")]
+    variables = build_variables(own, m1=PASSWORD, team="")
+    assert login.list_holders(urls, variables) == [f"http://{name}:9093" for name in holders]
+
+
+@pytest.mark.parametrize(
+    ("own", "found", "operator", "expected"),
+    [
+        ("m1", {}, ("ada", "own"), PASSWORD),
+        ("team", {}, ("", ""), None),
+        ("team", {}, ("ada", "own"), "own"),
+        ("m1", {"urls": ["a"], "holders": ["b"]}, ("ada", "own"), None),
+        ("m1", {"urls": ["a"], "holders": ["a"]}, ("ada", "own"), PASSWORD),
+        ("m1", {"urls": ["a"], "holders": ["a"]}, ("custodes", OTHER), OTHER),
+    ],
+)
+def test_the_delivery_test_chooses_the_login_for_each_server(own, found, operator, expected):
+    variables = build_variables(own, m1=PASSWORD, team="")
+    assert login.choose_for_delivery_test("a", found, *operator, variables=variables).get("url_password") == expected
+
+
+@pytest.mark.parametrize(
+    ("second", "given", "expected"),
+    [(PASSWORD, [], PASSWORD), (None, ["http://m2:9093"], PASSWORD), ("", [], ""), (PASSWORD, ["http://x:9093"], "")],
+)
+def test_the_drill_has_the_password_only_if_each_alertmanager_has_it(second, given, expected):
+    variables = {**build_variables("localhost", m1=PASSWORD, m2=second), "dr_drill_alertmanagers": given}
+    assert login.find_password("alertmanager", variables=variables) == expected
+
+
+def test_a_refusal_names_the_login_and_its_variables():
+    send = Mock(return_value=(401, "Unauthorized"))
+    with pytest.raises(AlertingError, match=r"monitoring_username and monitoring_password.*user is custodes"):
+        DeliveryTest(send, "http://m1:9093").plan([])
+    with pytest.raises(AlertingError, match=r"url_password.*dr_drill_alertmanager_options.*user is custodes"):
+        Alertmanager(send, "http://m1:9093").list_active_alerts()
 
 
 def test_alerts_without_a_known_prometheus_have_an_unknown_sender():

@@ -22,6 +22,7 @@ from ...base.times import format_exact_time
 from ...base.untrusted import DataError, check_types, check_value_count, load_json, sanitize
 from ...base.waiting import attempts
 from ...net.http_api import basic_login
+from ..login.files import WHERE_TO_FIND
 from ..prometheus.api import Response
 
 Send = Callable[..., Response]
@@ -67,6 +68,11 @@ class Alertmanager:
         """
         query = f"active=true&silenced=false&inhibited={str(inhibited).lower()}&unprocessed=true"
         status, body = self._send("GET", f"/api/v2/alerts?{query}")
+        if status == 401:
+            raise AlertingError(
+                f"{self._url} demands a login (HTTP 401). Set url_username and url_password, for the drill in "
+                f"dr_drill_alertmanager_options. {WHERE_TO_FIND}"
+            )
         alerts = _parse_json(body)
         if status != 200 or not isinstance(alerts, list):
             raise AlertingError(

@@ -25,6 +25,7 @@ from ...base.errors import AlertingError
 from ...base.times import parse_exact_time
 from ...base.untrusted import DataError, check_types, check_value_count, load_json
 from ...base.waiting import attempts
+from ..login.files import WHERE_TO_FIND
 from ..prometheus.matchers import Labels
 from .api import Alertmanager, Receiver, Send, filter_by_labels, wait_for
 from .counters import Counters, Counts, read_counters
@@ -404,6 +405,11 @@ class DeliveryTest:
 
     def _get(self, path: str, shape: Any) -> Any:
         status, body = self._send("GET", path)
+        if status == 401:
+            raise AlertingError(
+                f"{self._url} demands a login (HTTP 401). Set monitoring_username and monitoring_password. If "
+                f"Prometheus has named this address, also list it in monitoring_alertmanager. {WHERE_TO_FIND}"
+            )
         try:
             check_value_count(body)
             value = load_json(body)

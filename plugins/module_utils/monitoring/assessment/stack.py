@@ -22,7 +22,7 @@ from ...net.http_api import Connect
 from ...net.kubernetes_objects import get_field
 from ..alertmanager.counters import Counters, read_counters
 from ..alertmanager.routing import select_routing, select_sections
-from ..login.files import PASSWORD_FILE, USERNAME
+from ..login.files import USERNAME, WHERE_TO_FIND
 from ..pods.servers import Servers
 from ..prometheus.api import Http, Prometheus, Response, Target
 from ..prometheus.coverage import DISCOVERY_SECONDS
@@ -43,7 +43,6 @@ _ONLY_PROMETHEUS = (
     "The assessment needs the API of a Prometheus server. Thanos Query, VictoriaMetrics and Amazon Managed Service "
     "for Prometheus have only a part of it. Set monitoring_prometheus to a Prometheus that evaluates the rules."
 )
-_GENERATED_LOGIN = f" If deploy_monitoring has installed it, the user is {USERNAME}, and its host has {PASSWORD_FILE}."
 _STATUS = {"uptime": str, "config": {"original": str}, "cluster": {"peers": list}}
 _ALERT = {"labels": {str: str}, "receivers": [{"name": str}], "status": {"state": str}}
 _SILENCE = {"id": str, "status": dict, "startsAt": str, "endsAt": str, "matchers": [{"name": str, "value": str}]}
@@ -53,7 +52,8 @@ _SILENCE = {"id": str, "status": dict, "startsAt": str, "endsAt": str, "matchers
 class Access:
     """The operator's addresses and login. `alertmanagers` replace addresses that only Prometheus can reach.
 
-    `generated` is the password of the login that the roles generate, or "".
+    `generated` is the password of the login that the roles generate, or "". `holders` are the operator's addresses
+    whose hosts have that password.
     """
 
     prometheus: Sequence[str]
@@ -63,6 +63,7 @@ class Access:
     password: str = field(default="", repr=False)
     pods: Optional[Servers] = None
     generated: str = field(default="", repr=False)
+    holders: Sequence[str] = ()
 
     def list_prometheus(self) -> Sequence[str]:
         """Return the operator's addresses, or else those of the pods. Raises AlertingError."""
@@ -147,6 +148,7 @@ class Stack:
         identities: the server behind a target.
         given_notifiers: the Alertmanagers at the operator's addresses. Only these get the operator's login.
         open_urls: the servers that answer without any login.
+        login_holders: the addresses that already know the generated password.
     """
 
     def __init__(self, access: Access) -> None:
@@ -154,7 +156,7 @@ class Stack:
         self.pods = access.pods
         self.context = access.context
         self._errors: dict[str, AlertingError] = {}
-        self._login_holders: set[str] = set()
+        self.login_holders = set(access.holders)
         self.open_urls: set[str] = set()
         self.monitors: list[Monitor] = []
         self.notifiers: list[Notifier] = []
@@ -183,7 +185,7 @@ class Stack:
         found, errors = {}, {}
         for url in map(monitor.resolve, monitor.api.list_alertmanagers()[:MAX_SERVERS]):
             if has_generated_login(get_alerting(monitor.config_text)):
-                self._login_holders.add(url)
+                self.login_holders.add(url)
             try:
                 found[url] = self._add_notifier(url)
             except AlertingError as error:
@@ -216,7 +218,7 @@ class Stack:
                 continue
             url = monitor.resolve(target.url).removesuffix("/metrics")
             if has_generated_login(monitor.pools.get(target.pool, "")):
-                self._login_holders.add(url)
+                self.login_holders.add(url)
             try:
                 self.identities[monitor, target] = add(url)
             except AlertingError as error:
@@ -234,7 +236,7 @@ class Stack:
         if is_given and access.username:
             return access.username, access.password
         generated = access.password if access.username == USERNAME else access.generated
-        return (USERNAME, generated) if generated and (is_given or url in self._login_holders) else ("", "")
+        return (USERNAME, generated) if generated and url in self.login_holders else ("", "")
 
     def _open(self, url: str, name: str, username: str = "", password: str = "") -> Http:
         connect = self._access.get_connect(url)
@@ -261,10 +263,10 @@ class Stack:
             if path in _SERVER_PATHS and status in (400, 404, 405, 501):
                 raise AlertingError(f"{http.url}{path} returned HTTP {status}. Check the address. {_ONLY_PROMETHEUS}")
             if status in (401, 403):
-                limit = f" {_ONLY_PROMETHEUS}" if ".amazonaws.com" in url else ""
+                hint = _ONLY_PROMETHEUS if ".amazonaws.com" in url else WHERE_TO_FIND
                 raise AlertingError(
                     f"{http.url} returned HTTP {status}. Check monitoring_username and monitoring_password, and that "
-                    f"monitoring_{name.lower()} lists this address.{limit or _GENERATED_LOGIN}"
+                    f"monitoring_{name.lower()} lists this address. {hint}"
                 )
             return status, body
 

@@ -8,7 +8,10 @@ A host without PyYAML returns the servers' configurations as ``unparsed``. The c
 
 from __future__ import annotations
 
+import os
+import ssl
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
@@ -17,10 +20,15 @@ from ...base.host.programs import find_installed
 from ...door.marks import EMPTY, Flat, Secret, on_host
 from ...net.tls import collect_certificates, create_tls_context
 from ..alertmanager.routing import HAS_YAML, parse_config
+from ..login import files
 from ..pods.servers import Servers
+from ..prometheus.api import Http, Prometheus
+from ..prometheus.logins import has_generated_login
 from . import job
 from .forecast import forecast
 from .stack import Access, Server, Stack
+
+_PROBE_SECONDS = 3
 
 
 @dataclass(frozen=True)
@@ -29,6 +37,7 @@ class Location:
 
     Attributes:
         generated_password: the password of the login that the roles generate.
+        holders: the addresses whose hosts have that password.
         ca_pem: CA certificates from the controller.
         ca_file: CA certificates on this host.
         kubernetes: the options of `Servers`, if the servers are pods.
@@ -39,31 +48,60 @@ class Location:
     username: str = ""
     password: Secret[str] = ""
     generated_password: Secret[str] = ""
+    holders: Sequence[str] = ()
     ca_pem: str = ""
     ca_file: str = ""
     kubernetes: dict[str, Any] | None = None
 
-    def read_stack(self) -> Stack:
-        """Connect to the servers. Raises AlertingError."""
+    def create_context(self) -> ssl.SSLContext:
+        """Return the TLS context for all servers. Raises AlertingError."""
         try:
-            context = create_tls_context(self.ca_file, pem=self.ca_pem)
+            return create_tls_context(self.ca_file, pem=self.ca_pem)
         except OSError as error:
             raise AlertingError(f"Cannot use the CA certificates: {error.strerror or error}.") from error
+
+    def read_stack(self) -> Stack:
+        """Connect to the servers. Raises AlertingError."""
+        context = self.create_context()
         pods = Servers(self.kubernetes) if self.kubernetes else None
-        login = (self.username, self.password)
-        return Stack(Access(self.prometheus, self.alertmanagers, context, *login, pods, self.generated_password))
+        login, generated = (self.username, self.password), (self.generated_password, self.holders)
+        return Stack(Access(self.prometheus, self.alertmanagers, context, *login, pods, *generated))
+
+
+@on_host
+def probe_login(location: Flat[Location], own_alertmanager: str = "") -> dict[str, Any]:
+    """Return whether a job ``needs_login``: a server refuses it, or Prometheus sends the generated login to another.
+
+    This needs no root. A server that is down needs no login.
+
+    Args:
+        own_alertmanager: the address of the Alertmanager on this host.
+    """
+    context = location.create_context()
+    logins = dict.fromkeys([*location.prometheus, *location.alertmanagers], (location.username, location.password))
+    if own_alertmanager and os.path.lexists(files.PASSWORD_FILE):
+        logins.setdefault(own_alertmanager, ("", ""))
+    for url, login in logins.items():
+        with suppress(AlertingError):
+            http = Http(url, "", *login, _PROBE_SECONDS, context=context)
+            if http("GET", "/-/ready")[0] == 401:
+                return {"needs_login": True}
+            if url in location.prometheus and has_generated_login(Prometheus(http, url).get_config_text()):
+                return {"needs_login": True}
+    return {"needs_login": False}
 
 
 @on_host
 def list_alertmanagers(location: Flat[Location]) -> dict[str, Any]:
-    """Return the ``urls`` of the Alertmanagers to which the Prometheus servers send alerts."""
-    monitors = location.read_stack().monitors
+    """Return the ``urls`` of the Alertmanagers to which the Prometheus servers send alerts, and the ``holders``."""
+    stack = location.read_stack()
+    monitors = stack.monitors
     errors = [error for monitor in monitors for error in monitor.unread_notifiers]
     urls = sorted({notifier.url for monitor in monitors for notifier in monitor.notifiers})
     if errors or not urls:
         problem = errors[0] if errors else f"{monitors[0].url} has no Alertmanager."
         raise AlertingError(f"{problem} No alert was sent. Set monitoring_alertmanager to the addresses to test.")
-    return {"urls": urls}
+    return {"urls": urls, "holders": sorted(stack.login_holders)}
 
 
 @on_host

@@ -32,6 +32,10 @@ GOSSIP_NAME = "alertmanager-cluster.invalid"
 """The name in the certificate that all peers share. They dial each other by IP address."""
 CLIENT_OPTIONS = {"basic_auth": {"username": USERNAME, "password_file": PASSWORD_FILE}, "follow_redirects": False}
 """For the configuration of Prometheus and amtool, which would send the login to the target of a redirect too."""
+WHERE_TO_FIND = (
+    f"If deploy_monitoring has installed the server, the user is {USERNAME}, and its host has {PASSWORD_FILE}. "
+    "A playbook reads that file with become, if the inventory has the host under this address."
+)
 
 _GROUP = "prometheus"
 _GOSSIP_KEY = f"{DIRECTORY}/gossip.pem"
