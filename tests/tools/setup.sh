@@ -48,7 +48,9 @@ print(os.path.realpath(sys.executable))' 2>/dev/null)" ||
         "'uv python install $series', or name it in PYTHON_BIN. Then run make again."
 
 if ! command -v git >/dev/null; then
-    [ "$(id -u)" -eq 0 ] && command -v apt-get >/dev/null || die "git is missing on this machine. Install it, then run make again."
+    if [ "$(id -u)" -ne 0 ] || ! command -v apt-get >/dev/null; then
+        die "git is missing on this machine. Install it, then run make again."
+    fi
     say "installing from Debian: ca-certificates git"
     export DEBIAN_FRONTEND=noninteractive
     apt-get update -qq >&2

@@ -16,7 +16,7 @@ from ...module_utils.drill.settings import Settings
 from ...module_utils.monitoring.login.files import USERNAME
 from ..ansible_core import to_plain
 from ..inputs.paths import operator_path
-from ..monitoring.login import find_password
+from ..monitoring.login import find_drill_password
 
 
 def read_drill_settings(values: Mapping[str, Any], hostvars: Mapping[str, Mapping[str, Any]]) -> Settings:
@@ -28,7 +28,7 @@ def read_drill_settings(values: Mapping[str, Any], hostvars: Mapping[str, Mappin
     options = settings.alertmanager_options
     # Neither the plan nor the kit has the generated password, so each run reads it from the servers.
     has_own_login = options.get("url_password") or options.get("url_username", USERNAME) != USERNAME
-    password = "" if has_own_login else find_password("alertmanager", variables=hostvars["localhost"])
+    password = "" if has_own_login else find_drill_password(settings.alertmanagers, hostvars["localhost"])
     login = {"url_username": USERNAME, "url_password": password} if password else {}
     return replace(settings, alertmanager_options={**options, **login})
 

@@ -17,9 +17,6 @@ from urllib.parse import urlsplit
 
 from ansible.errors import AnsibleError
 from ansible.template import Templar
-from cryptography import x509
-from cryptography.hazmat.primitives import serialization
-from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from ...module_utils.agent.version import VERSION
 from ...module_utils.base.errors import AlertingError
@@ -29,12 +26,11 @@ from ...module_utils.monitoring.login import files, order
 from ...module_utils.net.addresses import normalize_address
 from ...module_utils.report.model import Fix, OpenPoint
 from ...module_utils.report.risks import Risk
-from ...module_utils.settings.parsers import to_bool, to_words
+from ...module_utils.settings.parsers import to_bool
 from .. import run_state
 from ..ansible_core import Result, evaluate, is_controller, to_plain
 from ..door.task import Task
 from ..inputs.inventory import open_inventory
-from ..values import read_set
 
 Kind = Literal["prometheus", "alertmanager"]
 
@@ -204,8 +200,7 @@ def _list_kinds(variables: Mapping[str, Any]) -> list[str]:
 @as_lookup
 def find_password(kind: str = "", *, variables: Mapping[str, Any]) -> str:
     """Return the password that the hosts have, or "". With a `kind`, only if those servers have the login."""
-    has_login = not kind or kind in _list_kinds(variables) or _is_known_in_drill(variables)
-    return order.choose_password(_read_hosts(variables)) if has_login else ""
+    return order.choose_password(_read_hosts(variables)) if not kind or kind in _list_kinds(variables) else ""
 
 
 def _find_holders(variables: Mapping[str, Any]) -> dict[str, list[str]]:
@@ -228,16 +223,19 @@ def list_holders(urls: Sequence[str], variables: Mapping[str, Any]) -> list[str]
     return [url for url in urls if _parse_host(url) in known]
 
 
-def _is_known_in_drill(variables: Mapping[str, Any]) -> bool:
-    """A drill sends one login to all Alertmanagers, so each one must have it. A lost host does not count."""
+def find_drill_password(urls: Sequence[str], variables: Mapping[str, Any]) -> str:
+    """Return the password if all Alertmanagers have it, or "". A drill sends one login to all of them.
+
+    A lost host does not count.
+    """
     hosts = _read_hosts(variables)
     items = [result[_ITEM] for result in _list_results(variables) if result[_ITEM].get("has_alertmanager")]
     read = {item["name"] for item in items if not hosts[item["name"]].problem}
     if not read or not read <= _find_holders(variables).keys():
-        return False
-    given = to_words(read_set(variables, ["dr_drill_alertmanagers"]).get("dr_drill_alertmanagers") or [])
+        return ""
     known = {address for item in items for address in item["addresses"]}
-    return all(_parse_host(url) in known or list_holders([url], variables) for url in given)
+    are_known = all(_parse_host(url) in known or list_holders([url], variables) for url in urls)
+    return order.choose_password(hosts) if are_known else ""
 
 
 @as_lookup
@@ -265,6 +263,11 @@ def derive_cluster_key(password: str) -> str:
     """
     if not password:
         return ""
+    # ansible-test lacks this dependency of Ansible.
+    from cryptography import x509  # noqa: PLC0415
+    from cryptography.hazmat.primitives import serialization  # noqa: PLC0415
+    from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey  # noqa: PLC0415
+
     key = Ed25519PrivateKey.from_private_bytes(hashlib.sha256(f"cluster {password}".encode()).digest())
     name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, files.GOSSIP_NAME)])
     # RFC 5280 reserves the last date for a certificate that does not expire.

@@ -101,8 +101,8 @@ def test_the_delivery_test_chooses_the_login_for_each_server(own, found, operato
     [(PASSWORD, [], PASSWORD), (None, ["http://m2:9093"], PASSWORD), ("", [], ""), (PASSWORD, ["http://x:9093"], "")],
 )
 def test_the_drill_has_the_password_only_if_each_alertmanager_has_it(second, given, expected):
-    variables = {**build_variables("localhost", m1=PASSWORD, m2=second), "dr_drill_alertmanagers": given}
-    assert login.find_password("alertmanager", variables=variables) == expected
+    variables = build_variables("localhost", m1=PASSWORD, m2=second)
+    assert login.find_drill_password(given, variables) == expected
 
 
 def test_a_refusal_names_the_login_and_its_variables():
