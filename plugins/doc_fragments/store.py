@@ -248,8 +248,9 @@ options:
         description:
           - Object lock mode, which protects the objects against deletion. The bucket must support object lock.
           - The lock also applies to the manifest.
-          - Without this option, an S3 bucket that supports object lock and has no default retention gets a lock in the
-            mode V(GOVERNANCE), which ends before the retention deletes the snapshot.
+          - Without this option, an S3 bucket that supports object lock gets a lock in the mode V(GOVERNANCE), which
+            ends before the retention deletes the snapshot. A default retention of the bucket applies instead if it is
+            longer, or has the mode V(COMPLIANCE).
         type: str
         choices: [GOVERNANCE, COMPLIANCE]
       object_lock_days:

@@ -429,7 +429,7 @@ class _Run:
         if record is None:
             return
         try:
-            days = locks.get_longest_days(destination)
+            days = destination.longest_lock_days
             server_files.keep(destination.server_files, record.files, days, self.started, upload.report)
         except CustodesError as error:
             text = f"Cannot check the saved programs: {error}"
@@ -437,11 +437,11 @@ class _Run:
             upload.report(OpenPoint(text) if destination.lock_days else Note(text))
 
     def _keep_locked(self, upload: Upload) -> None:
-        if not self.state.is_first_of_day(upload.label):
-            return
         own_names = self.state.own_snapshots.get(upload.label, ())
         try:
-            locks.keep_locked(upload.destination, upload.entries, own_names, self.started)
+            locks.keep_escrow_locked(upload.destination, self.started)
+            if self.state.is_first_of_day(upload.label):
+                locks.keep_locked(upload.destination, upload.entries, own_names, self.started)
         except FileError as error:
             text = f"Cannot maintain the locks in {upload.label}: {error}"
             # A lock that the user has not asked for must not page.

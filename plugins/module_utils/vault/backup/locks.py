@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Once a day, extend the locks of the objects that a store keeps for longer than a new snapshot."""
+"""Extend the locks of the objects that a store keeps for longer than a new snapshot."""
 
 from __future__ import annotations
 
@@ -13,24 +13,23 @@ from ..catalog.escrows import list_escrows
 from ..stores.base import StoredSnapshot
 from ..stores.lock_probe import probe_lock
 from ..stores.s3_client import Bucket
-from ..stores.s3_lock import read_lock_settings
+from ..stores.s3_lock import MAX_DAYS, read_lock_settings
+from .lock_times import DAYS_WITHOUT_RETENTION, find_default_lock, find_end, outlast_snapshots
 from .settings import Destination
 
-_DAYS_WITHOUT_RETENTION = 30
 
-
-def get_longest_days(destination: Destination) -> float:
-    """Return the days for which some snapshot stays locked. It needs the escrow and the programs for as long."""
-    if destination.lock_days:
-        return destination.lock_days
-    rule = destination.retention
-    return min(max(rule.max_age_days, rule.daily), 3650) if rule else _DAYS_WITHOUT_RETENTION
+def keep_escrow_locked(destination: Destination, now: datetime) -> None:
+    """Extend the lock of the newest escrow snapshot, whose writer does not know the retention. Raises FileError."""
+    folder = destination.escrow_store
+    if folder and (destination.lock_days or find_default_lock(destination.store)):
+        for escrow in list_escrows(folder, now)[:1]:
+            outlast_snapshots(folder, escrow.copy.entry.name, destination.longest_lock_days, now)
 
 
 def keep_locked(
     destination: Destination, entries: Sequence[StoredSnapshot], own_names: Collection[str], now: datetime
 ) -> None:
-    """Extend the locks, and test that they hold against this agent's key. Raises FileError.
+    """Once a day, lock the daily snapshot, and test that a lock holds against this agent's key. Raises FileError.
 
     Args:
         entries: all snapshots in the store, newest first.
@@ -38,17 +37,11 @@ def keep_locked(
     """
     # The wrappers of a store pass these members on.
     objects: Any = destination.store
-    bucket_locks = getattr(objects, "kind", "") == "s3" and read_lock_settings(Bucket(objects.options))
-    if not (bucket_locks or destination.lock_days):
+    if getattr(objects, "kind", "") != "s3" or not read_lock_settings(Bucket(objects.options)):
         return
     if not destination.lock_days:
         _lock_daily_snapshot(destination, entries, own_names, now)
-    if folder := destination.escrow_store:
-        for escrow in list_escrows(folder, now)[:1]:
-            # The extra day covers the snapshots until the next extension.
-            folder.extend_lock(escrow.copy.entry.name, now + timedelta(days=get_longest_days(destination) + 1))
-    if bucket_locks:
-        probe_lock(destination.store)
+    probe_lock(destination.store)
 
 
 def _lock_daily_snapshot(
@@ -58,7 +51,7 @@ def _lock_daily_snapshot(
     last = next((entry for entry in entries if entry.taken_at.date() < now.date()), None)
     if last is None or last.name not in own_names:
         return
-    days = destination.retention.daily if destination.retention else _DAYS_WITHOUT_RETENTION
-    until = last.taken_at.replace(hour=0, minute=0, second=0) + timedelta(days=min(days, 3650))
+    days = destination.retention.daily if destination.retention else DAYS_WITHOUT_RETENTION
+    until = find_end(destination.store, min(days, MAX_DAYS), last.taken_at)
     if until > now + timedelta(hours=1):
         destination.store.extend_lock(last.name, until)

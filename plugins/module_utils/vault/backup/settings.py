@@ -21,9 +21,10 @@ from ..stores import open_store
 from ..stores.base import Store
 from ..stores.options import parse_stores
 from .defaults import FIRST_BYTE_TIMEOUT, LOG_KEEP_DAYS, MAX_KEY_LOSS_PERCENT, READ_BACK_EVERY
+from .lock_times import get_lock_days, get_longest_days
 from .retention import Retention
 from .schedule import read_rpo
-from .servers.server_files import get_lock_days, locate_plain
+from .servers.server_files import locate_plain
 
 _NUMERIC_OPTIONS = {
     "first_byte_timeout": (float(FIRST_BYTE_TIMEOUT), 0.0),
@@ -63,6 +64,7 @@ class Destination:
         log_days: days for which the store keeps an archived log, or 0.
         server_files: the store's folder for the programs of the servers.
         lock_days: days of the object lock, or 0.
+        longest_lock_days: days for which some snapshot stays locked, if the store can lock.
     """
 
     store: Store
@@ -73,6 +75,7 @@ class Destination:
     log_days: float = 0
     server_files: Store | None = None
     lock_days: float = 0
+    longest_lock_days: float = 0
 
 
 @dataclass(frozen=True)
@@ -194,6 +197,7 @@ def _parse_destinations(value: object, log_days: float) -> list[Destination]:
                 log_days=log_days if options.get("log_key") else 0,
                 server_files=open_store(locate_plain(options)),
                 lock_days=get_lock_days(options),
+                longest_lock_days=get_longest_days(options),
             )
         )
     intervals = [destination.interval for destination in destinations]

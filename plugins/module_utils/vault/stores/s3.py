@@ -253,7 +253,7 @@ class S3Store(VersionedStore):
             self._extend_with_manifest(name, partial(self._extend_lock, mode, until))
         elif self.default_lock and self.default_lock.is_available():
             with suppress(RefusedError):
-                self._extend_with_manifest(name, partial(self._extend_lock, MODE, until))
+                self._extend_with_manifest(name, partial(self._extend_lock, self.default_lock.rule.mode, until))
 
     def _extend_lock(self, mode: str, until: datetime, name: str) -> None:
         key = self.prefix + name

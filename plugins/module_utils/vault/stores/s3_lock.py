@@ -9,7 +9,7 @@ import math
 import time
 from collections.abc import Mapping
 from datetime import datetime, timedelta
-from typing import Any
+from typing import Any, NamedTuple
 
 from ...base.errors import S3Error, StoreError
 from .s3_client import Bucket
@@ -20,7 +20,7 @@ PROBE = "lock-probe.json"
 """See lock_probe.py."""
 _MARGIN = timedelta(hours=1)
 """The retention counts from the start of a backup, which is earlier than its uploads."""
-_MAX_DAYS = 3650
+MAX_DAYS = 3650
 _RECHECK_SECONDS = 600
 """The agent that archives the log runs for months, and must notice a new setting or permission."""
 
@@ -36,31 +36,51 @@ def read_lock_settings(bucket: Bucket) -> Mapping[str, Any] | None:
     return settings if settings.get("ObjectLockEnabled") == "Enabled" else {}
 
 
+class BucketRule(NamedTuple):
+    """The default retention of a bucket. Without one, the days are 0."""
+
+    mode: str = MODE
+    days: float = 0
+
+    @classmethod
+    def from_settings(cls, settings: Mapping[str, Any]) -> BucketRule:
+        """Return the rule in the result of `read_lock_settings`."""
+        rule = settings.get("Rule", {}).get("DefaultRetention", {})
+        return cls(rule.get("Mode") or MODE, rule.get("Days") or rule.get("Years", 0) * 366)
+
+
 class DefaultLock:
-    """Decides whether new objects are locked.
+    """Decides whether new objects are locked, and for how long.
 
     Attributes:
         refusal: whether the service has refused the lock, although the bucket has the feature.
+        rule: the bucket's default retention at the last call of `is_available`.
     """
 
     def __init__(self, bucket: Bucket, days: float, log_days: float) -> None:
         self._bucket, self._days, self._log_days = bucket, days, log_days
         self._checked_at, self._is_enabled = -math.inf, False
-        self.refusal = False
+        self.refusal, self.rule = False, BucketRule()
 
     def is_available(self) -> bool:
-        """Return False also if the bucket may have a default retention, which this lock would replace."""
+        """Return False also if the settings are unreadable, because a lock could then shorten the bucket's own."""
         if time.monotonic() - self._checked_at > _RECHECK_SECONDS:
             settings = read_lock_settings(self._bucket) or {}
-            self._is_enabled = bool(settings) and not settings.get("Rule", {}).get("DefaultRetention")
+            self._is_enabled, self.rule = bool(settings), BucketRule.from_settings(settings)
             self._checked_at, self.refusal = time.monotonic(), False
         return self._is_enabled and not self.refusal
 
+    def fit_days(self, days: float) -> float:
+        """Return the longer of these days and the bucket's. A lock that no one can lift keeps the bucket's days."""
+        return max(days, self.rule.days) if self.rule.mode == MODE else self.rule.days
+
     def find_end(self, now: datetime, *, is_log: bool) -> datetime | None:
-        """Return the end of the lock for a new object, or None if it gets no lock."""
-        days = min(self._log_days if is_log else self._days, _MAX_DAYS)
-        end = now + timedelta(days=days) - _MARGIN
-        return end if end > now and self.is_available() else None
+        """Return the end of the lock for a new object, or None if it gets no lock but the bucket's own."""
+        days = min(self._log_days if is_log else self._days, MAX_DAYS)
+        if not (days and self.is_available()):
+            return None
+        duration = timedelta(days=self.fit_days(days)) - _MARGIN
+        return now + duration if duration > timedelta(days=self.rule.days) else None
 
     def give_up(self, attributes: dict[str, Any], error: S3Error) -> bool:
         """Remove the lock from a request if the error may be about it. See `Amend`."""

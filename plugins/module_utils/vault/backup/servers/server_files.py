@@ -18,7 +18,6 @@ from pathlib import Path
 from typing import IO, Any
 
 from ....base.disk.files import MAX_SECRET_BYTES, new_file
-from ....base.durations import WHOLE_DAYS
 from ....base.errors import CustodesError, ManifestError, StoreError
 from ....report.model import Note, OpenPoint, Remark
 from ...catalog.escrows import locate_folder
@@ -28,6 +27,7 @@ from ...stores import open_store
 from ...stores.base import Store, StoredSnapshot, limit_size
 from ...stores.encrypted import EncryptedStore
 from ...streams import hash_chunks, iter_chunks, open_large
+from ..lock_times import get_longest_days, outlast_snapshots
 
 Options = Mapping[str, Any]
 
@@ -57,12 +57,12 @@ def upload(
     plain = open_store(locate_plain(options))
     recipients = hashlib.sha256(str(sorted(options.get("age_recipients") or ())).encode()).hexdigest()
     copies = _list_copies(plain, sha256)
-    number = max(copies, default=0)
+    number, lock_days = max(copies, default=0), get_longest_days(options)
     if copies:
         flaw = _find_flaw(plain, copies[number], recipients, reads_back=reads_back)
         if not flaw:
             if not check_mode:
-                _extend_lock(plain, copies[number], get_lock_days(options), datetime.now(timezone.utc), report)
+                _extend_lock(plain, copies[number].name, lock_days, datetime.now(timezone.utc), report)
             return False
         report(Note(f"{plain.label}/{copies[number].name} {flaw}, so a new copy replaces it."))
     if check_mode:
@@ -81,15 +81,8 @@ def upload(
         report(remark)
     manifest = {"format": FORMAT, "name": name, "size": file.tell(), "sha256": sha256, "recipients": recipients}
     store.write_manifest(name, {**manifest, "is_public": True})
+    _extend_lock(plain, name, lock_days, datetime.now(timezone.utc), report)
     return True
-
-
-def get_lock_days(options: Options) -> float:
-    """Return the days of a store's object lock, or 0."""
-    if not options.get("object_lock_mode"):
-        return 0
-    days = options["object_lock_days"]
-    return float(WHOLE_DAYS(days) if isinstance(days, str) else days)
 
 
 def keep(
@@ -102,17 +95,14 @@ def keep(
             report(Note(f"{folder.label} lacks the server's file with the SHA-256 {sha256}. Run protect_vault."))
             continue
         copy = copies[max(copies)]
-        _extend_lock(folder, copy, lock_days, now, report)
+        _extend_lock(folder, copy.name, lock_days, now, report)
         if _read_start(folder, copy) is None:
             report(Note(f"{folder.label}/{copy.name} {_ARCHIVED}. Check the lifecycle rules, and run protect_vault."))
 
 
-def _extend_lock(
-    folder: Store, copy: StoredSnapshot, days: float, now: datetime, report: Callable[[Remark], None]
-) -> None:
+def _extend_lock(folder: Store, name: str, days: float, now: datetime, report: Callable[[Remark], None]) -> None:
     try:
-        # The extra day covers the snapshots until the next extension.
-        folder.extend_lock(copy.name, now + timedelta(days=days + 1))
+        outlast_snapshots(folder, name, days, now)
     except StoreError as error:
         report(OpenPoint(f"{error} When its lock ends, the backup's key can delete this file of the server."))
 
