@@ -146,9 +146,10 @@ def test_the_daily_snapshot_and_the_escrow_stay_locked_for_as_long_as_the_retent
     [destination] = Settings.from_config(config, {}).destinations
     names = [put(destination.store, age)[0] for age in (DAY + timedelta(seconds=2), DAY, timedelta())]
     escrow = put(open_store(locate_escrow(options)), 100 * DAY)[0]
+    locks.keep_escrow_locked(destination, datetime.now(UTC))
     locks.keep_locked(destination, destination.store.list_snapshots(), names, datetime.now(UTC))
     files = [*names, f"{names[1]}.json", f"escrow/{escrow}", f"escrow/{escrow}.json"]
-    assert [int(bucket.read_lock(file)[1]) for file in files] == [2, 8, 2, 8, 10, 10]
+    assert [int(bucket.read_lock(file)[1]) for file in files] == [2, 8, 2, 8, 11, 11]
     assert read_probe(destination.store)[:2] == (True, False)
 
 
@@ -182,11 +183,37 @@ def test_a_key_that_may_not_lock_still_backs_up(lab):
     assert ["s3:PutObjectRetention" in note.text for note in (remark, *notes)] == [True, True]
 
 
-def test_the_default_retention_of_a_bucket_is_not_replaced(lab):
+@pytest.mark.parametrize(
+    ("mode", "days", "of_snapshot", "longest"),
+    [
+        ("GOVERNANCE", 0, 3, 10),
+        ("GOVERNANCE", 1, 3, 10),
+        ("GOVERNANCE", 20, 20, 20),
+        ("COMPLIANCE", 1, 1, 1),
+        ("COMPLIANCE", 20, 20, 20),
+    ],
+)
+def test_no_lock_is_shorter_than_the_default_retention_and_a_new_program_outlasts_them(
+    lab, mode, days, of_snapshot, longest
+):
+    bucket, notes = Bucket(lab.seaweedfs, locked=True), []
+    if days:
+        settings = {"ObjectLockEnabled": "Enabled", "Rule": {"DefaultRetention": {"Mode": mode, "Days": days}}}
+        bucket.server.s3().put_object_lock_configuration(Bucket=bucket.name, ObjectLockConfiguration=settings)
+    bucket.store["retention"] = RETENTION
+    assert bucket.read_lock(put(open_store(bucket.store))[0]) == (mode, pytest.approx(of_snapshot, abs=0.1))
+    sha256 = hashlib.sha256(b"program").hexdigest()
+    server_files.upload(bucket.store, io.BytesIO(b"program"), sha256, pytest.fail)
+    for end in ("", ".json"):
+        assert bucket.read_lock(f"server-files/{sha256}-1.snap{end}") == (mode, pytest.approx(longest + 1.5, abs=0.51))
+    assert (bucket.find_risks(notes), len(notes)) == ([], longest < RETENTION["daily"])
+
+
+@pytest.mark.parametrize("only_reads", [True, False])
+def test_the_test_of_the_key_of_a_takeover_stores_nothing(lab, only_reads):
     bucket = Bucket(lab.seaweedfs, locked=True)
-    settings = {"ObjectLockEnabled": "Enabled", "Rule": {"DefaultRetention": {"Mode": "COMPLIANCE", "Days": 20}}}
-    bucket.server.s3().put_object_lock_configuration(Bucket=bucket.name, ObjectLockConfiguration=settings)
-    assert bucket.read_lock(put(open_store(bucket.store))[0]) == ("COMPLIANCE", pytest.approx(20, abs=0.1))
+    refusal = exposure.find_write_refusal(StoreSpec(bucket.place | bucket.create_key(only_reads=only_reads)))
+    assert (bool(refusal), bucket.list_versions()) == (only_reads, (None, None))
 
 
 @pytest.mark.parametrize(

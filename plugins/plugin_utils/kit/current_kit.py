@@ -95,9 +95,8 @@ class CurrentKit:
                 password = self.find_password(typed)
             if password:
                 given = read_set(self._variables["hostvars"]["localhost"], ("vault_recovery_store", VARIABLE))
-                keys = choose_keys(
-                    self.read(password)["variables"], given, partial(ask, is_secret=True), has_agents=has_agents
-                )
+                in_kit = self.read(password)["variables"]
+                keys = choose_keys(in_kit, given, partial(ask, is_secret=True), note, has_agents=has_agents)
                 secrets = {"kit_password": password, **keys}
             gaps = self.list_takeover_gaps(password, has_writing_key=has_agents or "store_credentials" in secrets)
             problem = " ".join(gap.value for gap in gaps)

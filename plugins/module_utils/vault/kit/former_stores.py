@@ -30,23 +30,20 @@ HISTORY = "vault_store_history"
 _MAX_STORES = 4
 
 
-def extend_history(kit: Options, current: Sequence[StoreSpec], *, drops_keys: bool) -> list[dict[str, Any]]:
-    """Return HISTORY, newest first, for the kit with the variables `kit` when it gets the stores `current`.
-
-    Args:
-        drops_keys: the kit must lose its earlier keys. A store that no current key can reach is then forgotten.
-    """
+def list_history(kit: Options, current: Sequence[StoreSpec]) -> list[StoreSpec]:
+    """Return the former stores, newest first, of the kit with the variables `kit` when it gets the stores `current`."""
     in_use = {store.identity for store in current}
     earlier = read_stores(kit.get("vault_recovery_store")) + read_stores(kit.get(HISTORY), HISTORY)
+    return [store for store in earlier if store.identity not in in_use][:_MAX_STORES]
+
+
+def describe_history(stores: Sequence[StoreSpec]) -> list[dict[str, Any]]:
+    """Return the value of HISTORY."""
     history = []
-    for store in earlier:
-        usable = [store]
-        if drops_keys and store.has_credentials:
-            usable = list_with_keys(store.without(CREDENTIALS), current)
-        if usable and store.identity not in in_use:
-            with suppress(FileError):
-                history.append(_describe(usable[0]))
-    return history[:_MAX_STORES]
+    for store in stores:
+        with suppress(FileError):
+            history.append(_describe(store))
+    return history
 
 
 def _describe(store: StoreSpec) -> dict[str, Any]:

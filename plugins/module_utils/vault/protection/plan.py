@@ -51,6 +51,7 @@ class Answers:
         skips_shares: the user has answered the question for the key shares with nothing.
         exposures: the risks of exposure.py. A takeover has None, because it tests nothing.
         starts_locking: a store can lock, but its snapshots so far are not locked.
+        history: the former stores that the kit remembers, with the keys that it may keep.
     """
 
     password: str
@@ -63,6 +64,7 @@ class Answers:
     skips_shares: bool = False
     exposures: Sequence[Risk] | None = None
     starts_locking: bool = False
+    history: Sequence[StoreSpec] = ()
 
 
 @dataclass(frozen=True, repr=False)

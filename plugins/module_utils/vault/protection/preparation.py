@@ -23,6 +23,7 @@ from ...vault_api.login import approle
 from ...vault_api.own_objects import AUTH_MOUNT, RECOVERY, RESTORE_TEST, SNAPSHOT, get_role_path
 from ...vault_api.products import OPENBAO
 from ..assessment.cluster import read_present_keys
+from ..kit.former_stores import list_history
 from ..sandbox import bubblewrap as sandbox
 from ..snapshot.authentication import KEY_OPTION
 from ..snapshot.key_check import shares_match
@@ -139,10 +140,10 @@ class Preparation:
         self._require_answers(is_enough_for_a_plan=True)
         starts_locking = any(map(exposure.lacks_first_lock, stores))
         exposures = list(exposure.iter_store_risks(stores, run.report, may_write=not run.check_mode))
-        exposures += exposure.iter_kit_risks(stores, kit_key)
-        return Answers(
-            password, stores, kit_key, test_nodes, target, exposures=exposures, starts_locking=starts_locking
-        )
+        exposures += exposure.iter_kit_risks(stores, kit_key, list_escrow_stores(run))
+        history = exposure.drop_writing_keys(list_history(run.kit, stores), stores, kit_key)
+        answers = Answers(password, stores, kit_key, test_nodes, target)
+        return replace(answers, exposures=exposures, starts_locking=starts_locking, history=history)
 
     def _require_answers(self, *, is_enough_for_a_plan: bool) -> None:
         unanswered = self.interview.unanswered

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Plan the agents and the kit of a recovered cluster, from the kit alone. This asks nothing and changes nothing."""
+"""Plan the agents and the kit of a recovered cluster, from the kit alone. This changes nothing."""
 
 from __future__ import annotations
 
@@ -10,18 +10,19 @@ from dataclasses import replace
 from enum import Enum
 from typing import Any, NamedTuple
 
-from ...base.errors import ProtectionError
+from ...base.errors import ProtectionError, StoreError
 from ...base.hiding.secret_values import clean_secrets
 from ...report.model import Note, OpenPoint, Remark
 from ...settings.declaration import Options
 from ...vault_api.connection import Connection
 from ...vault_api.login.history import LoginHistory
 from ...vault_api.own_objects import RECOVERY, RESTORE_TEST
+from ..kit.former_stores import list_history
 from ..kit.store_access import VARIABLE
 from ..stores.credentials import CREDENTIALS, QUESTIONS, TEMPORARY_CREDENTIALS
 from ..stores.spec import StoreSpec, read_stores
 from .access import SPARE
-from .destinations import log_archive, store_key
+from .destinations import exposure, log_archive, store_key
 from .destinations.store_choice import StoreChoice
 from .for_kit.kit_options import PREVIOUS, describe_kit
 from .for_kit.saved_agent import KIT_KEY, SavedAgent
@@ -76,7 +77,12 @@ def list_gaps(kit: Mapping[str, Any], *, has_writing_key: bool = False) -> list[
 
 
 def choose_keys(
-    kit: Mapping[str, Any], given: Mapping[str, Any], ask: Callable[[str], str | None], *, has_agents: bool = False
+    kit: Mapping[str, Any],
+    given: Mapping[str, Any],
+    ask: Callable[[str], str | None],
+    note: Callable[[str], None],
+    *,
+    has_agents: bool = False,
 ) -> Options:
     """Return those of ``store_credentials`` and ``kit_store_credentials`` that replace the kit's. Raises StoreError.
 
@@ -90,19 +96,48 @@ def choose_keys(
     # An exported or temporary key is the operator's own, and must not stay on the hosts.
     is_lasting = bool(key) and key.keys().isdisjoint((*TEMPORARY_CREDENTIALS, "profile"))
     has_own_key = bool(kit.get(KIT_KEY))
-    if isinstance(given.get(VARIABLE), Mapping) and is_lasting:
-        return {"store_credentials": key}
-    if is_renewed and is_lasting and not has_own_key:
-        return {"store_credentials": key}
-
-    keys = {"kit_store_credentials": key} if is_renewed and is_lasting else {}
+    is_for_agents = is_lasting and (isinstance(given.get(VARIABLE), Mapping) or (is_renewed and not has_own_key))
     lacks_key = not has_agents if has_own_key else is_renewed
-    if lacks_key and SavedAgent.from_kit(kit).has_key:
-        subject = f"with which the new nodes write to {saved.label}"
-        answers = {name: (ask(f"{name} {subject}") or "").strip() for name in QUESTIONS.get(saved["type"], ())}
-        if answers and all(answers.values()):
-            keys["store_credentials"] = answers
-    return keys
+    may_ask = lacks_key and SavedAgent.from_kit(kit).has_key
+    writing = _find_writing_key(saved, key if is_for_agents else {}, ask if may_ask else lambda _question: None, note)
+    reading = key if is_renewed and is_lasting and not is_for_agents else {}
+
+    # Without a key of its own, the kit gets that of the agents.
+    for_kit = reading if has_own_key else writing
+    is_accepted = any(item.startswith(exposure.WRITING_KIT_KEY) for item in kit.get(exposure.ACCEPTED, ()))
+    if for_kit and not is_accepted:
+        for risk in exposure.iter_kit_risks([saved.merge(for_kit)], reading):
+            note(f"{risk.text} After the takeover, run protect_vault with -e {KIT_KEY}=ask.")
+    keys = {"store_credentials": writing, "kit_store_credentials": reading}
+    return {name: value for name, value in keys.items() if value}
+
+
+def _find_writing_key(
+    store: StoreSpec, given: Options, ask: Callable[[str], str | None], note: Callable[[str], None]
+) -> Options:
+    """Return the first key that the store does not refuse, or {}. The data must come back without one too."""
+    key, problem = given or _ask_key(store, ask, ""), ""
+    while key:
+        try:
+            refusal = exposure.find_write_refusal(store.merge(clean_secrets(key)))
+        except StoreError as error:
+            note(f"It is not known whether the key for the new nodes can write. {error}")
+            return key
+        if not refusal:
+            return key
+        problem = f"The new nodes cannot back up with the given key. {refusal}"
+        key = _ask_key(store, ask, f"{problem}\nEnter another key, or nothing to recover without one.\n")
+    if problem:
+        note(problem)
+    return {}
+
+
+def _ask_key(store: StoreSpec, ask: Callable[[str], str | None], reason: str) -> Options:
+    key: Options = {}
+    for name in QUESTIONS.get(store["type"], ()):
+        question = f"{name} with which the new nodes write to {store.label}"
+        key[name] = (ask(question if key else reason + question) or "").strip()
+    return key if all(key.values()) else {}
 
 
 def _select_key(store: StoreSpec) -> Options:
@@ -158,7 +193,8 @@ def _find_answers(run: Run, writing_key: Options, reading_key: Options) -> Answe
     choice = StoreChoice(silent, Interview(silent))
     stores = choice.find()
     stores[0] = stores[0].merge(writing_key)
-    return Answers("", store_key.add_key(run, stores), reading_key or choice.recall_kit_key(stores[0]), {})
+    kit_key = reading_key or choice.recall_kit_key(stores[0])
+    return Answers("", store_key.add_key(run, stores), kit_key, {}, history=list_history(run.kit, stores))
 
 
 def _read_logins_since(run: Run) -> int:

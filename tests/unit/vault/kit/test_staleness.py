@@ -272,6 +272,7 @@ def test_a_former_bucket_keeps_its_ca_and_its_encrypted_key_until_the_kit_may_on
     assert (site.kit_path / former["ca_cert"]).read_text() in CA.read_text()
     assert (site.kit_path / "store-ca.pem").read_text() == CERTIFICATE
     assert former["secret_key"] not in (site.kit_path / "group_vars/all/cluster.yml").read_text()
+    site.deleters = {(STORE["access_key"], STORE["bucket"])}
     site.protect({"vault_kit_store_credentials": {"access_key": "reader", "secret_key": "reads"}})
     assert STORE["secret_key"] not in str(site.kit)
 

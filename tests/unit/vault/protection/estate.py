@@ -102,6 +102,8 @@ class Estate:
         self.files, self.said, self.applied, self.written, self.issued = {}, [], [], [], []
         self.remarks = []
         self.seal, self.weakness = "awskms", ""
+        self.deleters = set()
+        """The access keys that can delete, each with a bucket."""
         self.accepted = {"custodes_accept_risks": exposure.WRITING_KIT_KEY}
         for owner, name, simulation in (
             (preparation, "check_run", lambda *_arguments: None),
@@ -119,7 +121,7 @@ class Estate:
             (store_choice, "open_store", lambda _store: SimpleNamespace(list_snapshots=list)),
             (exposure, "_find_weakness", lambda *_arguments, **_options: self.weakness),
             (exposure, "lacks_first_lock", lambda _store: False),
-            (exposure, "_find_ability", lambda _store: ""),
+            (exposure, "_find_ability", self._find_ability),
             (heartbeat, "ping", lambda *_arguments, **_options: None),
             (Kubectl, "get", lambda _self, *names, **_options: self._get_object(*names)),
             (Kubectl, "run", lambda *_arguments, **_options: "production"),
@@ -137,6 +139,9 @@ class Estate:
         if nodes:
             nodes["a"] = replace(nodes["a"], http_status=200)
         return observation.Cluster(health, nodes, len(nodes), SEAL, [], [], list(nodes), pod_obstacle="")
+
+    def _find_ability(self, store):
+        return "delete" if (store.get("access_key"), store.get("bucket")) in self.deleters else ""
 
     def _issue_login(self, _client, name):
         self.issued.append(name)

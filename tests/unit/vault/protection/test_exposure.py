@@ -31,6 +31,40 @@ def test_the_first_run_asks_for_the_key_of_the_kit(estate, answers):
     assert "writes" not in str(estate.kit)
 
 
+def reading(name):
+    return {"vault_kit_store_credentials": {"access_key": name, "secret_key": f"{name}-secret"}}
+
+
+@pytest.mark.parametrize("deletes_in", ["backups", "other", None])
+@pytest.mark.parametrize("later", [reading("new") | {"vault_store_credentials": WRITER}, {}])
+def test_a_former_store_keeps_only_a_key_that_changes_nothing(estate, deletes_in, later):
+    estate.deleters = {("old", deletes_in)}
+    estate.protect(FIRST | reading("old") | {"custodes_accept_risks": "writing_kit_key"})
+    estate.protect({"vault_store": "s3://other/prod", "vault_store_credentials": "role"} | later)
+    estate.take_over(WRITER)
+    assert ("old-secret" in str(estate.kit)) == (deletes_in is None)
+    # The new key may read the record of the former store.
+    assert ("vault_store_history" in estate.kit) == bool(later or deletes_in is None)
+
+
+def test_a_replaced_key_leaves_no_copy_in_a_former_store(estate):
+    estate.deleters = {("writer", "backups"), ("old", "other")}
+    accepted = FIRST | {"custodes_accept_risks": "writing_kit_key"}
+    estate.protect(accepted)
+    estate.protect(accepted | reading("old") | {"vault_store": "s3://other/prod"})
+    estate.protect(reading("new"))
+    assert [secret in str(estate.kit) for secret in ("writes", "old-secret")] == [False, False]
+
+
+@pytest.mark.parametrize("deletes_in", ["escrow", "backups"])
+def test_the_key_of_an_escrow_store_is_a_risk_if_it_can_delete(estate, deletes_in):
+    escrow = {"type": "s3", "bucket": "escrow", "access_key": "escrow", "secret_key": "escrow-secret"}
+    estate.protect(FIRST | reading("new") | {"vault_escrow_stores": [escrow]})
+    estate.deleters = {("escrow", deletes_in)}
+    with pytest.raises(RiskError, match="writing_kit_key"):
+        estate.protect({})
+
+
 def test_a_role_needs_no_key_for_the_kit(estate):
     estate.protect(FIRST | {"vault_store_credentials": "role"}, **{"Key for the kit": "reader reads"})
     assert "reads" not in str(estate.kit)

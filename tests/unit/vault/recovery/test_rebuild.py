@@ -10,8 +10,9 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError, StoreError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.large_files import identify
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import exposure
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.takeover import choose_keys
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery import procedures
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import opening
@@ -229,28 +230,58 @@ def test_built_hosts_get_the_note_of_the_restore_even_without_their_agents(start
 
 
 OLD, NEW, TYPED = ({"access_key": name, "secret_key": name} for name in ("old", "new", "typed"))
+BUCKET = {"type": "s3", "bucket": "backups"}
+READING_KIT = {"vault_recovery_store": BUCKET | OLD, "vault_kit_store_credentials": OLD}
+
+
+@pytest.fixture
+def notes(monkeypatch):
+    """Simulate a store in which the key OLD only reads. Return a list for the notes."""
+    monkeypatch.setattr(exposure, "find_write_refusal", lambda store: "Denied." * (store["access_key"] == "old"))
+    monkeypatch.setattr(exposure, "_find_ability", lambda store: "write" * (store["access_key"] != "old"))
+    return []
 
 
 @pytest.mark.parametrize(
-    ("only_reads", "used", "expected"),
+    ("only_reads", "used", "expected", "kit_can_write"),
     [
-        (False, OLD, {}),
-        (False, NEW, {"store_credentials": NEW}),
-        (False, {**NEW, "session_token": "t"}, {"store_credentials": TYPED}),
-        (False, {}, {"store_credentials": TYPED}),
-        (True, OLD, {"store_credentials": TYPED}),
-        (True, NEW, {"store_credentials": TYPED, "kit_store_credentials": NEW}),
+        (False, OLD, {}, False),
+        (False, NEW, {"store_credentials": NEW}, True),
+        (False, {**NEW, "session_token": "t"}, {"store_credentials": TYPED}, True),
+        (False, {}, {"store_credentials": TYPED}, True),
+        (True, OLD, {"store_credentials": TYPED}, False),
+        (True, NEW, {"store_credentials": TYPED, "kit_store_credentials": NEW}, True),
     ],
 )
-def test_the_agents_of_a_takeover_get_a_lasting_key_that_writes(only_reads, used, expected):
-    bucket = {"type": "s3", "bucket": "backups"}
-    kit = {"vault_recovery_store": bucket | OLD, "vault_kit_store_credentials": OLD if only_reads else {}}
-    assert choose_keys(kit, {"vault_recovery_store": bucket | used}, lambda _question: "typed") == expected
+def test_the_agents_of_a_takeover_get_a_lasting_key_that_writes(notes, only_reads, used, expected, kit_can_write):
+    kit = READING_KIT | {"vault_kit_store_credentials": OLD if only_reads else {}}
+    assert (
+        choose_keys(kit, {"vault_recovery_store": BUCKET | used}, lambda _question: "typed", notes.append) == expected
+    )
+    assert ["thief" in note for note in notes] == [True] * kit_can_write
+
+
+@pytest.mark.parametrize("variables", [{}, {"vault_store_credentials": OLD}])
+@pytest.mark.parametrize(("last", "expected"), [("typed", {"store_credentials": TYPED}), ("", {}), (None, {})])
+def test_a_takeover_asks_again_for_a_key_that_cannot_write(notes, variables, last, expected):
+    answers = iter([] if variables else OLD.values())
+    assert (
+        choose_keys(READING_KIT, READING_KIT | variables, lambda _text: next(answers, last), notes.append) == expected
+    )
+    assert ["Denied" in note for note in notes] == [True] * (not expected)
+
+
+def test_a_takeover_keeps_a_key_that_it_cannot_test(notes, monkeypatch):
+    def fail(_store):
+        raise StoreError("Timeout.")
+
+    monkeypatch.setattr(exposure, "find_write_refusal", fail)
+    assert choose_keys(READING_KIT, {}, lambda _question: "typed", notes.append) == {"store_credentials": TYPED}
+    assert ["Timeout" in note for note in notes] == [True]
 
 
 def test_a_replaced_node_gets_the_key_of_the_living_ones_without_a_question():
-    kit = {"vault_recovery_store": {"type": "s3", "bucket": "backups"} | OLD, "vault_kit_store_credentials": OLD}
-    assert choose_keys(kit, kit, pytest.fail, has_agents=True) == {}
+    assert choose_keys(READING_KIT, READING_KIT, pytest.fail, pytest.fail, has_agents=True) == {}
 
 
 def test_with_ssh_only_the_hosts_need_to_resolve_the_name_of_the_certificate(start, monkeypatch, tmp_path):

@@ -18,8 +18,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessm
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations.buckets import (
     check_lock,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations.exposure import (
+    find_write_refusal,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.sdk import Properties
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import StoreSpec
 
 pytestmark = pytest.mark.slow
 
@@ -132,6 +136,15 @@ def test_an_expired_token_is_reported_with_the_response(service, kind, method):
     with pytest.raises(StoreError, match=r"Too late.*expired"):
         put(service.open(kind))
     assert not service.is_complete
+
+
+@pytest.mark.parametrize("kind", ["gcs", "azure"])
+@pytest.mark.parametrize("is_refused", [True, False])
+def test_a_small_upload_shows_whether_a_key_writes(service, kind, is_refused):
+    store = StoreSpec({"type": kind, **service.open(kind).options})
+    answer = EXPIRED[kind] if is_refused else (200 if kind == "gcs" else 201, {}, "{}")
+    service.faults["PUT"] = [answer]
+    assert bool(find_write_refusal(store)) == is_refused
 
 
 def test_a_conflict_of_conditional_writes_is_retried(service):

@@ -14,12 +14,15 @@ from ....base.errors import S3Error, StoreError
 from ....report.model import Fix, Note
 from ....report.risks import Risk
 from ....settings.declaration import Options
+from ...backup.lock_times import get_longest_days
+from ...kit.former_stores import list_with_keys
+from ...kit.staleness import for_record
 from ...stores import open_store
-from ...stores.credentials import is_refusal
+from ...stores.credentials import CREDENTIALS, is_refusal
 from ...stores.lock_probe import is_allowed, probe_lock, read_probe
 from ...stores.objects import ObjectStore
-from ...stores.s3_encryption import open_for_tests, try_upload
-from ...stores.s3_lock import read_lock_settings
+from ...stores.s3_encryption import find_substitute, is_chosen, open_for_tests, try_upload
+from ...stores.s3_lock import MODE, BucketRule, read_lock_settings
 from ...stores.sdk import SdkStore
 from ...stores.spec import StoreSpec
 from ..for_kit.saved_agent import KIT_KEY
@@ -74,7 +77,14 @@ def _find_weakness(store: StoreSpec, report: Callable[[Note], None], *, may_writ
 
 def _test_bucket(store: StoreSpec, report: Callable[[Note], None], *, may_write: bool) -> str:
     bucket = open_for_tests(store)
-    can_lock = bool(read_lock_settings(bucket))
+    settings = read_lock_settings(bucket) or {}
+    can_lock, rule = bool(settings), BucketRule.from_settings(settings)
+    if rule.mode != MODE and not store.get("object_lock_mode") and rule.days < get_longest_days(store):
+        text = (
+            f"The default retention of {store.label} locks the snapshots for only {rule.days:g} day(s). The agents "
+            f"do not lengthen it, because no one can lift a lock in the mode {rule.mode}."
+        )
+        report(Note(text, Fix("For a longer lock, add object_lock_mode and object_lock_days to vault_store.")))
     is_testable = store.has_credentials and may_write
     try:
         if not can_lock and bucket.send("get_bucket_versioning", "read the versioning").get("Status") != "Enabled":
@@ -94,26 +104,88 @@ def _test_bucket(store: StoreSpec, report: Callable[[Note], None], *, may_write:
     return ""
 
 
-def iter_kit_risks(stores: Sequence[StoreSpec], kit_key: Options) -> Iterator[Risk]:
-    """Yield a risk if a copy of the kit can change a store. `kit_key` replaces the key of the first one."""
+def iter_kit_risks(stores: Sequence[StoreSpec], kit_key: Options, others: Sequence[StoreSpec] = ()) -> Iterator[Risk]:
+    """Yield a risk if a copy of the kit can change a store.
+
+    Args:
+        kit_key: replaces the key of the first store.
+        others: the kit's escrow stores.
+    """
     writable = [store.label for store in stores[1 if kit_key else 0 :] if store.has_credentials]
     sentences = [f"The kit has the agents' key for {', '.join(writable)}."] if writable else []
-    if kit_key:
-        try:
-            if ability := _find_ability(stores[0].merge(kit_key)):
-                sentences.append(f"The kit's key for {stores[0].label} can {ability}.")
-        except StoreError as error:
-            sentences.append(f"It is not known whether the kit's key only reads. {error}")
+    holders = [stores[0].merge(kit_key), *others] if kit_key else others
+    sentences += filter(None, (_test_key(holder, [*stores, *others]) for holder in holders))
     if sentences:
         text = f"A thief with the kit and its password may be able to delete snapshots. {' '.join(sentences)}"
-        advice = f"Create a key that only reads the first store, and add -e {KIT_KEY}=ask."
-        yield Risk(WRITING_KIT_KEY, text, Fix(advice if stores[0].has_credentials or kit_key else ""))
+        advice = []
+        if stores[0].has_credentials or kit_key:
+            advice.append(f"Create a key that only reads the first store, and add -e {KIT_KEY}=ask.")
+        if any(store.has_credentials for store in others):
+            advice.append("In vault_escrow_stores, use keys that only read.")
+        yield Risk(WRITING_KIT_KEY, text, Fix(" ".join(advice)))
+
+
+def drop_writing_keys(history: Sequence[StoreSpec], stores: Sequence[StoreSpec], kit_key: Options) -> list[StoreSpec]:
+    """Return the former stores with only those keys that are shown to change nothing.
+
+    A recovery also tries the current keys of the same server. A store that is left without any key is forgotten.
+    """
+    if stores[0].has_credentials and not kit_key:
+        # The operator must accept WRITING_KIT_KEY for this kit.
+        return list(history)
+    kept = []
+    for former in history:
+        without_key = former.without(CREDENTIALS)
+        if not _test_key(StoreSpec(for_record(former)), [*stores, *history]):
+            kept.append(former)
+        elif list_with_keys(without_key, stores):
+            kept.append(without_key)
+    return kept
+
+
+def _test_key(holder: StoreSpec, others: Sequence[StoreSpec]) -> str:
+    """Return a sentence unless the key of a store only reads, there and in the other stores of its server."""
+    places = {holder.identity: holder} | {one.identity: one for one in others if one.identity != holder.identity}
+    for place in places.values():
+        for store in list_with_keys(place.without(CREDENTIALS), [holder]):
+            try:
+                if ability := _find_ability(for_record(store)):
+                    return f"The kit's key for {holder.label} can {ability} in {store.label}."
+            except StoreError as error:
+                return f"It is not known whether the kit's key for {holder.label} only reads. {error}"
+    return ""
+
+
+def find_write_refusal(store: StoreSpec) -> str:
+    """Return the error if a bucket refuses an upload with its key, or "". Raises StoreError if that is not known."""
+    objects: ObjectStore = cast("Any", open_store(for_record(store)))
+    try:
+        if store["type"] == "s3":
+            try_upload(open_for_tests(store), store)
+        else:
+            # These services have no upload that can be aborted.
+            name = _name_test_object()
+            objects.write_file(name, b"")
+            with suppress(StoreError):
+                objects.delete_file(name)
+    except StoreError as error:
+        if not is_refusal(error):
+            raise
+        # An agent replaces a default encryption that its key may not use.
+        may_substitute = store["type"] == "s3" and not is_chosen(store)
+        has_substitute = may_substitute and find_substitute(open_for_tests(store), objects.prefix)
+        return "" if has_substitute else str(error)
+    return ""
+
+
+def _name_test_object() -> str:
+    return f"custodes-access-check-{secrets.token_hex(8)}"
 
 
 def _find_ability(store: Mapping[str, Any]) -> str:
     """Return the change that the key may make, or "". The requests name an object that does not exist."""
     objects: ObjectStore = cast("Any", open_store(store))
-    name = f"custodes-access-check-{secrets.token_hex(8)}"
+    name = _name_test_object()
     if store["type"] == "s3":
         bucket = open_for_tests(store)
         if _succeeds(lambda: try_upload(bucket, {**store, "object_lock_mode": None})):

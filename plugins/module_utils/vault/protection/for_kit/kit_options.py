@@ -13,7 +13,7 @@ from ....vault_api.connection import Connection
 from ....vault_api.own_objects import CANARY, RECOVERY
 from ...backup.recovery_kit import drop_backup_options
 from ...kit.content import Content, Request
-from ...kit.former_stores import HISTORY, extend_history
+from ...kit.former_stores import HISTORY, describe_history
 from ...stores.spec import StoreSpec
 from ..access import Logins
 from ..destinations import storage, store_key
@@ -66,8 +66,6 @@ def _list_stores(plan: Plan, since: str) -> Options:
     run, answers = plan.run, plan.answers
     stores = list(answers.stores)
     stores[0] = stores[0].merge(answers.kit_key)
-    # Until now, the kit has had the key with which the agents write.
-    gets_own_key = bool(answers.kit_key) and not run.kit.get(KIT_KEY)
     variables = {
         "vault_recovery_store": [
             dict(storage.for_recovery(store_key.add_since(run.kit, store, since))) for store in stores
@@ -76,7 +74,7 @@ def _list_stores(plan: Plan, since: str) -> Options:
         "vault_recovery_rpo": run.merged["vault_rpo"],
         KIT_KEY: answers.kit_key,
         ACCEPTED: plan.accepted_risks,
-        HISTORY: extend_history(run.kit, stores, drops_keys=gets_own_key),
+        HISTORY: describe_history(answers.history),
     }
     if run.is_in_pods:
         # No host remembers the retention, the object lock and the heartbeat of a CronJob.
