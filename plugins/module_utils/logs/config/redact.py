@@ -24,8 +24,8 @@ from .formats import Section
 from .linear_patterns import translate
 from .lua import build_lua_filter, quote
 
-_ESCAPES = (r"\\[bfnrt]", r"\\u00\w\w", r"%\w\w", r"[\d\[]m", "_")
-"""The escapes of JSON and URLs, the end of a color code, and an underscore. No word boundary follows them."""
+_ESCAPES = (r"\\[bfnrt]", r"\\u00\w\w", r"%\w\w", r"\\x\w\w", r"#0\d\d", r"[\d\[]m", "_")
+"""No word boundary follows the escapes of JSON, URLs, nginx and rsyslog, a color code, or an underscore."""
 _AFTER_NAME = r"[\s\\\"'=:>\[]+"
 _PATTERNS = {
     # OpenBao and Vault before 1.10 issue tokens without hv.
@@ -38,7 +38,7 @@ _PATTERNS = {
                 *(rf"(?i){name}[_. -]?token{_AFTER_NAME}([\w/+][\w/+=%]{{39,}})" for name in ("session", "security")),
                 # A session token begins with one of these encoded field names, also where it is only called Token.
                 r"[AI][Qg]oJb3JpZ2lu[\w/+=%]{40,}", r"F[Qw]oGZXIvYXdz[\w/+=%]{40,}"),
-    "authorization": (r"(?i)bearer +([\w.~+/=-]{16,})",
+    "authorization": (r"(?i)bearer +([\w.~+/=-]{16,})", r"(?i)bearer%20([\w.~+/=%-]{16,})",
                       r"(?i)authorization[\\\"']*[=:][\s\\\"'>\[]*([\w.~+/-]{16}[\w.~+/=-]*)"),
     # The header begins with {", or with { and white space.
     "jwt": (r"eyJ[\w-]{10}[\w.-]{20,}", r"eyA[\w-]{10}[\w.-]{20,}", r"ew[ok0][\w-]{10}[\w.-]{20,}"),

@@ -72,11 +72,11 @@ local functions, is_harmless = {}, {}
 """
 
 _TOKENS = r"""
--- Minified JavaScript has objects with the names r and s.
+-- Minified JavaScript has objects with the names r and s. Names of hosts and files rarely have a capital letter.
 function is_harmless.vault_token(value, text, first)
   if not find(value, "^[rs]%.") then return false end
   local is_stack_frame = sub(text, math.max(1, first - 3), first - 1) == "at " and find(text, "^ ?%(", first + #value)
-  return is_stack_frame or is_words(sub(value, 3))
+  return is_stack_frame or not find(value, "%u") or is_words(sub(value, 3))
 end
 
 -- A key's ID has only one case, so it needs a higher score. Of 6,000 random IDs, one reaches it.
@@ -104,10 +104,15 @@ function is_harmless.authorization(value)
 end
 
 -- Between a header's name and its value, Go writes []string{, Python writes b', and a list of pairs has "value".
+-- nginx escapes each quote, and a color can end after the name.
+local NOTATIONS = {
+  "^\27%[[%d;]*m()", "^x22[:, ]*\\x22()", "^%]string{()", "^values?()[\\\"'=:]", "^b()['\"]"
+}
+
 local function skip_notation(lower, position)
   local punctuation = "^[%s\\\"'=:>,%[]*()"
   position = match(lower, punctuation, position)
-  for _, word in ipairs({"^%]string{()", "^values?()[\\\"'=:]", "^b()['\"]"}) do
+  for _, word in ipairs(NOTATIONS) do
     position = match(lower, punctuation, match(lower, word, position) or position)
   end
   return position
@@ -131,6 +136,7 @@ end
 local function is_sentence(text, first, after, is_header, scheme)
   local value = sub(text, first, after - 1)
   local is_short_word = #value < 16 and find(value, "^%l+%p?$")
+  if find(value, "^<%l+>$") then return true end
   if find(value, "=", 1, true) or not (is_short_word or is_words(value)) then return false end
   return not is_header or SCHEMES[scheme] == "word" or find(text, "^ %l+%f[^%w_=]", after)
 end
@@ -207,7 +213,14 @@ local function search_go_dsn(text, position)
 end
 
 local search_oracle = search_pattern("jdbc:oracle:%w+:[%w_#]+/()[^%s\":@]+()@")
-local PARAMETERS = {"[?&]password=()[^%s&\\\"]+()", ";password=()[^%s;\\\"]+()", ";pwd=()[^%s/;\\\"][^%s;\\\"]*()"}
+local PARAMETERS = {";password=()[^%s;\\\"]+()"}
+for _, name in ipairs({"password", "passwd", "pwd"}) do
+  -- Go's JSON escapes the ampersand.
+  for _, start in ipairs({"[?&]", "\\u0026"}) do
+    PARAMETERS[#PARAMETERS + 1] = start .. name .. "=()[^%s&\\\"]+()"
+  end
+end
+local ODBC_PARAMETERS = {"pwd=(){[^{}\\\"]*}()", "pwd=()[^%s;\\\"]+()", "password=()[^%s;\\\"]+()"}
 local LIBPQ_PARAMETERS = {"password=()'[^'\\\"]*'()", "%f[^%s%z\"'`]password=()[^%s\\\"]+()"}
 
 local function replace_parameters(text, label, patterns)
@@ -218,6 +231,12 @@ local function replace_parameters(text, label, patterns)
   return text
 end
 
+local function contains_any(text, parts)
+  for _, part in ipairs(parts) do
+    if find(text, part, 1, true) then return true end
+  end
+end
+
 function functions.url_password(text, lower, label)
   if find(text, "@", 1, true) then
     for _, search in ipairs({search_url, search_token_as_user, search_oracle}) do
@@ -225,9 +244,14 @@ function functions.url_password(text, lower, label)
     end
     if find(text, "@tcp", 1, true) or find(text, "@unix(", 1, true) then text = replace(text, label, search_go_dsn) end
   end
-  if not find(lower, "password=", 1, true) and not find(lower, ";pwd=", 1, true) then return text end
+  if not contains_any(lower, {"password=", "wd="}) then return text end
   text = replace_parameters(text, label, PARAMETERS)
-  local is_libpq = find(lower, "dbname=", 1, true) or find(lower, " sslmode=", 1, true)
+  -- Only its other parameters tell a DSN from a sentence, or from the variable PWD of a shell.
+  if contains_any(lower, {"data source=", "user id=", "driver={"}) or find(lower, "uid=%a[^%s;=]*;")
+    or find(lower, "server=[^%s;=]+;") then
+    return replace_parameters(text, label, ODBC_PARAMETERS)
+  end
+  local is_libpq = contains_any(lower, {"dbname=", " sslmode=", " host="})
   return is_libpq and replace_parameters(text, label, LIBPQ_PARAMETERS) or text
 end
 """
