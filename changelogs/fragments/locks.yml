@@ -1,5 +1,6 @@
 ---
 security_fixes:
+  - "Backups: ``vault_snapshot_fetch`` and ``custodes snapshot fetch`` find a snapshot that was deleted or overwritten in a versioned bucket."
   - >-
     Backups: in an S3 bucket with Object Lock, snapshots, the archived log, the escrow and the saved programs are locked by default, in the mode ``GOVERNANCE``
     and no longer than the retention keeps them. A key without the permission still backs up. The assessment counts the lock if the backup's key has failed to lift it.

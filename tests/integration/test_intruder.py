@@ -20,6 +20,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.escrows import locate_escrow
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import Request
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.retrieval import fetch_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import exposure
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations.buckets import (
     format_iam_policy,
@@ -34,6 +36,7 @@ from integration.test_protect import User
 from lab.cloud import steal
 from lab.disasters import start_worlds, store_escrow
 from pyrage import x25519
+from unit.vault.catalog.test_fetch import make_snapshot
 from unit.vault.raft_log import test_log_archive as log
 
 DAY = timedelta(days=1)
@@ -172,6 +175,17 @@ def test_a_configuration_snapshot_survives_a_theft(lab, tmp_path):
     steal(bucket.server.connect(bucket.store), bucket.name)
     fetched = configuration_snapshots.fetch([store], "latest", tmp_path / "fetched")
     assert (fetched["name"], "was deleted" in fetched["problems"][0]) == (saved["name"], True)
+
+
+def test_a_fetch_finds_a_snapshot_that_a_thief_has_deleted(lab, tmp_path):
+    bucket = Bucket(lab.seaweedfs, locked=True)
+    store, name, content = open_store(bucket.store), "prod-20270101T000000Z.snap", make_snapshot(1)
+    with store.writer(name) as writer:
+        writer.write(content)
+    steal(bucket.server.connect(bucket.store), bucket.name)
+    fetched = fetch_state([store], Request.parse("latest"), tmp_path, 1)
+    assert fetched.path.read_bytes() == content
+    assert "was tampered with" in " ".join(map(str, fetched.list_remarks()))
 
 
 def test_a_key_that_may_not_lock_still_backs_up(lab):

@@ -134,7 +134,7 @@ def _read_for_pod(read: FileReader, path: str) -> bytes:
     if path in ("net/kubectl.py", "vault_api/pods/statefulset.py"):
         raise FileNotFoundError(path)
     if path == "vault/catalog/edition.py":
-        return b"READS_LOG = False\nREADS_PKI = False\nWRITES_KIT = False\n"
+        return b"READS_LOG = False\nREADS_PKI = False\nREADS_VERSIONS = False\nWRITES_KIT = False\n"
     return read(path)
 
 

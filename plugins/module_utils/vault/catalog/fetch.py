@@ -216,8 +216,9 @@ class FetchResult:
         return [Note(text) for text in passed_over.omit_described(self.doubts, self.to_dict())]
 
     def list_remarks(self) -> list[Remark]:
-        """Return notes on what was skipped, and then the doubts. A job that restores the state judges the risks."""
-        return [*map(Note, self.describe_skipped()), *self.list_doubts()]
+        """Return notes on skipped states and tampering, then the doubts. A job that restores judges the risks."""
+        notes = filter(None, (*self.describe_skipped(), self.tampering))
+        return [*map(Note, notes), *self.list_doubts()]
 
     @property
     def moment(self) -> datetime:

@@ -28,6 +28,8 @@ if TYPE_CHECKING:
 
 def choose_in_stores(stores: Sequence[Store], candidates: int, fetch_from: Fetch) -> FetchResult:
     """Return the chosen snapshot. Raises the errors of `fetch_from` and of `require_one_cluster`."""
+    if not edition.READS_VERSIONS:
+        return require_one_cluster(fetch_from(stores), candidates)
     from .tampering import fetch_despite_tampering  # noqa: PLC0415 - the agent for pods lacks this file
 
     return require_one_cluster(fetch_despite_tampering(stores, fetch_from), candidates)
@@ -46,9 +48,11 @@ def fetch_state(
     with suppress(CustodesError, OSError):
         if dest.is_file() and (read_manifest(dest) or {}).get("replayed_to"):
             before = verify(dest).sha256
-    found = require_one_cluster(
-        fetch(stores, request, dest, candidates, datetime.now(timezone.utc), check, seal_type), candidates
-    )
+
+    def fetch_from(sources: Sequence[Store]) -> FetchResult:
+        return fetch(sources, request, dest, candidates, datetime.now(timezone.utc), check, seal_type)
+
+    found = choose_in_stores(stores, candidates, fetch_from)
     found = add_log(found, stores, None if found.path == dest else dest, check)
     if found.replay and found.replay["sha256"] == before:
         found.changed = False

@@ -41,7 +41,7 @@ def download_state(settings: Settings, work: Path, terminal: Terminal) -> tuple[
     context.say([f"Downloading the snapshot {settings.snapshot}."])
     wanted = find_snapshot(context)
     context.state["chosen"] = wanted.to_dict()
-    for text in filter(None, (*map(str, wanted.list_remarks()), wanted.tampering, wanted.rekey)):
+    for text in filter(None, (*map(str, wanted.list_remarks()), wanted.rekey)):
         context.note(text)
     return context, wanted
 

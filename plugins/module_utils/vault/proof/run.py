@@ -76,7 +76,7 @@ def prove(request: Request, environ: Mapping[str, str], *, stores_result: bool =
         "snapshot": f"{snapshot.copy.store.label}/{snapshot.copy.entry.name}",
         "checks": [{"id": name, "title": TITLES[name], **check._asdict()} for name, check in checks.items()],
         "upgrade": upgrade.to_dict() if upgrade else None,
-        "notes": [*map(str, snapshot.list_remarks()), *filter(None, [snapshot.tampering]), *notes],
+        "notes": [*map(str, snapshot.list_remarks()), *notes],
         "rejected": [one.entry.name for one in snapshot.rejected_copies if one.entry.name != snapshot.copy.entry.name],
         "wrong_shares": list(rehearsal.wrong_shares),
         "source": _describe_source(snapshot, started_at),
