@@ -114,8 +114,7 @@ def main(arguments: list[str]) -> int:
         environment |= {"HOME": str(home), "LC_ALL": "C.UTF-8"}
         command = ["ansible-test", "sanity", "--local", "--requirements", "--python", _VERSION, "--color", "no"]
         selections = [arguments] if arguments else HALVES
-        if not arguments and not any(home.glob(_SITE_PACKAGES)):
-            subprocess.run([*command, "--prime-venvs"], cwd=target, env=environment, check=True)
+        subprocess.run([*command, "--prime-venvs", *arguments], cwd=target, env=environment, check=True)
         for site_packages in home.glob(_SITE_PACKAGES):
             collect_garbage_rarely(site_packages)
             # The pinned docutils warns when Python compiles it, and any such output fails the test changelog.
