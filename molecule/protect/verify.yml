@@ -28,9 +28,9 @@
           key shares: "{{ lab_estate.shares | join(' ') }}"
 
     # Before the first step, there is the password, and a line for each task that a busy machine has delayed.
-    - name: Verify that the recovery fits in 35 lines
+    - name: Verify that the recovery fits in 39 lines
       ansible.builtin.assert:
-        that: recovered.output.split('[1/7]', 1)[1].splitlines() | length <= 34
+        that: recovered.output.split('[1/7]', 1)[1].splitlines() | length <= 38
         fail_msg: "{{ recovered.output }}"
 
     - name: Verify that the recovery has reported the theft

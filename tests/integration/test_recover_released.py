@@ -7,6 +7,7 @@ A journal in format 1 is a sample of tests/released, with the addresses, the IDs
 As in those releases, the first run restores on all nodes. The code of release 1.5.0 writes the journal in format 2.
 """
 
+import fcntl
 import json
 import os
 import subprocess
@@ -104,6 +105,9 @@ def run_release_until(release, origin, directory, step, moment):
         check=True,
         timeout=300,
     )
+    # On a Python without os.pidfd_open, the keeper of the lock notices that end only at its next poll.
+    with (directory / "recovery" / "recovery.lock").open() as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
 
 
 @pytest.mark.extra

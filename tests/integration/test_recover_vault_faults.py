@@ -312,8 +312,9 @@ def test_stop_command_that_stops_nothing(lost, tmp_path, monkeypatch):
         assert not any(Path(host["vault_recovery_lock_path"]).exists() for host in recovery.variables.values())
     else:
         # In a restore on all nodes, a standby can miss the keys. Only a restart repairs it.
-        assert finished.rc == 0 or finished.code is Code.MISSED_KEYS, finished.output
-        assert finished.record["restore"] == "done"
+        needs_restart = "The playbook could not restart them" in finished.flat_output
+        assert needs_restart or finished.code is Code.MISSED_KEYS, finished.output
+        assert (finished.rc, finished.record["restore"]) == (2, "done")
         assert serves_origin_data(lost, lost.cluster.leader())
 
 

@@ -87,6 +87,7 @@ class World:
         self.ssh_config.write_text(_SSH_CONFIG.format(user=USER, key=network.key_file))
         self._generation, self._saved_objects = 0, None
         self._saved_kit = lab.directory / "saved-kit"
+        self._index = [wheels(), wheels(_OPTIONAL_LOCK)]
         self._create_home(has_collection=True)
         self._set_up_seal()
 
@@ -304,6 +305,11 @@ class World:
         keys = [key for key, one in self.list_objects().items() if one["Size"] < _LARGE_BYTES]
         return {key: self.s3.s3().get_object(Bucket=BUCKET, Key=key)["Body"].read() for key in keys}
 
+    def add_to_index(self, directory):
+        """Offer further wheels to this and each later controller."""
+        self._index.append(directory)
+        self.environment["PIP_FIND_LINKS"] += f" {directory}"
+
     def _create_home(self, *, has_collection):
         self.home = Path(tempfile.mkdtemp(prefix="home-", dir=self.lab.directory))
         self.environment = {
@@ -311,9 +317,9 @@ class World:
             # ssh ignores HOME. This also turns off Ansible's compression, which only costs CPU time on local hosts.
             # Ansible shares a connection, as it does by default, only if its own arguments have ControlPersist.
             "ANSIBLE_SSH_ARGS": f"-F {self.ssh_config} -o ControlPersist=60s",
-            # This directory simulates the controller's package index.
+            # These directories simulate the controller's package index.
             "PIP_NO_INDEX": "1",
-            "PIP_FIND_LINKS": f"{wheels()} {wheels(_OPTIONAL_LOCK)}",
+            "PIP_FIND_LINKS": " ".join(map(str, self._index)),
         }
         (self.home / ".ansible.cfg").write_text("[defaults]\ninternal_poll_interval = 0.01\n")
 

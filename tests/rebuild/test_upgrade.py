@@ -13,6 +13,7 @@ from functools import partial
 from hashlib import sha256
 
 import pytest
+from lab.hosts import wheels
 from lab.playbook import TIMEOUT
 from lab.processes import wait_for
 from lab.sites import check
@@ -66,6 +67,9 @@ def world():
 def previous_kit(world, tmp_path_factory):
     directory = tmp_path_factory.mktemp("previous")
     install(world, dist.build(directory / "dist", partial(dist.export_commit, commit=PREVIOUS_COMMIT)))
+    # That release pins other versions of the agent's packages.
+    files = world.home / ".ansible/collections/ansible_collections/custodes/security_dr/roles/vault_snapshot/files"
+    world.add_to_index(wheels(files / "requirements.lock", files / "log.lock"))
     world.protect(vault_rpo=f"{checks.RPO}s")
     assert list_outdated_agents(world) == list(world.hosts)
     return shutil.copytree(world.kit, directory / "vault-kit")

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
-from typing import Any
+from typing import Any, AnyStr
 
 TABLE_WIDTH = 100
 
@@ -95,3 +95,10 @@ def escape_markdown(value: object) -> str:
 def markdown_row(*cells: object) -> str:
     """Return a row of a Markdown table. Every cell is escaped."""
     return f"| {' | '.join(map(escape_markdown, cells))} |"
+
+
+def find_common_start(texts: Sequence[AnyStr]) -> AnyStr:
+    """Return the longest start that one or more texts share. Python 3.15 deprecates os.path.commonprefix."""
+    first, last = min(texts), max(texts)
+    differences = (position for position, pair in enumerate(zip(first, last)) if pair[0] != pair[1])
+    return first[: next(differences, len(first))]

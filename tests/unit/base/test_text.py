@@ -13,6 +13,7 @@ import pytest
 from ansible.module_utils.testing import patch_module_args
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import watchdog
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import find_common_start
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import rollout
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history.report import render_markdown
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
@@ -111,3 +112,11 @@ def test_module_escapes_its_whole_result_except_secret_values(no_log: bool, caps
 
 def test_hide_secrets_function_escapes_the_output_of_other_modules() -> None:
     assert hide_secrets("\x1b[2J") == "\\x1b[2J"
+
+
+@pytest.mark.parametrize(
+    ("texts", "start"),
+    [(["2027/"], "2027/"), (["2027/", "2019/", "2026/"], "20"), ([b"ab", b"a"], b"a"), (["a", "b"], "")],
+)
+def test_the_common_start_can_end_inside_a_name(texts, start):
+    assert find_common_start(texts) == start

@@ -14,11 +14,12 @@ secrets with a name such as ``certs/SERIAL``.
 
 from __future__ import annotations
 
-import os
 import re
 from collections import Counter
 from collections.abc import Sequence
 from enum import IntEnum, auto
+
+from ...base.text import find_common_start
 
 EXPIRING_PREFIXES = frozenset({"sys/expire", "sys/counters", "sys/token", "wal", "raftchunking"})
 """The items of ``key_counts`` in which all keys expire, except for the roles and the salt of tokens."""
@@ -138,7 +139,7 @@ class LastingKeys:
         return self._mounts.get(folder)
 
     def _are_alike(self, keys: Sequence[bytes]) -> bool:
-        start = os.path.commonprefix(keys) or b""  # noqa: RUF071 - a part of a name counts too
+        start = find_common_start(keys) if keys else b""
         match = _MOUNT.match(start)
         if match is None:
             return bool(_SERVER_KEY.match(start))

@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 import json
-import os
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
@@ -15,6 +14,7 @@ from types import SimpleNamespace
 from typing import Any, Optional
 
 from ...base.errors import StoreError
+from ...base.text import find_common_start
 from ...net.deadline import finish_in_time
 from ..snapshot.manifest import MAX_LENGTH, Manifest, parse_manifest
 from ..snapshot.names import is_date_folder
@@ -45,7 +45,7 @@ def group_date_folders(names: Iterable[str]) -> Iterator[str]:
     """Yield the common start of the date folders with each first digit, so that years of them need few listings."""
     dated = [name for name in names if name.endswith("/") and is_date_folder(name[:-1])]
     for digit in sorted({name[0] for name in dated}):
-        yield os.path.commonprefix([name for name in dated if name[0] == digit])  # noqa: RUF071 - not paths
+        yield find_common_start([name for name in dated if name[0] == digit])
 
 
 class ObjectStore(StoreType, ABC):
