@@ -3,6 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Test that a recovery asks every member of the source cluster. The answers are simulated, so nothing is sent."""
 
+from types import SimpleNamespace
+
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import (
     preflight_steps,
@@ -31,7 +33,8 @@ A, B, C = (f"https://{host}:8200" for host in "abc")
         ("https://[::1]:8200", "[::1]:8201", "[::2]:8201", ["https://[::2]:8200"]),
         (A, "a:9200", "a:9300", []),
         (A, "a:8201", "a:1", []),
-        ("", "a:8201", "b:8201", []),
+        ("", "a:8201", "b:8201", [B]),
+        ("", "a:21401", "a:21411", ["https://a:21410"]),
         *((A, "a:8201", invalid, []) for invalid in ("b", "b:99999", "b:8201/path", "user@b:8201", "[b:8201", "")),
     ],
 )
@@ -46,7 +49,8 @@ def judge(start, monkeypatch):
 
     def run(members=MEMBERS, node=A, living=(), sealed=(), own_address="", restore="", pods=False, **options):
         result = found()
-        chosen = {**result.to_dict(), "manifest": {"node": node, "cluster_id": ID}, "passport": {"nodes": members}}
+        manifest = {"node": node, "cluster_id": ID} if node else None
+        chosen = {**result.to_dict(), "manifest": manifest, "passport": {"nodes": members}}
         result.to_dict = lambda: chosen
         monkeypatch.setattr(snapshot_choice, "find", lambda *_arguments: result)
         context = start(**options)
@@ -75,6 +79,16 @@ def judge(start, monkeypatch):
 def test_finds_the_source_cluster_without_the_node_that_took_the_snapshot(judge):
     _urls, result, detail = judge(living=[B, C])
     assert (result, B in detail) == ("failed", True)
+
+
+@pytest.mark.parametrize(
+    ("living", "own_id", "expected"),
+    [([B], None, "failed"), ([B], "temporary", "failed"), ([B], ID, "not checked"), ([], None, "not checked")],
+)
+def test_without_a_manifest_any_other_cluster_at_a_member_counts(judge, monkeypatch, living, own_id, expected):
+    cluster = SimpleNamespace(nodes=[SimpleNamespace(cluster_id=own_id)])
+    monkeypatch.setattr(preflight_steps, "read_cluster", lambda _clients: cluster)
+    assert judge(node="", living=living, nodes=["https://new:8200"])[:2] == ([A, B, C], expected)
 
 
 def test_passes_if_no_member_responds(judge):

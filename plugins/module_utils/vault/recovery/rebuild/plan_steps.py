@@ -69,6 +69,7 @@ def _find_living_source(context: Context) -> str:
     for host, report in context.journal.get(RebuildRun).reports.items():
         responses += [{**one, "from": host} for one in report["origin_responses"] if one["url"] in urls]
     cluster_id = Source.of(context.state["chosen"]).manifest.get("cluster_id")
+    responses = preflight_steps.omit_own_cluster(context, responses)
     result, explanation = check_origin(responses, urls, cluster_id, isolated=False)
     return explanation if result == FAILED else ""
 

@@ -4,6 +4,7 @@
 """Decide from the answers of its nodes whether the source cluster of a snapshot is still running.
 
 The candidates are the node in the manifest, the hosts of the inventory, and the members that the snapshot lists.
+Only a manifest has the cluster ID. Without one, any cluster that runs at these addresses may be the source.
 """
 
 from __future__ import annotations
@@ -46,11 +47,16 @@ def check_origin(
         isolated: a drill has shown that the nodes to recover cannot reach the source cluster.
         unasked: the members of the source cluster that have no known API address.
     """
-    alive = [response for response in responses if cluster_id and response["cluster_id"] == cluster_id]
+    alive = [one for one in responses if one["cluster_id"] and cluster_id in (None, "", one["cluster_id"])]
     if alive:
         locations = ", ".join(sorted({f"{response['url']} (queried from {response['from']})" for response in alive}))
         if isolated:
             return PASSED, f"The source cluster is running at {locations}, and the nodes are isolated from it"
+        if not cluster_id:
+            return FAILED, (
+                f"The source cluster may still be running: a cluster responds at its address {locations}, and no "
+                "manifest has the ID that would tell them apart."
+            )
         return FAILED, (
             f"The source cluster, which the snapshot was taken from, is still running: {locations} reports its cluster "
             f"ID {cluster_id}."

@@ -36,18 +36,17 @@ def get_cluster_address(member: str) -> str:
     return member.rpartition(" ")[2]
 
 
-def derive_urls(members: Sequence[str], node_url: str) -> dict[str, list[str]]:
+def derive_urls(members: Sequence[str], node_url: str, default_scheme: str = "https") -> dict[str, list[str]]:
     """Return the possible API addresses of each member. The list is empty if none can be derived.
 
     Args:
         members: the passport's field ``nodes``.
         node_url: the result of `read_node_url`. It is the address of a member or of a load balancer.
+        default_scheme: the scheme for a snapshot without a manifest, whose `node_url` is empty.
     """
     urls: dict[str, list[str]] = {member: [] for member in members}
-    scheme, _separator, _address = node_url.lower().partition("://")
     node = _parse(node_url)
-    if node is None:
-        return urls
+    scheme = node_url.lower().partition("://")[0] if node else default_scheme
     endpoints = {}
     for member in members[:MAX_MEMBERS]:
         address = get_cluster_address(member)
@@ -55,7 +54,8 @@ def derive_urls(members: Sequence[str], node_url: str) -> dict[str, list[str]]:
             endpoints[member] = endpoint
     for member, endpoint in endpoints.items():
         host = f"[{endpoint.host}]" if ":" in endpoint.host else endpoint.host
-        ports = _list_api_ports(endpoint, node, list(endpoints.values()))
+        default_ports = [endpoint.port - _DEFAULT_DISTANCE]
+        ports = _list_api_ports(endpoint, node, list(endpoints.values())) if node else default_ports
         urls[member] = [f"{scheme}://{host}:{port}" for port in dict.fromkeys(ports) if 0 < port <= _MAX_PORT]
     return urls
 

@@ -143,7 +143,8 @@ def _locate_members(context: Context, members: Sequence[str], node_url: str) -> 
         # The manifest's address leads to the only member.
         return {}
     if not context.run.kubernetes:
-        return derive_urls(members, node_url)
+        has_no_tls = all(url.startswith("http://") for url in context.nodes)
+        return derive_urls(members, node_url, "http" if has_no_tls else "https")
     # Only the controller could ask, and the members' addresses are valid only inside their Kubernetes cluster.
     pods = {split_host_port(url)[0].partition(".")[0] for url in context.nodes}
     return {member: [] for member in members if get_cluster_address(member).partition(".")[0] not in pods}
@@ -305,7 +306,7 @@ def _make_plan(context: Context, chosen: ChosenSnapshot, *, is_preview: bool = F
     settings, run, state = context.settings, context.run, context.state
     progress = context.journal.get(RestoreRun)
     reports = [{"item": host, **report} for host, report in progress.reports.items()]
-    responses = _ask_origin(context, reports)
+    responses = omit_own_cluster(context, _ask_origin(context, reports))
     recovered = _list_recovered_members(context)
     unasked = [member for member, urls in progress.origin_members.items() if not urls and member not in recovered]
     origin_urls = [url for url in progress.origin_urls if url not in _list_own_urls(context)]
@@ -356,6 +357,16 @@ def _ask_origin(context: Context, reports: list[dict[str, Any]]) -> list[dict[st
         return [response for response in responses if not _is_from_own_node(context, response)]
     responses = query_nodes(context.journal.get(RestoreRun).origin_urls, read_ca(context), _QUERY_SECONDS)
     return [{**response, "from": "the controller"} for response in responses]
+
+
+def omit_own_cluster(context: Context, responses: list[dict[str, Any]]) -> list[dict[str, Any]]:
+    """Without a manifest, leave out the cluster on this run's nodes, which may have an old address as a second name."""
+    if _get_origin_id(context) or not any(response["cluster_id"] for response in responses):
+        return responses
+    own_ids: set[str] = set()
+    with suppress(CustodesError):
+        own_ids = {node.cluster_id for node in read_cluster(context.pollers(context.nodes)).nodes if node.cluster_id}
+    return [response for response in responses if response["cluster_id"] not in own_ids]
 
 
 def _list_recovered_members(context: Context) -> list[str]:
