@@ -9,7 +9,7 @@
 #
 # Its variables are in docs/reference/playbook-variables.md#protect_vault.
 #
-# The variables of the roles vault_snapshot and vault_restore_test also apply. A later run keeps them: see docs/reference/protection.md.
+# The variables of the roles vault_snapshot and vault_restore_test also apply. A later run keeps them: see docs/reference/backup-rules.md.
 
 - name: Observe the cluster, and decide what to do
   hosts: all:localhost

@@ -12,7 +12,7 @@ short_description: Assess which disasters a cluster would survive
 version_added: 1.1.0
 description:
   - Reads the state of a cluster and of its snapshot stores, and returns a verdict for each disaster.
-    C(docs/reference/assessment.md) states what each verdict rests on.
+    C(docs/reference/assessment.md) lists the verdicts and the findings.
   - A token and stores are optional. A fact that the module cannot read makes a verdict unknown.
 author: the custodes.security_dr authors (@custodes)
 requirements:

@@ -44,19 +44,19 @@
 - data: "recovery kit"
   file: "`kit.json`"
   constant: vault.kit.directory.FORMAT
-- data: "[saved servers](saved-servers.md) in a kit"
+- data: "[saved servers](../guides/recovery.md#blank-hosts) in a kit"
   file: "`servers.json`"
   constant: vault.kit.servers.FORMAT
 - data: "Helm release and CronJob in a kit"
   file: "`kubernetes/namespace.json`, also for the encrypted files beside it"
   constant: vault.kit.namespace.FORMAT
-- data: "[record of the kit](protection.md#the-record-of-the-kit) in a store"
+- data: record of the kit in a store
   file: "`kit-record.snap.json`"
   constant: vault.catalog.kit_record.FORMAT
 - data: "[test of the locks](snapshot-stores.md#locks) in a store"
   file: "`lock-probe.json`"
   constant: vault.stores.lock_probe.FORMAT
-- data: "[note of a restore](backup-rules.md#after-a-recovery) on a node"
+- data: note of a restore on a node
   file: "`/etc/custodes/restored.json`"
   constant: vault.backup.restore_note.FORMAT
 - data: "[receipt of a delivery test](monitoring-assessment.md#evidence-on-receivers)"

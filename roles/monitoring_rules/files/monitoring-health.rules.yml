@@ -361,7 +361,7 @@ groups:
     annotations:
       summary: Vault on {{ $labels.instance }} is not a member of its cluster.
       description: The health endpoint returns {{ $value }}. 501 means that the node was never initialized or has lost its data. 530 means that the node was removed from the cluster.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-node-lost.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-down.md
   - alert: VaultAutopilotUnhealthy
     expr: vault_autopilot_healthy{job="vault"} == 0 and on (cluster, namespace, job, instance) security:vault_active:info
     for: 1m

@@ -24,7 +24,7 @@ groups:
     annotations:
       summary: The Vault canary{{ with $labels.instance }} on {{ . }}{{ end }} reports no current result.
       description: The canary{{ with or $labels.vault $labels.cluster }} of {{ . }}{{ end }} has stopped or has never reported. VaultRequestsFailing cannot detect a new failure without it.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-canary-silent.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-requests-failing.md
   - alert: VaultAuditLogNotDelivered
     expr: max by (cluster, vault) (vault_canary_audit_delivered) == 0
     keep_firing_for: 2m

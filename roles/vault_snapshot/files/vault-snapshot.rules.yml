@@ -128,7 +128,7 @@ groups:
     annotations:
       summary: A restore of Vault{{ with $labels.cluster }} cluster {{ . }}{{ end }} no longer fits the recovery time objective.
       description: The last restore test that passed took {{ $value | humanizeDuration }}.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-restore-test-slow.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-leases-growing.md
   - record: security:vault_snapshot_newest:timestamp_seconds
     expr: vault_snapshot_taken_timestamp_seconds == on (cluster, vault) group_left () max by (cluster, vault) (last_over_time(vault_snapshot_taken_timestamp_seconds[26h]) < time() + 300)
     labels: {}
@@ -155,7 +155,7 @@ groups:
     annotations:
       summary: Vault's database is outgrowing the disk of {{ $labels.instance }}.
       description: The free space is {{ $value | printf "%.2f" }} times the size of the database. A restore needs 3 times that size.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-disk-too-small.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-leases-growing.md
   - alert: VaultPkiIssuerExpiring
     expr: vault_pki_issuer_usable_until_timestamp_seconds - time() < (30 * 86400)
     keep_firing_for: 1m

@@ -619,7 +619,7 @@ tests:
             exp_annotations:
               description: The health endpoint returns 501. 501 means that the node was never initialized or has lost its
                 data. 530 means that the node was removed from the cluster.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-node-lost.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-down.md
               summary: Vault on vault-1 is not a member of its cluster.
       - eval_time: 390s
         alertname: VaultNodeLost
@@ -628,7 +628,7 @@ tests:
             exp_annotations:
               description: The health endpoint returns 501. 501 means that the node was never initialized or has lost its
                 data. 530 means that the node was removed from the cluster.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-node-lost.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-down.md
               summary: Vault on vault-1 is not a member of its cluster.
       - {eval_time: 400s, alertname: VaultNodeLost}
 
@@ -652,7 +652,7 @@ tests:
             exp_annotations:
               description: The health endpoint returns 530. 501 means that the node was never initialized or has lost its
                 data. 530 means that the node was removed from the cluster.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-node-lost.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-down.md
               summary: Vault on vault-1 is not a member of its cluster.
       - eval_time: 390s
         alertname: VaultNodeLost
@@ -661,7 +661,7 @@ tests:
             exp_annotations:
               description: The health endpoint returns 530. 501 means that the node was never initialized or has lost its
                 data. 530 means that the node was removed from the cluster.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-node-lost.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-down.md
               summary: Vault on vault-1 is not a member of its cluster.
       - {eval_time: 400s, alertname: VaultNodeLost}
 

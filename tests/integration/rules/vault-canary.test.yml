@@ -63,7 +63,7 @@ tests:
             exp_annotations:
               summary: The Vault canary reports no current result.
               description: The canary has stopped or has never reported. VaultRequestsFailing cannot detect a new failure without it.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-canary-silent.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-requests-failing.md
 
   - name: Prometheus stops ingesting
     interval: 1m

@@ -19,7 +19,6 @@ APPENDIX = (
     "guides/install",
     "guides/drills",
     "guides/recovery",
-    "reference/recovery-checks",
     "guides/second-site",
     "guides/servers",
     "guides/backups",

@@ -1,7 +1,19 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Decide the outcome of each disaster. docs/reference/assessment.md states what each verdict rests on."""
+"""Decide the outcome of each disaster. docs/reference/assessment.md says when a snapshot is usable.
+
+The cluster survives a disaster under these conditions:
+
+- node_lost: a quorum of healthy voters remains without any one of them.
+- site_lost: the second site is ready, or a usable snapshot and the key of an auto-unseal are in another region.
+- cluster_lost: the snapshot is usable, and its store is not on a node.
+- seal_key_lost: today's recovery key shares open an escrow snapshot of any age, or a Shamir share can be lost.
+- secret_deleted: the snapshot is usable, and has key shares for the login to the restored node.
+- no_login: the snapshot has a valid secret ID of the recovery login, or key shares can generate a root token.
+- credentials_stolen: the usable snapshot has a COMPLIANCE lock, or one that the backup's key could not lift in the
+  last two days, and the credentials can read earlier versions.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Find the problems that no single disaster shows."""
+"""Find the problems that no single disaster shows.
+
+Only the version of the node that answers is checked. Only a PKI mount of the root namespace counts as the issuer of a
+listener's certificate. A standby's Raft ID or host must match its inventory name or vault_api_addr.
+"""
 
 from __future__ import annotations
 

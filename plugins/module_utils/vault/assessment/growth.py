@@ -95,5 +95,5 @@ def _check_restore_time(estate: Estate, snapshot: Snapshot) -> Iterator[Finding]
         yield Finding(
             "restore_too_slow",
             f"The restore test of {format_time(test['ended_at'])} took {test['seconds']} s, but the recovery time "
-            f"objective is {estate.rto:.0f} s. Follow the runbook vault-restore-test-slow.md.",
+            f"objective is {estate.rto:.0f} s. Follow the runbook vault-leases-growing.md.",
         )

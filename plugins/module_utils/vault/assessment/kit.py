@@ -1,7 +1,10 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Conclude from the record of the recovery kit whether the kit is current, and can rebuild the machines."""
+"""Conclude from the record of the recovery kit whether the kit is current, and can rebuild the machines.
+
+Of a saved program, only the size and the start are read.
+"""
 
 from __future__ import annotations
 

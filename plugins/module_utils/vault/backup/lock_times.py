@@ -1,7 +1,12 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Decide how long the snapshots stay locked, and the escrow and the programs that their recovery needs."""
+"""Decide how long the snapshots stay locked, and the escrow and the programs that their recovery needs.
+
+A snapshot is locked for max_age_days, less one hour. From the next day on, the last snapshot of a day is locked for the
+days of ``daily``. The first backup of each day extends the locks of the programs and of the newest escrow snapshot to a
+day beyond any snapshot.
+"""
 
 from __future__ import annotations
 

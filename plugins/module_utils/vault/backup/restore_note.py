@@ -4,6 +4,10 @@
 """The note that a recovery leaves on its hosts, so that their backups do not take the restore for a loss of data.
 
 It is a file of root, because in a store, any writer could use it to hide such a loss.
+
+With the note, the cluster counts as the successor of the snapshot's source, even with other nodes and another name. A
+drill and a rehearsal leave none. Without vault_recovery_takeover, the nodes get it if one of them still has its agent,
+and vault_recovery_origin_isolated is not set. A separate backup host never gets it, and a CronJob only in a takeover.
 """
 
 from __future__ import annotations

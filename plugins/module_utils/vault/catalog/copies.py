@@ -1,7 +1,10 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Find the copies of snapshots in one or more stores, and sort them by age."""
+"""Find the copies of snapshots in one or more stores, and sort them by age.
+
+The time of a snapshot without a manifest comes from its tar header, never from its modification time.
+"""
 
 from __future__ import annotations
 

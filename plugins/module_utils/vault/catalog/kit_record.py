@@ -5,6 +5,9 @@
 
 An agent cannot see the kit. Any writer of the store can forge the record, so a recovery only reports it.
 In a store that the backups have left, the record is the note of that move. A move back replaces it like any record.
+
+The record has the cluster's ID, the versions, vault_rpo and hashes of the kit's parts, but no secret. It is never
+encrypted with age. It has only the nodes of the inventory, so any other member makes the kit outdated.
 """
 
 from __future__ import annotations

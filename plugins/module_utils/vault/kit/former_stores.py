@@ -4,6 +4,9 @@
 """Remember the stores that a kit has left, and read their records.
 
 A takeover with an older copy sends the backups there again. That copy cannot write a note to the newer store.
+
+vault_store_history has the last four stores with their CAs. It has their keys only if a test shows that they cannot
+write, or if the kit has the agents' key for the first store anyway.
 """
 
 from __future__ import annotations

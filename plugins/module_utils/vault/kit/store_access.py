@@ -1,7 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Decide with which stores and keys the playbooks of a kit read, because a copy of a kit can outlive its key."""
+"""Decide with which stores and keys the playbooks of a kit read, because a copy of a kit can outlive its key.
+
+The first bucket gets the key in vault_store_credentials, or else that in vault_store, or else the kit's. No key is
+saved. A store in vault_recovery_store is used as it is.
+"""
 
 from __future__ import annotations
 

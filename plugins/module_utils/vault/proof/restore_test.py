@@ -1,7 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Restore the newest snapshot on an isolated node, check its content, and store the result."""
+"""Restore the newest snapshot on an isolated node, check its content, and store the result.
+
+The test covers the checksums, the unseal, the login, the canaries and the mounts. It reads no other secret, and counts
+only those that its login can list. A canary must be a KV secret, because the node reaches no database.
+"""
 
 from __future__ import annotations
 

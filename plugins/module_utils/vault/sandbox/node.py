@@ -5,6 +5,7 @@
 
 Like its origin, a restored copy revokes expired leases and writes to its audit devices. Vault has no option to turn
 that off, so the copy runs in a sandbox that lets it reach only its KMS.
+The seal's configuration is only in memory, and core dumps are off.
 """
 
 from __future__ import annotations

@@ -8,6 +8,10 @@ snapshot. The other covers only the fields that stay readable in an encrypted st
 Earlier releases ignore the field, so it has a version of its own.
 
 The other objects of a store, the records, have one tag. It also covers their kind, so that none can pass for another.
+
+A snapshot must be authentic if one of the 100 before it is, or if it is from after the store option
+``authenticated_since``, or would stand for a later time, as for ``latest``. protect_vault or a takeover writes that
+time into the kit. Test results and escrow snapshots from before the key still count.
 """
 
 from __future__ import annotations

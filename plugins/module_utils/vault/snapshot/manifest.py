@@ -125,7 +125,7 @@ class Manifest(TypedDict, total=False):
     """(Internal) If a copy shares the store: the Unix time of this cluster's first known snapshot."""
     restored_at: object
     """(Internal) Unix time of the last recovery that the agent's host knows of. See
-    docs/reference/backup-rules.md#after-a-recovery.
+    vault/backup/restore_note.py.
     """
     answered_at: object
     """(Internal) Time at which the leader began to send the snapshot, rounded up to the millisecond. The snapshot has
@@ -152,7 +152,7 @@ class Manifest(TypedDict, total=False):
     docs/reference/snapshot-stores.md#authentic-snapshots.
     """
     age: str
-    """In an encrypted store: the whole manifest, encrypted. See docs/reference/snapshot-stores.md#age."""
+    """In an encrypted store: the whole manifest, encrypted. See docs/guides/backups.md#encrypt-with-age."""
 
 
 @dataclass(frozen=True)

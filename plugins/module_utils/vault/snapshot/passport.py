@@ -120,7 +120,7 @@ class Passport(TypedDict):
     """Number of OpenBao namespaces with their own seal."""
     lasting_keys: int
     """Number of storage keys that do not expire by design. Like ``key_counts``, it is readable in an encrypted store.
-    See docs/reference/backup-rules.md#lasting-keys.
+    See docs/guides/backups.md#a-flagged-snapshot.
     """
 
 

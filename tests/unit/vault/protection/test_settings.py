@@ -61,7 +61,7 @@ def test_the_argument_spec_has_each_setting_with_its_default_and_its_choices(rol
 
 
 def test_the_manual_names_each_setting_of_the_agents_that_does_not_persist():
-    page = (ROOT / "docs/reference/protection.md").read_text()
+    page = (ROOT / "docs/reference/backup-rules.md").read_text()
     settings = [*list_settings("vault_snapshot").values(), *list_settings("vault_restore_test").values()]
     assert [one.variable for one in settings if one.kept is Kept.NOWHERE and f"`{one.variable}`" not in page] == []
 

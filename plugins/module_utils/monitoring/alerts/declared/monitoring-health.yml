@@ -653,6 +653,7 @@ rules:
       description: No audit device accepted a request or a response. Vault refuses each request that it cannot audit.
 
   - alert: VaultNodeLost
+    runbook: vault-down
     expr: >-
       probe_http_status_code{job="vault-health"} == 501
       or probe_http_status_code{job="vault-health"} == 530

@@ -21,6 +21,7 @@ rules:
   # The terms find an old result, a result that has disappeared, a cluster without a canary, a cluster whose canaries
   # are all on its stopped site, and no canary at all.
   - alert: VaultCanarySilent
+    runbook: vault-requests-failing
     expr: >-
       (
       abs(time() - (

@@ -220,6 +220,7 @@ rules:
 
   # Only the newest test of a cluster counts. The threshold is the default of vault_recovery_rto.
   - alert: VaultRestoreTestSlow
+    runbook: vault-leases-growing
     expr: >-
       max by (cluster) (vault_snapshot_last_restored_duration_seconds and vault_snapshot_last_restored_timestamp_seconds
       == on (cluster) group_left () max by (cluster) (last_over_time(vault_snapshot_last_restored_timestamp_seconds[26h]))) > $threshold
@@ -268,6 +269,7 @@ rules:
 
   # The threshold is the free space that a recovery requires. Only an agent on a node knows the free space.
   - alert: VaultDiskTooSmall
+    runbook: vault-leases-growing
     expr: >-
       vault_snapshot_data_free_bytes / on (cluster, vault) group_left () max by (cluster, vault)
       (vault_snapshot_database_bytes and security:vault_snapshot_newest:timestamp_seconds) < $threshold

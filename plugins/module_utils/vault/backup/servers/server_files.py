@@ -5,6 +5,9 @@
 
 A copy is named ``SHA256-NUMBER.snap``, because a store writes only that suffix and never overwrites an object.
 A copy with the next number replaces a damaged one, which may be locked.
+
+The backups never delete a copy. The next backup uploads a deleted program again, but only protect_vault replaces a
+plugin.
 """
 
 from __future__ import annotations

@@ -1,7 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Decide what is proven. The newest evidence wins, for and against. This is pure, and all times are Unix times."""
+"""Decide what is proven. The newest evidence wins, for and against. This is pure, and all times are Unix times.
+
+A pass also proves the cluster's other snapshots, until a key changes or all nodes are replaced. A failure ends an
+earlier proof, and a later pass of an older snapshot does not clear it.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A server that is installed but has no data, as in an image with the package. A recovery can take its place."""
+"""A server that is installed but has no data, as in an image with the package. A recovery can take its place.
+
+The package manager then still lists the image's version. The listener gets a new certificate, because all hosts of an
+image have the same key.
+"""
 
 from __future__ import annotations
 

@@ -5,6 +5,10 @@
 
 This file collects the settings and the paths in them. `public_config` decides what is secret, and `server_paths`
 decides about each path.
+
+A server cannot be saved if it runs in a container, without a unit of its own or with DynamicUser, has its unit,
+configuration or listener's key in /run, gets its certificate through ACME, or listens only on loopback. Neither can it
+with a configuration file of more than 1 MiB, or with a syntax error that the server ignores.
 """
 
 from __future__ import annotations

@@ -1,7 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Decide which parts of a server's configuration, environment and unit may leave its node."""
+"""Decide which parts of a server's configuration, environment and unit may leave its node.
+
+Secret options, the seal's keys and credentials, and licenses stay on the node. So does a variable, a command, a script
+or a file in the plugin directory, unless it is known to be harmless. Comments are removed.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Complete the options of a bucket, test them before an agent gets them, and describe them for IAM."""
+"""Complete the options of a bucket, test them before an agent gets them, and describe them for IAM.
+
+Only the write access to S3 is tested, also in check mode. For Google, Azure and a node's own role, the first snapshot
+is the test.
+"""
 
 from __future__ import annotations
 

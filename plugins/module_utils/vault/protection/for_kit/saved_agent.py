@@ -1,7 +1,12 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The agents' settings in the kit, because a disaster takes both the hosts and the user's inventory."""
+"""The agents' settings in the kit, because a disaster takes both the hosts and the user's inventory.
+
+A takeover has no administrator's token, so the kit has the settings of the first agent, except for the heartbeat's
+ca_cert, and a spare secret ID. vault_snapshot_bound_cidrs limits that ID, but vault_snapshot_secret_id_ttl only if an
+earlier run has set it.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Record in the CronJob's stores which cluster the recovery kit describes."""
+"""Record in the CronJob's stores which cluster the recovery kit describes.
+
+A Job writes the record, or the controller if the run starts no Jobs. A new version or Raft member outdates it, but
+other Helm values do not.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,10 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Prove the newest snapshot with the key shares of a Shamir seal, or with the seal of a pod."""
+"""Prove the newest snapshot with the key shares of a Shamir seal, or with the seal of a pod.
+
+With a directory as the store, the snapshot passes through the controller's memory.
+"""
 
 from __future__ import annotations
 

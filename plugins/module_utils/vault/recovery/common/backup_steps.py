@@ -1,7 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The step that finds out whether the recovered cluster has backups. It never fails a recovery."""
+"""The step that finds out whether the recovered cluster has backups. It never fails a recovery.
+
+Only a takeover tests the store, with a new snapshot. The step sees no separate backup host, no node outside of the
+inventory, and no pods without a takeover.
+"""
 
 from __future__ import annotations
 

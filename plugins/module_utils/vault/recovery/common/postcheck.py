@@ -1,7 +1,10 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Find the parts of a recovered cluster that are enabled but do not work, although the cluster reports good health."""
+"""Find the parts of a recovered cluster that are enabled but do not work, although the cluster reports good health.
+
+To test a database connection, it closes and reopens that connection. A drill and a rehearsal skip this test.
+"""
 
 from __future__ import annotations
 

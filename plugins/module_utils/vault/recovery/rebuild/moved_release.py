@@ -1,7 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Fit the kit's Helm release to another namespace, beside the objects of the original."""
+"""Fit the kit's Helm release to another namespace, beside the objects of the original.
+
+A rehearsal installs only the server, with internal Services, and points retry_join to them. A takeover installs the
+whole chart, and adopts the lost release's cluster-wide objects.
+"""
 
 from __future__ import annotations
 

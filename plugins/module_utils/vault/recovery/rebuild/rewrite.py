@@ -1,7 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Plan a server for each new host from the saved servers. This is pure, and a plan has no secret."""
+"""Plan a server for each new host from the saved servers. This is pure, and a plan has no secret.
+
+A new host gets the saved server with its inventory name, or else the next one. It keeps the old ports, and its node ID
+is the inventory name. The first OpenBao node gets no retry_join, because it can hang with one.
+"""
 
 from __future__ import annotations
 

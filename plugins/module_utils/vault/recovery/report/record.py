@@ -173,7 +173,7 @@ class RecoveryRecord(TypedDict, total=False):
     """``true`` if the cluster tolerates the loss of a node."""
     backups: Backups
     """``running`` is ``true`` if the nodes take snapshots, or ``null`` if that is not known. ``detail`` has the next
-    step. Missing if the run has not checked it. See docs/reference/recovery-checks.md#the-backups.
+    step. Missing if the run has not checked it. Only a takeover tests the store.
     """
     postcheck: PostcheckResult
     """``unchecked`` lists the checks after the restore that could not run. The other keys can change."""

@@ -1,7 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Compare the dependencies of a snapshot with the nodes, the key shares and the time of the recovery."""
+"""Compare the dependencies of a snapshot with the nodes, the key shares and the time of the recovery.
+
+Key IDs are compared only for the seals awskms, gcpckms and static, and not for an alias. A rekey shows only if the same
+store has a later snapshot with a manifest. What cannot be compared becomes a note that begins with "Not checked".
+"""
 
 from __future__ import annotations
 
