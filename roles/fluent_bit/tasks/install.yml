@@ -4,7 +4,8 @@
     msg: >-
       Cannot add the repository: fluent_bit_repository contains credentials, and every user can read the repository file.
       Nothing was changed. Add the repository yourself, and set fluent_bit_repository to an empty string.
-  when: "{'url': fluent_bit_repository} | custodes.security_dr._call('inputs.secrets.inline_secrets') | length > 0"
+  # A token in the path of a URL is recognized only in a command.
+  when: "{'url': fluent_bit_repository, 'command': fluent_bit_repository} | custodes.security_dr._call('inputs.secrets.inline_secrets') | length > 0"
 
 - name: Gather the operating system facts
   ansible.builtin.setup:

@@ -9,7 +9,8 @@ from pathlib import Path
 
 import pytest
 import yaml
-from jinja2 import StrictUndefined, Template
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.secrets import inline_secrets
+from jinja2 import Environment, StrictUndefined, Template
 
 ROLE = Path(__file__).parents[3] / "roles/fluent_bit"
 
@@ -47,3 +48,20 @@ def test_a_host_gets_its_own_repository_or_a_refusal_before_any_change(family, d
         "RedHat": dnf["ansible.builtin.yum_repository"]["baseurl"],
     }
     assert expected is None or render(urls[family]) == f"URL/{expected}"
+
+
+@pytest.mark.parametrize(
+    ("url", "is_refused"),
+    [
+        ("", False),
+        ("https://packages.fluentbit.io", False),
+        ("https://mirror.example.com/artifactory/fluent-bit-remote-2027/20270108T000000Z", False),
+        ("https://user:hunter2@mirror.example.com", True),
+        (f"https://mirror.example.com/{'Zq7' * 8}/fluent-bit", True),
+    ],
+)
+def test_a_repository_with_credentials_is_refused(url, is_refused):
+    environment = Environment(autoescape=False)  # noqa: S701 - a condition, not HTML
+    environment.filters["custodes.security_dr._call"] = lambda value, _name: inline_secrets(value)
+    refusal = yaml.safe_load((ROLE / "tasks/install.yml").read_text())[0]
+    assert environment.compile_expression(refusal["when"])(fluent_bit_repository=url) is is_refused
