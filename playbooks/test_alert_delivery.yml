@@ -6,7 +6,7 @@
 #
 # Its variables are in docs/reference/playbook-variables.md#test_alert_delivery.
 #
-# With --check, the playbook only lists the receivers. See docs/guides/prove-a-receiver.md.
+# With --check, the playbook only lists the receivers. See docs/guides/monitoring.md#prove-a-receiver.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost

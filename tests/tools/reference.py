@@ -117,34 +117,20 @@ def coverage() -> str:
 
 
 def alerts() -> str:
-    """Return the table of the tested situations."""
-    rows = ["| situation | alert | budget |", "| --- | --- | --- |"]
-    for case in SITUATIONS:
-        page = declared_alerts.RUNBOOK_OF[case.alert]
-        link = f"[`{case.alert}`](../runbooks/alerts/{page}.md)"
-        rows.append(f"| {case.fault} | {link} | {case.budget} s |")
+    """Return the table of the rules. The first rule of each alert also has the tested situation."""
+    rows = ["| alert | severity | `for` | threshold | situation | budget |", "| --- | --- | --- | --- | --- | --- |"]
+    situations = {case.alert: f"{case.fault} | {case.budget} s" for case in SITUATIONS}
+    for rule in declared_alerts.DECLARED:
+        link = f"[`{rule['alert']}`](../runbooks/alerts/{rule['runbook']}.md)"
+        threshold = "`{default}`: {meaning}".format(**rule["threshold"]) if "threshold" in rule else ""
+        situation = situations.pop(rule["alert"], " | ")
+        rows.append(f"| {link} | {rule['labels']['severity']} | {rule.get('for', '')} | {threshold} | {situation} |")
     return "\n".join(rows) + "\n"
 
 
 def runbooks() -> str:
     """Return the list of the alert runbooks."""
     return "".join(f"- [{alert}](alerts/{page}.md)\n" for alert, page in declared_alerts.RUNBOOK_OF.items())
-
-
-def thresholds() -> str:
-    """Return the table of the defaults that an operator can override."""
-    rows = ["| alert | severity | `for` | threshold |", "| --- | --- | --- | --- |"]
-    for rule in declared_alerts.DECLARED:
-        threshold = "`{default}`: {meaning}".format(**rule["threshold"]) if "threshold" in rule else ""
-        rows.append(f"| `{rule['alert']}` | {rule['labels']['severity']} | {rule.get('for', '')} | {threshold} |")
-    return "\n".join(rows) + "\n"
-
-
-def needs() -> str:
-    """Return the table of the alerts that a healthy estate may fire."""
-    rows = ["| alert | needs |", "| --- | --- |"]
-    rows += sorted({f"| `{one['alert']}` | {one['needs']} |" for one in declared_alerts.DECLARED if "needs" in one})
-    return "\n".join(rows) + "\n"
 
 
 def regenerate(path: Path) -> str:
@@ -157,11 +143,10 @@ def regenerate(path: Path) -> str:
         coverage,
         alerts,
         runbooks,
-        thresholds,
         playbook_variables,
         synonyms,
     ]
-    tables += [needs, stored_formats, *field_tables.TABLES, *metric_tables.TABLES.values()]
+    tables += [stored_formats, *field_tables.TABLES, *metric_tables.TABLES.values()]
     generators = {table.__name__: table for table in tables}
     return GENERATED.sub(lambda part: f"{part[1]}\n{generators[part[2]]()}\n{part[3]}", path.read_text())
 

@@ -59,7 +59,7 @@
 - data: note of a restore on a node
   file: "`/etc/custodes/restored.json`"
   constant: vault.backup.restore_note.FORMAT
-- data: "[receipt of a delivery test](monitoring-assessment.md#evidence-on-receivers)"
+- data: "[receipt of a delivery test](../guides/monitoring.md#prove-a-receiver)"
   file: "an expired silence in Alertmanager; one of another version proves nothing"
   constant: monitoring.alertmanager.receipts.FORMAT
 - data: "stores that `protect_vault` has added to an agent"
@@ -81,7 +81,7 @@
   file: "`drill-ID.json`, `open.json`"
   constant: drill.history.versions.SCHEMA_VERSION
   field: "`schema_version`"
-- data: "[plan of a drill](drill-search.md)"
+- data: "[plan of a drill](../guides/drills.md#add-parts)"
   file: "`drill.yml`"
   constant: drill.plan.values.FORMAT
 - data: "state of a drill's fault and of the DR cluster"

@@ -22,4 +22,4 @@ groups:
     annotations:
       summary: '{{ $value }} findings of the last drill are still open.'
       description: Resolve the findings, and close them in the next drill with dr_drill_closed_findings.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/drill-findings-open.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/drill-overdue.md

@@ -13,7 +13,7 @@ groups:
     annotations:
       summary: Host detection on {{ $labels.instance }} has stopped.
       description: The last scan ran {{ $value | humanizeDuration }} ago, but a scan should run every five minutes. An intruder may have stopped the timer.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-silent.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-failed.md
   - alert: HostDetectionMissing
     expr: up{job="node"} == 1 unless on (cluster, instance) host_detection_last_run_timestamp_seconds
     for: 15m
@@ -23,7 +23,7 @@ groups:
     annotations:
       summary: Host detection on {{ $labels.instance }} exposes no metrics.
       description: node_exporter is up but exposes no host detection metrics. Either host detection was never installed, its metrics file was removed, or node_exporter does not read the metrics directory.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-silent.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-failed.md
   - alert: HostDetectionFailed
     expr: host_detection_last_run_success == 0
     for: 10m
@@ -78,4 +78,4 @@ groups:
     annotations:
       summary: The baseline of host detection on {{ $labels.instance }} was replaced.
       description: Everything that was on the host when the baseline was replaced now counts as legitimate. If no administrator replaced the baseline, assume that an intruder did.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-rebaselined.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-finding.md

@@ -74,7 +74,7 @@ groups:
     annotations:
       summary: Prometheus stores samples and evaluates its rules, and Alertmanager delivers alerts.
       description: This alert always fires. Route it to a dead man's switch outside of this infrastructure, which raises an alarm if the alert stops arriving.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/watchdog.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/alertmanager-down.md
   - alert: PrometheusDown
     expr: up{job="prometheus"} == 0 or absent(up{job="prometheus"}) and on () time() - max(timestamp(up)) < 70
     for: 20s
@@ -195,7 +195,7 @@ groups:
     annotations:
       summary: Prometheus {{ $labels.instance }} rejects scraped samples.
       description: Samples are out of order, too old or duplicates. Either two targets have the same labels, or a clock was set back.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/prometheus-samples-rejected.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/prometheus-rule-evaluation-failing.md
   - alert: PrometheusRemoteWriteFailing
     expr: changes(prometheus_remote_storage_samples_failed_total{job="prometheus"}[5m]) - resets(prometheus_remote_storage_samples_failed_total[5m]) >= 3 or max by (cluster, job, instance) (prometheus_remote_storage_highest_timestamp_in_seconds{job="prometheus"}) - on (cluster, job, instance) group_right () (prometheus_remote_storage_queue_highest_sent_timestamp_seconds{job="prometheus"} > 0 or 0 * (prometheus_remote_storage_samples_pending{job="prometheus"} > 0)) > (45) unless prometheus_remote_storage_queue_highest_timestamp_seconds or prometheus_remote_storage_queue_highest_timestamp_seconds{job="prometheus"} - prometheus_remote_storage_queue_highest_sent_timestamp_seconds > (45)
     for: 30s
@@ -206,7 +206,7 @@ groups:
     annotations:
       summary: Prometheus {{ $labels.instance }} cannot write to the remote storage {{ $labels.remote_name }}.
       description: The remote storage rejects samples, or receives them late. Prometheus keeps unsent samples for about two hours.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/prometheus-remote-write-failing.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/prometheus-rule-evaluation-failing.md
   - alert: HostClockSkew
     expr: abs(node_time_seconds{job="node"} - timestamp(node_time_seconds{job="node"})) > (10) or abs(node_timex_offset_seconds{job="node"}) > (10)
     for: 1m
@@ -301,7 +301,7 @@ groups:
     annotations:
       summary: Grafana on {{ $labels.instance }} is down.
       description: Prometheus cannot scrape Grafana. While Grafana is down, it shows no dashboards and evaluates none of its own alert rules.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/grafana-down.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/monitoring-target-down.md
   - alert: VaultDown
     expr: (up{job="vault"} == 0 or probe_http_status_code{job="vault-health"} == 0) unless on (cluster, job, instance) security:vault_stopped:info or absent(up{job=~"vault|vault-health"}) and on () time() - max(timestamp(up)) < 70
     for: 20s
@@ -402,7 +402,7 @@ groups:
     annotations:
       summary: Fluent Bit on {{ $labels.instance }} does not ship every line to two backends.
       description: Fluent Bit is running, but the output with the alias primary or secondary is missing.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-output-missing.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-down.md
   - alert: LogPipelineRecordsDropped
     expr: increase(fluentbit_output_dropped_records_total{job="fluent-bit"}[5m]) > 0 unless increase(fluentbit_output_errors_total{job="fluent-bit", name="s3"}[5m]) > 0 or increase(fluentbit_filter_drop_bytes_total{job="fluent-bit", name=~"otlp-rewrite|otlp-unreadable"}[5m]) > 0
     labels:
@@ -411,7 +411,7 @@ groups:
     annotations:
       summary: '{{ $labels.instance }} has dropped log records for {{ $labels.name }}.'
       description: '{{ if match "^otlp-(rewrite|unreadable)$" $labels.name }}Fluent Bit accepted an OTLP request that it cannot read, and discarded it.{{ else -}} About {{ $value | printf "%.0f" }} records were dropped in five minutes. Either the queue on disk is full, which drops the oldest records, or the backend rejected the records permanently. The dead-letter queue may hold rejected records.{{ end }}'
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-records-dropped.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-dead-letters.md
   - alert: LogPipelinePrimaryLagging
     expr: (rate(fluentbit_output_proc_records_total{job="fluent-bit", name="primary"}[1m]) > 0) < on (cluster, job, instance) group_left () (security:log_records:rate1m > 0.2) * (0.5)
     for: 20s
@@ -453,7 +453,7 @@ groups:
     annotations:
       summary: Fluent Bit on {{ $labels.instance }} reads no records{{ with $labels.name }} from the input {{ . }}{{ end }}.
       description: No record has arrived for at least an hour. Either the source has stopped logging, or Fluent Bit no longer reads it.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-input-silent.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-file-unread.md
   - alert: LogPipelineFileUnread
     expr: log_pipeline_unread_files > 0
     keep_firing_for: 2m
@@ -566,7 +566,7 @@ groups:
     annotations:
       summary: Loki on {{ $labels.instance }} discards log lines ({{ $labels.reason }}).
       description: Fluent Bit retries lines that exceed a rate limit. Lines that Loki discards for another reason are missing from Loki.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/loki-discarding-samples.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/loki-not-ready.md
   - alert: LokiStorageFailing
     expr: changes(loki_ingester_chunks_flush_failures_total{job="loki"}[10m]) - resets(loki_ingester_chunks_flush_failures_total[10m]) >= (2) or increase(loki_ingester_wal_disk_full_failures_total{job="loki"}[10m]) > 0 or increase(loki_ingester_wal_corruptions_total{job="loki"}[10m]) > 0 or loki_ingester_wal_corruptions_total{job="loki"} > 0 unless loki_ingester_wal_corruptions_total offset 2m unless on (cluster, job, instance) security:target_unobserved:info
     keep_firing_for: 10m
@@ -586,7 +586,7 @@ groups:
     annotations:
       summary: Loki has lost lines that the canary {{ $labels.instance }} wrote.
       description: loki-canary cannot find some of its own lines in Loki. Other lines are probably missing as well.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/loki-discarding-samples.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/loki-not-ready.md
   - alert: CertificateNotReady
     expr: certmanager_certificate_ready_status{condition!="True"} == 1
     for: 1m

@@ -45,4 +45,4 @@ tests:
             exp_annotations:
               summary: 2 findings of the last drill are still open.
               description: Resolve the findings, and close them in the next drill with dr_drill_closed_findings.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/drill-findings-open.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/drill-overdue.md

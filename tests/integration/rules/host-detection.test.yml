@@ -49,7 +49,7 @@ tests:
               description: >-
                 The last scan ran 16m 0s ago, but a scan should run every five minutes. An intruder may have stopped
                 the timer.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-silent.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-failed.md
       - {eval_time: 90m, alertname: HostDetectionMissing}
 
   - name: The metrics file was removed; a host that is down fires another alert
@@ -70,7 +70,7 @@ tests:
               description: >-
                 node_exporter is up but exposes no host detection metrics. Either host detection was never installed,
                 its metrics file was removed, or node_exporter does not read the metrics directory.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-silent.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-failed.md
       - {eval_time: 80m, alertname: HostDetectionSilent}
 
   - name: Every run fails; a single failed run does not fire
@@ -184,7 +184,7 @@ tests:
               description: >-
                 Everything that was on the host when the baseline was replaced now counts as legitimate. If no
                 administrator replaced the baseline, assume that an intruder did.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-rebaselined.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-finding.md
       - {eval_time: 125m, alertname: HostDetectionRebaselined}
 
   - name: 'HostDetectionMissing: a host with the same address in another cluster does not hide the missing metrics'
@@ -200,7 +200,7 @@ tests:
             exp_annotations:
               description: node_exporter is up but exposes no host detection metrics. Either host detection was never installed, its metrics file was
                 removed, or node_exporter does not read the metrics directory.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-silent.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-failed.md
               summary: Host detection on h exposes no metrics.
 
   - name: An old metrics file after a boot

@@ -74,7 +74,7 @@ tests:
           - exp_labels: {severity: critical, component: fluent_bit, job: fluent-bit, instance: f, name: otlp-rewrite}
             exp_annotations:
               description: Fluent Bit accepted an OTLP request that it cannot read, and discarded it.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-records-dropped.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-dead-letters.md
               summary: f has dropped log records for otlp-rewrite.
       - eval_time: 16m
         alertname: LogPipelineRecordsDropped
@@ -82,7 +82,7 @@ tests:
           - exp_labels: {severity: critical, component: fluent_bit, job: fluent-bit, instance: f, name: otlp-unreadable}
             exp_annotations:
               description: Fluent Bit accepted an OTLP request that it cannot read, and discarded it.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-records-dropped.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-dead-letters.md
               summary: f has dropped log records for otlp-unreadable.
       - {eval_time: 22m, alertname: LogPipelineRecordsDropped}
 
@@ -140,5 +140,5 @@ tests:
           - exp_labels: {severity: warning, component: loki, job: loki, instance: l, reason: stream_limit}
             exp_annotations:
               description: Fluent Bit retries lines that exceed a rate limit. Lines that Loki discards for another reason are missing from Loki.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/loki-discarding-samples.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/loki-not-ready.md
               summary: Loki on l discards log lines (stream_limit).

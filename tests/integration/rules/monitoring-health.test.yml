@@ -179,7 +179,7 @@ tests:
             exp_annotations:
               description: This alert always fires. Route it to a dead man's switch outside of this infrastructure, which raises an alarm if
                 the alert stops arriving.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/watchdog.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/alertmanager-down.md
               summary: Prometheus stores samples and evaluates its rules, and Alertmanager delivers alerts.
       - eval_time: 19m
         alertname: Watchdog
@@ -188,7 +188,7 @@ tests:
             exp_annotations:
               description: This alert always fires. Route it to a dead man's switch outside of this infrastructure, which raises an alarm if
                 the alert stops arriving.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/watchdog.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/alertmanager-down.md
               summary: Prometheus stores samples and evaluates its rules, and Alertmanager delivers alerts.
 
   - name: 'PrometheusDown: fires for an outage and resolves, but not for a missed scrape or a restart'
@@ -934,7 +934,7 @@ tests:
           - exp_labels: {severity: warning, component: fluent_bit, job: fluent-bit, instance: f}
             exp_annotations:
               description: Fluent Bit is running, but the output with the alias primary or secondary is missing.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-output-missing.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-down.md
               summary: Fluent Bit on f does not ship every line to two backends.
       - eval_time: 350s
         alertname: LogPipelineOutputMissing
@@ -942,7 +942,7 @@ tests:
           - exp_labels: {severity: warning, component: fluent_bit, job: fluent-bit, instance: f}
             exp_annotations:
               description: Fluent Bit is running, but the output with the alias primary or secondary is missing.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-output-missing.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-down.md
               summary: Fluent Bit on f does not ship every line to two backends.
       - {eval_time: 640s, alertname: LogPipelineOutputMissing}
 
@@ -962,7 +962,7 @@ tests:
             exp_annotations:
               description: 'About 10 records were dropped in five minutes. Either the queue on disk is full, which drops the oldest records, or the backend
                 rejected the records permanently. The dead-letter queue may hold rejected records.'
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-records-dropped.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-dead-letters.md
               summary: f has dropped log records for secondary.
       - eval_time: 520s
         alertname: LogPipelineRecordsDropped
@@ -971,7 +971,7 @@ tests:
             exp_annotations:
               description: 'About 10 records were dropped in five minutes. Either the queue on disk is full, which drops the oldest records, or the backend
                 rejected the records permanently. The dead-letter queue may hold rejected records.'
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-records-dropped.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-dead-letters.md
               summary: f has dropped log records for secondary.
       - {eval_time: 600s, alertname: LogPipelineRecordsDropped}
 
@@ -1489,7 +1489,7 @@ tests:
           - exp_labels: {severity: warning, component: fluent_bit, job: fluent-bit, instance: f}
             exp_annotations:
               description: Fluent Bit is running, but the output with the alias primary or secondary is missing.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-output-missing.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-down.md
               summary: Fluent Bit on f does not ship every line to two backends.
 
   - name: 'CertificateExpiring, CertificateAuthorityExpiring: a renewed certificate does not hide another one with the same name'
@@ -1682,5 +1682,5 @@ tests:
           - exp_labels: {severity: warning, component: fluent_bit, job: fluent-bit, cluster: b, instance: f}
             exp_annotations:
               description: Fluent Bit is running, but the output with the alias primary or secondary is missing.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-output-missing.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-down.md
               summary: Fluent Bit on f does not ship every line to two backends.

@@ -7,6 +7,12 @@
 ``is_harmless.RULE(value, text, first)`` exempts a match of the rule's patterns.
 
 Each search must take linear time. Except in key_value, a span must not end the JSON string in which it begins.
+
+To spare ordinary text, the rules miss a value that reads like English words. That includes up to 5 in a million random
+tokens of 24 letters and digits, 5 in 10,000 of 24 lowercase letters and digits, and 1 in 6,000 IDs of AWS keys. A URL's
+password remains if it begins like a port, or if it has a slash and also looks like a path or has a colon. A token in
+place of a URL's user remains if it has fewer than 24 characters, or if a colon follows it. The short last line of a
+private key remains if another line interrupts the key before it, or if it looks like a word.
 """
 
 from __future__ import annotations

@@ -20,6 +20,7 @@ rules:
     unmet_if: custodes_drill_last_passed_timestamp_seconds == 0
 
   - alert: DrillFindingsOpen
+    runbook: drill-overdue
     expr: max by (cluster) (custodes_drill_open_findings) > 0 and time() - max by (cluster) (custodes_drill_last_run_timestamp_seconds) > $threshold
     keep_firing_for: 1m
     labels: {severity: warning}

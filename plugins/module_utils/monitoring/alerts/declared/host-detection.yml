@@ -5,6 +5,7 @@ name: host-detection
 rules:
   # After a boot, the metrics file is old until the first scan has ended.
   - alert: HostDetectionSilent
+    runbook: host-detection-failed
     expr: time() - host_detection_last_run_timestamp_seconds > $threshold unless on (cluster, instance) time() - node_boot_time_seconds < 600
     keep_firing_for: 1m
     labels: {severity: critical}
@@ -18,7 +19,7 @@ rules:
   # HostDetectionSilent cannot fire for a host that has no metrics, and absent() does not return the host's label.
   # This rule therefore expects the metrics on every host that runs node_exporter.
   - alert: HostDetectionMissing
-    runbook: host-detection-silent
+    runbook: host-detection-failed
     expr: up{job="node"} == 1 unless on (cluster, instance) host_detection_last_run_timestamp_seconds
     for: 15m
     keep_firing_for: 1m
@@ -92,6 +93,7 @@ rules:
         /var/log/security/alerts.log on {{ $labels.instance }}.
 
   - alert: HostDetectionRebaselined
+    runbook: host-detection-finding
     expr: changes(host_detection_baseline_timestamp_seconds[1h]) > 0
     labels: {severity: warning}
     annotations:

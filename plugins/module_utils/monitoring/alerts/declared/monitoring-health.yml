@@ -161,6 +161,7 @@ rules:
 
   # The receiver of this alert raises an alarm if the alert stops arriving. This tests the whole path from a scrape to a receiver.
   - alert: Watchdog
+    runbook: alertmanager-down
     expr: vector(1) and on () $is_ingesting
     labels: {severity: none, component: prometheus}
     annotations:
@@ -354,6 +355,7 @@ rules:
       description: A compaction, a reload of blocks or a truncation of the write-ahead log (WAL) failed. Memory and disk usage grow until it succeeds.
 
   - alert: PrometheusSamplesRejected
+    runbook: prometheus-rule-evaluation-failing
     expr: >-
       changes(prometheus_target_scrapes_sample_out_of_order_total{job="prometheus"}[5m])
       - resets(prometheus_target_scrapes_sample_out_of_order_total[5m]) >= $threshold
@@ -373,6 +375,7 @@ rules:
   # The URL is not in the text, because it may contain a secret. Newer versions of Prometheus report the newest sample for each queue.
   # A queue that has never sent a sample reports no time, or 0.
   - alert: PrometheusRemoteWriteFailing
+    runbook: prometheus-rule-evaluation-failing
     expr: >-
       changes(prometheus_remote_storage_samples_failed_total{job="prometheus"}[5m])
       - resets(prometheus_remote_storage_samples_failed_total[5m]) >= 3
@@ -543,6 +546,7 @@ rules:
 
   # Grafana is optional, so the rule has no absent(). MonitoringTargetVanished reports a target that has disappeared.
   - alert: GrafanaDown
+    runbook: monitoring-target-down
     expr: up{job="grafana"} == 0
     for: 30s
     labels: {severity: critical, component: grafana}
@@ -720,6 +724,7 @@ rules:
 
   # A Fluent Bit that has never had one of the two aliases was configured by another tool, and is not expected to have them.
   - alert: LogPipelineOutputMissing
+    runbook: log-pipeline-down
     expr: >-
       up{job="fluent-bit"} == 1 unless on (cluster, job, instance)
       count by (cluster, job, instance) (fluentbit_output_proc_records_total{job="fluent-bit", name=~"primary|secondary"}) >= 2
@@ -737,6 +742,7 @@ rules:
   # The s3 output counts a failed upload as an error and as dropped records, although it keeps the records.
   # Fluent Bit cannot count the records of an unreadable OTLP request, so the rule uses the bytes that two filters drop.
   - alert: LogPipelineRecordsDropped
+    runbook: log-pipeline-dead-letters
     expr: >-
       increase(fluentbit_output_dropped_records_total{job="fluent-bit"}[5m]) > 0
       unless increase(fluentbit_output_errors_total{job="fluent-bit", name="s3"}[5m]) > 0
@@ -793,6 +799,7 @@ rules:
   # Many logs are quiet for days. The alert therefore fires for an input that was busy in the hour before it stopped, or if all
   # inputs of a host have stopped. It keeps firing until the input reads a record.
   - alert: LogPipelineInputSilent
+    runbook: log-pipeline-file-unread
     expr: >-
       increase(fluentbit_input_records_total{job="fluent-bit", name!~"heartbeat|storage_backlog.*|emitter_for_.*"}[1h]) == 0
       and on (cluster, job, instance, name) (changes(fluentbit_input_records_total{job="fluent-bit"}[1h] offset 1h) >= $threshold
@@ -946,6 +953,7 @@ rules:
     per: [route]
 
   - alert: LokiDiscardingSamples
+    runbook: loki-not-ready
     expr: >-
       increase(loki_discarded_samples_total{job="loki"}[2m]) > $threshold
       or loki_discarded_samples_total{job="loki"} > $threshold unless loki_discarded_samples_total offset 2m
@@ -975,7 +983,7 @@ rules:
     detection_seconds: 20
 
   - alert: LokiCanaryMissingEntries
-    runbook: loki-discarding-samples
+    runbook: loki-not-ready
     expr: >-
       increase(loki_canary_missing_entries_total[5m]) > $threshold
       or increase(loki_canary_spot_check_missing_entries_total[5m]) > $threshold
