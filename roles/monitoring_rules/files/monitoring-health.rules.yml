@@ -371,7 +371,7 @@ groups:
     annotations:
       summary: Vault's autopilot reports the cluster{{ with $labels.cluster }} {{ . }}{{ end }} as unhealthy.
       description: The leader, {{ $labels.instance }}, has a peer that is dead, sealed or lagging.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-autopilot-unhealthy.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-down.md
   - alert: VaultNoFailureTolerance
     expr: vault_autopilot_failure_tolerance{job="vault"} < (1) and on (cluster, namespace, job, instance) security:vault_active:info
     for: 1m
@@ -381,7 +381,7 @@ groups:
     annotations:
       summary: Vault{{ with $labels.cluster }} cluster {{ . }}{{ end }} cannot tolerate the loss of another voter.
       description: Reported by the leader, {{ $labels.instance }}. If one more node fails, quorum is lost.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-autopilot-unhealthy.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-down.md
   - alert: LogPipelineDown
     expr: up{job="fluent-bit"} == 0 or absent(up{job="fluent-bit"}) and on () time() - max(timestamp(up)) < 70 or rate(fluentbit_output_proc_records_total{job="fluent-bit", name=~"primary|secondary|local"}[1m]) == 0 and on (cluster, job, instance) security:log_records:rate1m > 0.01 or rate(fluentbit_output_proc_records_total{job="fluent-bit", name!~"primary|secondary|local"}[1m]) == 0 and rate(fluentbit_output_retries_total{job="fluent-bit"}[1m]) > 0 or rate(fluentbit_output_proc_records_total{job="fluent-bit"}[1m]) == 0 and on (cluster, job, instance, name) ALERTS{alertname="LogPipelineDown", alertstate="firing"}
     for: 20s

@@ -785,7 +785,7 @@ tests:
           - exp_labels: {severity: warning, component: vault, job: vault, instance: vault-1}
             exp_annotations:
               description: The leader, vault-1, has a peer that is dead, sealed or lagging.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-autopilot-unhealthy.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-down.md
               summary: Vault's autopilot reports the cluster as unhealthy.
       - eval_time: 390s
         alertname: VaultAutopilotUnhealthy
@@ -793,7 +793,7 @@ tests:
           - exp_labels: {severity: warning, component: vault, job: vault, instance: vault-1}
             exp_annotations:
               description: The leader, vault-1, has a peer that is dead, sealed or lagging.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-autopilot-unhealthy.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-down.md
               summary: Vault's autopilot reports the cluster as unhealthy.
       - {eval_time: 400s, alertname: VaultAutopilotUnhealthy}
 
@@ -817,7 +817,7 @@ tests:
           - exp_labels: {severity: warning, component: vault, job: vault, instance: vault-1}
             exp_annotations:
               description: Reported by the leader, vault-1. If one more node fails, quorum is lost.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-autopilot-unhealthy.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-down.md
               summary: Vault cannot tolerate the loss of another voter.
       - eval_time: 390s
         alertname: VaultNoFailureTolerance
@@ -825,7 +825,7 @@ tests:
           - exp_labels: {severity: warning, component: vault, job: vault, instance: vault-1}
             exp_annotations:
               description: Reported by the leader, vault-1. If one more node fails, quorum is lost.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-autopilot-unhealthy.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-down.md
               summary: Vault cannot tolerate the loss of another voter.
       - {eval_time: 400s, alertname: VaultNoFailureTolerance}
 

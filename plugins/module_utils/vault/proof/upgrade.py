@@ -1,7 +1,13 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Compare a snapshot under the present server program and under a new one."""
+"""Compare a snapshot under the present server program and under a new one.
+
+In every namespace, the comparison covers the mounts, the database plugins, the stored objects, and the rights from
+templated policies. The new program must decrypt a ciphertext of each transit key, sign with each PKI issuer, and accept
+an earlier token, AppRole and password. Finally, the present program starts on the upgraded data, which shows whether
+there is a way back.
+"""
 
 from __future__ import annotations
 

@@ -671,6 +671,7 @@ rules:
 
   # A former leader exports its last values for a day, so only the active node counts.
   - alert: VaultAutopilotUnhealthy
+    runbook: vault-down
     expr: vault_autopilot_healthy{job="vault"} == 0 and on (cluster, namespace, job, instance) security:vault_active:info
     for: 1m
     labels: {severity: warning, component: vault}
@@ -680,7 +681,7 @@ rules:
         The leader, {{ $labels.instance }}, has a peer that is dead, sealed or lagging.
 
   - alert: VaultNoFailureTolerance
-    runbook: vault-autopilot-unhealthy
+    runbook: vault-down
     expr: vault_autopilot_failure_tolerance{job="vault"} < $threshold and on (cluster, namespace, job, instance) security:vault_active:info
     for: 1m
     labels: {severity: warning, component: vault}
