@@ -5,6 +5,10 @@
 
 A finding's fingerprint follows it on its own host, from scan to scan. It includes details that differ between hosts,
 such as a comment with a date or a numeric user ID, so it cannot name a change to a fleet.
+
+The ID of a file covers its path, its mode, the names of its owner and group, and its changed lines with their place, or
+all of a binary content. The ID of an account covers its name, its user ID, the state of its login, and the hash of a
+system account's password.
 """
 
 from __future__ import annotations
