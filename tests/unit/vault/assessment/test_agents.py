@@ -8,6 +8,8 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent.snapshot import format_report
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import OpenPoint
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment import pods
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.estate import Estate
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.facts import (
@@ -25,6 +27,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessm
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.job import conclude
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.raft import read_voters
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.job import Report
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.kit_record import describe_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent.status import (
     find_access_problem,
@@ -192,6 +195,7 @@ def test_a_unit_must_be_active_and_enabled(find, status, state, problem):
         ("LoadState=masked", "SubState=waiting", (0, ""), "masked"),
         ("", "SubState=elapsed", (0, ""), "no next start"),
         ("Result=exit-code", "SubState=waiting", (0, ""), "last run"),
+        ("Result=timeout", "SubState=waiting", (0, ""), "last run"),
         ("Result=exit-code", "SubState=running", (1, "Its login fails."), "Its login fails."),
     ],
 )
@@ -199,6 +203,15 @@ def test_an_agent_must_start_and_have_access(service, timer, check, words):
     simulated = {"custodes-snapshot.service": (0, service), "custodes-snapshot.timer": (0, timer)}
     problem = find_access_problem(Path("/etc/custodes/snapshot.json"), lambda call: simulated.get(call[-1], check))
     assert (words in problem, bool(problem)) == (True, bool(words))
+
+
+@pytest.mark.parametrize(("result", "has_failed"), [("success", False), ("flagged", True), ("failed", True)])
+def test_an_open_point_after_a_stored_snapshot_is_no_failed_backup(result, has_failed):
+    report = Report(result, "", remarks=[OpenPoint("The heartbeat got no answer.")])
+    report.snapshot = {"name": "vault.snap", "key_counts": {}, "size": 1, "index": 1}
+    simulated = {"systemctl": "Result=exit-code", "journalctl": format_report(report.to_dict())}
+    problem = find_access_problem(Path("/etc/custodes/snapshot.json"), lambda call: (0, simulated.get(call[0], "")))
+    assert (report.outcome.exit_code, "last run" in problem) == (1, has_failed)
 
 
 def test_the_hosts_are_the_nodes_and_the_backup_hosts_without_secrets():

@@ -5,14 +5,17 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
 
 from ....base.disk.files import read_json
 from ....base.errors import FileError
+from ....base.host.journal import read_last_run
 from ....base.text import shorten_output
 from ....services.program import AGENT
+from .messages import SNAPSHOT_DONE
 from .units import name_raft_log_service
 
 HOME = Path("/etc/custodes")
@@ -55,9 +58,17 @@ def find_access_problem(config: Path, run: Callable[[Sequence[str]], tuple[int, 
     if status:
         return shorten_output(output) or f"The agent exits with {status}."
     # The test takes no snapshot, and lacks the environment of the unit.
-    if "Result=exit-code" in run(["systemctl", "show", "--property=Result", f"{unit}.service"])[1]:
+    if _has_last_backup_failed(f"{unit}.service", run):
         return f"The last run of {unit}.service has failed. See journalctl -u {unit}.service, and start it again."
     return ""
+
+
+def _has_last_backup_failed(service: str, run: Callable[[Sequence[str]], tuple[int, str]]) -> bool:
+    """An open point also fails the service, such as a lost ping of the heartbeat, but that run has done its backup."""
+    if not re.search(r"(?m)^Result=(?!success)", run(["systemctl", "show", "--property=Result", service])[1]):
+        return False
+    journal = read_last_run(lambda command, _environment: run(command), service, lines=200)
+    return not re.search(SNAPSHOT_DONE, journal)
 
 
 def _find_start_problem(unit: str, run: Callable[[Sequence[str]], tuple[int, str]]) -> str:
