@@ -135,7 +135,7 @@ def test_the_delivery_test_and_the_drill_find_the_login(estate):
     address = estate.hosts.connection(estate.hosts.host("mon-2"))["ansible_host"]
     variables = {"dr_drill_parts": ["alerting"], "dr_drill_alertmanagers": [f"http://{address}:9093"]}
     output = estate.play("dr_drill", "-vvv", "-e", json.dumps(variables))
-    assert "passed: Alerts reach the receiver" in output
+    assert "prerequisites checked: Alerts reach the receiver" in output
     assert estate.run("mon-1", "cat /etc/custodes/monitoring/password") not in output
     estate.play("test_alert_delivery", "-e", "alert_delivery_confirm=true", "-e", "alert_delivery_receivers=first")
     assert estate.list_pages(estate.upgraded_at)

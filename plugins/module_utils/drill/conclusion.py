@@ -47,7 +47,7 @@ def conclude(settings: Settings, results: Json, remarks: Sequence[Remark], check
     note = [] if settings.mode == "drill" else ["This rehearsal has checked only the prerequisites of each part."]
     summary = [*note]
     for part in record["parts"]:
-        summary += _summarize_part(part)
+        summary += _summarize_part(part, settings.mode)
     if loss := judge_loss(record):
         summary.append(f"{loss.verdict}: Lose at most {loss.objective:g} s of data (vault_rpo)")
     summary += [_describe_not_drilled(name, needs) for name, needs in settings.not_drilled.items()]
@@ -75,9 +75,10 @@ def _list_missing_outputs(results: Json) -> list[Remark]:
     return [OpenPoint(error, fix) for error, fix in errors if error]
 
 
-def _summarize_part(part: Part) -> list[str]:
+def _summarize_part(part: Part, mode: str) -> list[str]:
     failures = _list_failed_subjects(part)
-    verdict = format_verdict(part)
+    is_rehearsed = mode != "drill" and part["verdict"] == PASSED
+    verdict = "prerequisites checked" if is_rehearsed else format_verdict(part)
     if verdict == ACCEPTED:
         return [f"{name_limit(part)}: {format_title(part)}"]
     lines = [f"{verdict}: {format_title(part)}"]

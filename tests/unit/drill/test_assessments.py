@@ -10,10 +10,14 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill import 
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.plan import monitoring
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.plan.hosts import Survey
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedure import Code, Step
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.outcomes import (
+    NO_RULE,
+    UNWATCHED,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.estate import Estate
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.facts import Lock, NoSnapshot
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.job import conclude
-from unit.drill.samples import running
+from unit.drill.samples import running, settings
 from unit.vault.assessment.test_agents import KIT, hosts, raft
 from unit.vault.assessment.test_assessment import CLUSTER, NOW, STORE
 
@@ -75,16 +79,36 @@ def test_the_parts_of_the_monitoring(name, row, verdict, alertmanagers, failed_p
     assert list(part.progress.failures) == [row] * (name == failed_part)
 
 
-def test_alerting_fails_if_the_alerts_of_one_of_two_servers_page_nobody():
-    cases = [{"verdict": "nobody", "reason": "the other server drops the alert", "fix": ""}]
+DROPPED = "PrometheusDown fires, but Prometheus drops it"
+
+
+@pytest.mark.parametrize(
+    ("reasons", "is_lost"),
+    [([DROPPED], True), ([UNWATCHED, DROPPED], True), ([UNWATCHED, UNWATCHED], False), ([NO_RULE], False)],
+)
+def test_the_loss_of_a_peer_fails_alerting_only_if_its_alert_fires_and_pages_nobody(reasons, is_lost):
+    cases = [{"verdict": "nobody", "reason": reason, "fix": ""} for reason in reasons]
     rows = [{"id": "prometheus_down", "title": "It fails", "is_found": True, "cases": cases}]
-    survey = Survey(forecast={"rows": rows, "monitors": [{}, {}]})
-    part = running("alerting", estate={"monitoring_rows": monitoring.list_rows(survey)})
-    subjects.judge_from_search(part)
-    assert list(part.progress.failures) == ["prometheus_down"]
+    estate = {"monitoring_rows": monitoring.list_rows(Survey(forecast={"rows": rows, "monitors": [{}, {}]}))}
+    alerting, watching = running("alerting", estate=estate), running("monitoring", estate=estate)
+    subjects.judge_from_search(alerting)
+    subjects.judge_from_search(watching)
+    assert [DROPPED in reason for reason in alerting.progress.failures.values()] == [True] * is_lost
+    assert reasons[0] in watching.progress.failures["prometheus_down"]
 
 
-@pytest.mark.parametrize(("delivery", "start"), [("accepted", "accepted, "), ("delivered", "passed")])
-def test_the_screen_says_no_more_than_the_page(delivery, start):
-    part = {"verdict": "passed", "title": "Alerts reach the receiver", "measurements": {"delivery": delivery}}
-    assert conclusion._summarize_part(part)[0].startswith(start)
+@pytest.mark.parametrize(
+    ("mode", "verdict", "delivery", "start"),
+    [
+        ("drill", "passed", "accepted", "accepted, "),
+        ("drill", "passed", "delivered", "passed"),
+        ("rehearsal", "passed", None, "prerequisites checked: "),
+        ("rehearsal", "failed", None, "failed: "),
+    ],
+)
+def test_the_screen_says_no_more_than_the_page(mode, verdict, delivery, start):
+    part = {"verdict": verdict, "title": "Alerts reach the receiver", "measurements": {"delivery": delivery}}
+    record = {"mode": mode, "verdict": "passed", "sha256": "", "parts": [{"name": "alerting", **part}]}
+    results = {"record": {"record": record, "record_file": "r"}, "signatures": {}, "report": {}}
+    summary = conclusion.conclude(settings(mode=mode), results, [], check_mode=False).summary
+    assert next(line for line in summary if part["title"] in line).startswith(start)

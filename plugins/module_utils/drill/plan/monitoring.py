@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from urllib.parse import urlsplit
 
+from ...monitoring.assessment.outcomes import NO_RULE, UNWATCHED
 from ...monitoring.assessment.unrouted import URGENT
 from ...net.addresses import format_host_port, split_host_port
 from .hosts import Host, Json, Survey
@@ -35,13 +36,17 @@ def list_rows(survey: Survey) -> list[Json]:
     if len(survey.forecast.get("alertmanagers", ())) < 2:
         # The assessment cannot see the watchdog, which reports the loss of a single Alertmanager.
         rows = [row for row in rows if row["id"] != "alertmanager_down"]
-    # If a server does not report the loss of its peer, its other alerts may be lost too.
     has_peers = len(survey.forecast.get("monitors", ())) > 1
-    parts = {"prometheus_down": ["monitoring", "alerting"] if has_peers else ["monitoring"]}
-    return [
-        {**row["cases"][0], "id": row["id"], "title": row["title"], "parts": parts.get(row["id"], ["alerting"])}
-        for row in rows
-    ]
+    listed = []
+    for row in rows:
+        cases = [{**case, "id": row["id"], "title": row["title"]} for case in row["cases"]]
+        if row["id"] == "prometheus_down":
+            listed.append({**cases[0], "parts": ["monitoring"]})
+            # If a server's alert about its peer is lost, its other alerts may be lost too. The lack of such an alert
+            # says nothing about them, and the watchdog may watch both servers.
+            cases = [case for case in cases if has_peers and case["reason"] not in (UNWATCHED, NO_RULE)]
+        listed += [{**worst, "parts": ["alerting"]} for worst in cases[:1]]
+    return listed
 
 
 def describe_stop_condition(survey: Survey, ca_files: CaFiles) -> Json:

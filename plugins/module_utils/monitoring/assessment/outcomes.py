@@ -13,6 +13,7 @@ PAGED, LATE, UNKNOWN, NOBODY = VERDICTS = ("paged", "late", "unknown", "nobody")
 """From the best to the worst."""
 DEPLOY = "Run deploy_monitoring, which installs the collection's rules."
 NOT_SCRAPED, NO_RULE = "it is not scraped", "no rule fires"
+UNWATCHED = "no other Prometheus scrapes it, and no dead man's switch gets a heartbeat from it"
 
 
 class Outcome(NamedTuple):

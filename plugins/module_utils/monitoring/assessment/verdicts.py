@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from ...base.errors import AlertingError
 from ..prometheus.matchers import Labels
 from .delivery import HEARTBEAT_FIX, Delivery
-from .outcomes import DEPLOY, LATE, NO_RULE, NOBODY, PAGED, UNKNOWN, Outcome, choose_best
+from .outcomes import DEPLOY, LATE, NO_RULE, NOBODY, PAGED, UNKNOWN, UNWATCHED, Outcome, choose_best
 from .prediction.forms import Failure
 from .prediction.promtool import Promtool
 from .prediction.series import Copier, Effect
@@ -160,7 +160,7 @@ def iter_unread(stack: Stack, outcome: Outcome) -> Iterator[Outcome]:
 def _explain_silence(failure: Failure, *, is_watched: bool, has_our_rules: bool) -> Outcome:
     if isinstance(failure.dead, Monitor) and not is_watched:
         fix = f"Let a second Prometheus scrape this one, and {HEARTBEAT_FIX}."
-        return Outcome(NOBODY, "no other Prometheus scrapes it, and no dead man's switch gets a heartbeat from it", fix)
+        return Outcome(NOBODY, UNWATCHED, fix)
     if failure.has_our_rule and not has_our_rules:
         fix = DEPLOY
     elif failure.rule:
