@@ -22,7 +22,10 @@ def describe_coverage(estate: Estate, disaster: str) -> str:
     if disaster == "site_lost" and estate.standby and failover and failover.verdict == SURVIVES:
         return f"the standby site {estate.standby.site}"
     usable = [store for store in estate.stores if judge_restore(estate, store, any_age=True).verdict == SURVIVES]
-    return f"the newest snapshot in {len(usable)} of {len(estate.stores)} stores, {_describe_schedule(estate)}"
+    covered = sum(not store.is_escrow_folder for store in usable)
+    total = sum(not store.is_escrow_folder for store in estate.stores)
+    escrow = "the escrow snapshot, " if any(store.is_escrow_folder for store in usable) else ""
+    return f"the newest snapshot in {covered} of {total} stores, {escrow}{_describe_schedule(estate)}"
 
 
 def _describe_schedule(estate: Estate) -> str:

@@ -323,6 +323,7 @@ class Backups:
         trials: the evidence of restore tests and of prove_vault.
         kit: the record of the recovery kit, if the store has one.
         files: the checksums of those of its programs and plugins that a recovery would find in this store.
+        is_escrow_folder: whether this is another store's folder for escrow snapshots.
     """
 
     label: str
@@ -336,3 +337,4 @@ class Backups:
     kit: KitRecord | Unknown | None = None
     log: Log | Unknown | None = None
     files: Sequence[str] | Unknown = ()
+    is_escrow_folder: bool = False

@@ -84,7 +84,8 @@ def _observe_with_escrow(options: Mapping[str, Any], cluster: Cluster, now: floa
     if not _may_have_escrow(escrow.backups):
         return [own]
     escrow = _apply_trust(escrow, escrows)
-    return [own, escrow._replace(backups=_inherit_probe(escrow.backups, own.backups))]
+    backups = replace(_inherit_probe(escrow.backups, own.backups), is_escrow_folder=True)
+    return [own, escrow._replace(backups=backups)]
 
 
 def _inherit_probe(folder: Backups, store: Backups) -> Backups:

@@ -115,3 +115,11 @@ def test_the_newest_evidence_decides_the_loss_of_the_seal_key(tmp_path, events, 
         assert found["seconds_at_risk"] == NOW - world.now
     folder = open_store(str(tmp_path / "escrow"))
     assert check_escrow([folder], world.newest, None, world.time, [world.store]).is_outdated is is_outdated
+
+
+def test_the_folder_of_the_escrow_is_not_counted_as_a_store(tmp_path):
+    world = World(tmp_path)
+    world.play("prove")
+    keys = world.newest["passport"]
+    stores = observe_stores([str(tmp_path)], replace(CLUSTER, keys=keys), NOW)
+    assert "1 of 1 stores, the escrow snapshot" in row("seal_key_lost", stores=stores, keys=keys)["covers"]
