@@ -117,6 +117,7 @@ class RotationInput:
             bundle=own["bundle"],
             managed_paths=[*managed_paths, own["bundle"]] if has_own_role else managed_paths,
             reload_services=list(self._get("trust_store_reload_services | default([])")),
+            reissue_tasks=own["reissue_tasks"],
             reissue_services=own["reissue_services"],
             root_names={pem: str(root.get("name")) for root in roots for pem in split_pems(str(root.get("content")))},
             sources=list(self._iter_log_sources()),

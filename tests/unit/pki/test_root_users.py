@@ -4,6 +4,7 @@
 """The list of a root's users, and the decisions about them."""
 
 import json
+import shlex
 from dataclasses import replace
 
 import pytest
@@ -301,6 +302,21 @@ def test_only_unfinished_work_fails_the_run(start, found, is_suspect, settings, 
     report = result.build_result(run, result.Evidence(list_host_users(run.rotation, run.hosts[0]), [unproven]))
     assert judge(report).exit_code == exit_code
     assert "web-1:8200" in str(report.remarks)
+
+
+@pytest.mark.parametrize(("name", "value"), [("reissue_tasks", "my renewal.yml"), ("reissue_services", ["agent"])])
+@pytest.mark.parametrize("is_shared", [True, False])
+def test_the_retirement_command_repeats_a_renewal_that_all_hosts_share(start, name, value, is_shared):
+    web, other = (host(file(SYSTEM, OLD, is_system=True)) for _number in range(2))
+    other.name = "web-2"
+    for one in (web, other) if is_shared else (web,):
+        setattr(one.settings, name, value)
+    run = start(web)
+    run.hosts = [web, other]
+    words = shlex.split(result.build_result(run, result.Evidence([], [])).next_steps[-1].command)
+    variables = json.loads(words[-1]) if words[-1].startswith("{") else {}
+    assert "ca_rotation_retire=old" in words
+    assert variables == ({f"ca_rotation_{name}": value} if is_shared else {})
 
 
 def test_the_old_root_is_removed_under_its_name_on_the_host(start):

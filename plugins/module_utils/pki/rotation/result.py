@@ -163,5 +163,16 @@ def _format_retirement(run: Run) -> str:
     names = {"ca_rotation_new": settings.new, "ca_rotation_retire": run.rotation.old_name}
     command = format_playbooks("rotate_root_ca", inventory=run.inventories, **names)
     lists = {"files": settings.files, "restart": settings.restart, "leave_out": settings.leave_out}
-    decisions = {f"ca_rotation_{name}": patterns for name, patterns in lists.items() if patterns}
+    values = {**_find_shared_renewal(run), **lists}
+    decisions = {f"ca_rotation_{name}": value for name, value in values.items() if value}
     return f"{command} -e {shlex.quote(json.dumps(decisions))}" if decisions else command
+
+
+def _find_shared_renewal(run: Run) -> dict[str, object]:
+    """A value that differs between hosts is from the inventory, and -e would replace it on all of them."""
+    shared: dict[str, object] = {}
+    for name in ("reissue_tasks", "reissue_services"):
+        values = [getattr(host.settings, name) for host in run.hosts]
+        if values and all(value == values[0] for value in values):
+            shared[name] = values[0]
+    return shared

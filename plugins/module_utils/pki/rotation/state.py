@@ -130,6 +130,7 @@ class HostSettings:
     bundle: str = ""
     managed_paths: list[str] = field(default_factory=list)
     reload_services: list[str] = field(default_factory=list)
+    reissue_tasks: str = ""
     reissue_services: list[str] = field(default_factory=list)
     root_names: dict[str, str] = field(default_factory=dict)
     sources: list[str] = field(default_factory=list)
