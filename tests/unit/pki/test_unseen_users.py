@@ -16,7 +16,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.state import Host, HostSettings
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.users import Handling, list_users
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users import listeners, services, starttls
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users.found import Found, Listener
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users.found import Found, Listener, Service
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users.health import Observer, Scope, Server
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users.search import Request, search
 from ansible_collections.custodes.security_dr.plugins.module_utils.proc.procfs import Proc
@@ -116,17 +116,47 @@ def test_a_client_keeps_its_root_in_a_home_directory(tmp_path, monkeypatch):
     assert [one.path for one in search_files(tmp_path, []).files] == [str(file)]
 
 
-@pytest.mark.parametrize("form", ["curl --pinnedpubkey 'sha256//{digest}'", 'pin-sha256="{digest}"', "{pem}"])
-@pytest.mark.parametrize(("pinned", "is_open"), [(LEAF, True), (ROOT, True), (make_cert("other"), False)])
-def test_a_file_that_pins_a_key_of_the_ca_is_open(form, pinned, is_open, tmp_path):
+def format_key(pair, form):
     der, text = (
-        pinned.certificate.public_key().public_bytes(encoding, PublicFormat.SubjectPublicKeyInfo)
+        pair.certificate.public_key().public_bytes(encoding, PublicFormat.SubjectPublicKeyInfo)
         for encoding in (Encoding.DER, Encoding.PEM)
     )
     digest = base64.b64encode(hashlib.sha256(der).digest()).decode()
-    (file := tmp_path / "job").write_text(form.format(digest=digest, pem=text.decode()))
-    client = Host("app", HostSettings(), Found.from_dict(search_files(tmp_path, [str(tmp_path)]).to_dict()))
+    return form.format(digest=digest, pem=text.decode())
+
+
+def judge_pins(directory):
+    client = Host("app", HostSettings(), Found.from_dict(search_files(directory, [str(directory)]).to_dict()))
     listener = Listener("127.0.0.1", 443, chain=[pem(LEAF)])
     server = Host("web", HostSettings(has_renewal=True), Found(listeners=[listener]))
     users = list_users(make_rotation(ROOT), [client, server], [], Issued({}, 0))
-    assert [user.subject for user in users if user.handling is Handling.OPEN] == [str(file)] * is_open
+    return {user.subject: user.handling for user in users if user.place == "app"}
+
+
+@pytest.mark.parametrize("form", ["curl --pinnedpubkey 'sha256//{digest}'", 'pin-sha256="{digest}"', "pin='{pem}'"])
+@pytest.mark.parametrize(("pinned", "is_open"), [(LEAF, True), (ROOT, True), (make_cert("other"), False)])
+def test_a_file_that_pins_a_key_of_the_ca_is_open(form, pinned, is_open, tmp_path):
+    (file := tmp_path / "job").write_text(format_key(pinned, form))
+    assert judge_pins(tmp_path) == ({str(file): Handling.OPEN} if is_open else {})
+
+
+@pytest.mark.parametrize(
+    ("job", "handling"),
+    [
+        ("curl --pinnedpubkey {file} https://web/", Handling.OPEN),
+        ('wget --pinnedpubkey="$KEYS/web.pub" https://web/', Handling.OPEN),
+        ("curl --pinnedpubkey other-web.pub https://web/", Handling.HANDLED),
+        ("", Handling.HANDLED),
+    ],
+)
+def test_a_public_key_file_is_a_pin_only_if_another_file_names_it(job, handling, tmp_path):
+    (file := tmp_path / "web.pub").write_text(format_key(LEAF, "{pem}"))
+    (tmp_path / "job").write_text(job.format(file=file))
+    assert judge_pins(tmp_path) == {str(file): handling}
+
+
+def test_a_public_key_file_that_a_service_names_is_a_pin(tmp_path, monkeypatch):
+    (file := tmp_path / "web.pub").write_text(format_key(LEAF, "{pem}"))
+    simulated = services.Running(Service("app.service"), files={str(file)})
+    monkeypatch.setitem(search.__globals__, "find_services", lambda *_arguments: [simulated])
+    assert judge_pins(tmp_path) == {str(file): Handling.OPEN}

@@ -114,6 +114,8 @@ def _iter_pins(rotation: Rotation, hosts: Sequence[Host]) -> Iterator[User]:
                 f"If the key stays, or nothing uses the pin, add the file to {Remedy.OPERATOR.value}."
             )
             user = User(Kind.PIN, host.name, path, Handling.OPEN, "fails with a new key", fix=Fix(advice))
+            if path in host.found.unused_pins:
+                user = User(Kind.PIN, host.name, path, Handling.HANDLED, "kept; no service or searched file names it")
             yield _apply_leave_out(user, [*rotation.settings.leave_out, *host.settings.leave_out])
 
 

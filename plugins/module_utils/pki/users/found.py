@@ -124,6 +124,7 @@ class Found:
         keys: the files that have only a private key.
         links: the file or the key at the end of each path with a link that a service names.
         pins: the public keys that each file pins.
+        unused_pins: those of these files that are only a key, and that no service and no searched file names.
         addresses: the host's own IP addresses.
         real_paths: the path without links for each path of the request.
         gaps: a sentence for each part of the host that was not searched.
@@ -140,6 +141,7 @@ class Found:
     real_paths: dict[str, str] = field(default_factory=dict)
     gaps: list[str] = field(default_factory=list)
     pins: dict[str, list[str]] = field(default_factory=dict)
+    unused_pins: list[str] = field(default_factory=list)
 
     def to_dict(self) -> dict[str, Any]:
         """Return the answer for a module's result."""
@@ -166,4 +168,5 @@ _SCHEMA = {
     "real_paths": {str: str},
     "gaps": [str],
     "pins": {str: [str]},
+    "unused_pins": [str],
 }

@@ -7,12 +7,18 @@ from __future__ import annotations
 
 import base64
 import hashlib
+import os
 import re
+from collections.abc import Iterable
 from contextlib import suppress
+
+from . import files
 
 _DIGEST = re.compile(rb'sha256(?://?|=")([A-Za-z0-9+/]{43}=)')
 """The spellings of curl and wget, of OkHttp, and of the RFC."""
 _PUBLIC_KEY = re.compile(rb"-----BEGIN PUBLIC KEY-----([A-Za-z0-9+/=\s]+)-----END")
+_PEM_BLOCK = re.compile(rb"-----BEGIN [A-Z0-9 ]+-----[A-Za-z0-9+/=\s]+-----END [A-Z0-9 ]+-----")
+_FILE_NAME = re.compile(rb"[\w.-]+")
 
 
 def to_pin(public_key: bytes) -> str:
@@ -27,3 +33,22 @@ def list_pins(data: bytes) -> list[str]:
         with suppress(ValueError):
             pins.add(to_pin(base64.b64decode(block)))
     return sorted(pins)
+
+
+def is_key_file(data: bytes) -> bool:
+    """Return whether a file has nothing but PEM blocks, so that only a program that is given its path can pin a key."""
+    return not _PEM_BLOCK.sub(b"", data).strip()
+
+
+def list_unnamed(key_files: Iterable[str], searched: Iterable[str]) -> list[str]:
+    """Return the key files whose name no searched text has. The directory does not count, as it may be a variable."""
+    unnamed = {path: set(_FILE_NAME.findall(os.fsencode(os.path.basename(path)))) for path in key_files}
+    for path in searched:
+        if not unnamed:
+            break
+        with suppress(OSError):
+            data = files.read_bytes(path, files.MAX_BYTES)
+            if b"\0" not in data:
+                words = set(_FILE_NAME.findall(data))
+                unnamed = {key_file: name for key_file, name in unnamed.items() if not name <= words}
+    return sorted(unnamed)

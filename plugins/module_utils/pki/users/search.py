@@ -20,7 +20,7 @@ from ..store_files import Run
 from ..system_store import SystemStore
 from . import connections, files, listeners
 from .found import File, Found, to_der
-from .pins import list_pins
+from .pins import is_key_file, list_pins, list_unnamed
 from .services import Running, find_services
 
 AGENT_DIRECTORY = "/etc/custodes"
@@ -112,9 +112,10 @@ def _map_hash_links(paths: Iterable[str]) -> dict[str, set[str]]:
     return directories
 
 
-def _read_files(named: set[str], walked: Iterable[str], found: Found) -> list[File]:
+def _read_files(named: set[str], walked: Sequence[str], found: Found) -> list[File]:
     limits = dict.fromkeys(sorted(named), files.MAX_NAMED_BYTES)
     described: list[File] = []
+    key_files: list[str] = []
 
     def read(path: str, max_bytes: int) -> None:
         # The distribution's own roots are in the bundle too.
@@ -126,6 +127,8 @@ def _read_files(named: set[str], walked: Iterable[str], found: Found) -> list[Fi
             data = files.read_bytes(path, max_bytes)
             if pins := list_pins(data):
                 found.pins[path] = pins
+                if path not in named and is_key_file(data):
+                    key_files.append(path)
             if file := files.describe(path, data):
                 file.changed_at = os.stat(path).st_mtime
                 described.append(file)
@@ -139,6 +142,7 @@ def _read_files(named: set[str], walked: Iterable[str], found: Found) -> list[Fi
     for path in walked:
         if path not in limits:
             read(path, files.MAX_BYTES)
+    found.unused_pins = list_unnamed(key_files, named.union(walked))
     return described
 
 
