@@ -169,11 +169,13 @@ _SILENCE = Scripts(
     f"{_AMTOOL} silence add --duration=1h --author=ops --comment=forgotten severity=critical",
     f"{_AMTOOL} silence expire $({_AMTOOL} silence query --quiet)",
 )
+# Each test begins without history, so an alert that compares with the past cannot be predicted yet.
 _SILENCE_BY_NAME = Scripts(
     "mon-1",
-    f"{_AMTOOL} silence add --duration=30d --author=ops --comment=forgotten 'alertname=~MonitoringTarget.*'",
+    f"{_AMTOOL} silence add --duration=30d --author=ops --comment=forgotten 'alertname=~(Alert|Prom).*'",
     f"{_AMTOOL} silence expire $({_AMTOOL} silence query --quiet)",
 )
+_SILENCED_ROWS = ("alertmanager_down", "prometheus_down")
 _NO_ALERTMANAGER = edit("mon-2", PROMETHEUS_CONFIG, "/^alerting:/,+3d", then="systemctl reload prometheus")
 _ADD_PREFIX = "s|^  alertmanagers:|&\\n    - path_prefix: /wrong|;/path_prefix/{n;s/- /  /}"
 _WRONG_PATH = edit("mon-2", PROMETHEUS_CONFIG, _ADD_PREFIX, then=_RELOAD)
@@ -182,7 +184,7 @@ _ALERTING = [
     Defect("pager_dead", "alerting", [DEAD_PAGER], cause="refused|cannot (reach|connect)", suspects=ALERTMANAGERS),
     Defect("second_has_wrong_receiver", "alerting", [_WRONG_RECEIVER], {ALERTMANAGERS[1]: "nobody|did not arrive"}),
     Defect("silence", "alerting", [_SILENCE], dict.fromkeys(ALERTMANAGERS, "silence")),
-    Defect("silence_by_name", "alerting", [_SILENCE_BY_NAME], {"target_vanishes": "silence"}),
+    Defect("silence_by_name", "alerting", [_SILENCE_BY_NAME], dict.fromkeys(_SILENCED_ROWS, "silence")),
     Defect("no_alertmanager", "alerting", [_NO_ALERTMANAGER], {f"mon-2:{PROMETHEUS_PORT}": "no .*Alertmanager"}),
 ]
 
