@@ -295,6 +295,8 @@ playbooks:
       vault_secrets_snapshot: latest, previous, a name, a time, a URL or a path. Defaults to the newest snapshot before vault_secrets_since, or to latest.
       vault_secrets_since: Leave out the changes before this time, such as 2026-11-24T14:00:00Z.
       vault_secrets_only_missing: Set to true to restore only deleted objects.
+      vault_secrets_old_secrets: Objects that get the snapshot's hidden secret, such as a password, in place of the live one. Paths as above.
+      vault_secrets_live_secrets: Objects whose hidden secret was changed on purpose. It stays, and is no open point. Paths as above.
       vault_secrets_allow_other_cluster: Set to true to accept a snapshot of another cluster, or of a copy with another name.
       vault_secrets_max_requests_per_second: "Limit for the live cluster, and for the restored node. Default: 500."
       vault_secrets_host: Host on which the restored node runs. Defaults to the controller, or without a sandbox there, to a host with the agent.

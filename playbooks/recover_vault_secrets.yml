@@ -120,6 +120,8 @@
           paths: "{{ [vault_secrets_paths] | flatten }}"
           since: "{{ vault_secrets_since | default(omit) }}"
           only_missing: "{{ vault_secrets_only_missing | default(false) }}"
+          old_secrets: "{{ [vault_secrets_old_secrets | default([])] | flatten }}"
+          live_secrets: "{{ [vault_secrets_live_secrets | default([])] | flatten }}"
           allow_other_cluster: "{{ vault_secrets_allow_other_cluster | default(false) }}"
           max_requests_per_second: "{{ vault_secrets_max_requests_per_second | default(omit) }}"
           directory: "{{ __vault_secrets_directory }}"

@@ -48,6 +48,8 @@ class Comparison:
     since: str | None = None
     only_missing: bool = False
     allow_other_cluster: bool = False
+    old_secrets: Sequence[str] = ()
+    live_secrets: Sequence[str] = ()
 
 
 @dataclass(frozen=True, repr=False)
@@ -137,7 +139,14 @@ def _open_job(task: LoginTask) -> Job:
 
 def compare_secrets(job: Job, comparison: Comparison) -> dict[str, Any]:
     """Return the differences to the live cluster. Raises CustodesError."""
-    wish = last_state.Wish(comparison.paths, comparison.since, comparison.only_missing, comparison.allow_other_cluster)
+    wish = last_state.Wish(
+        comparison.paths,
+        comparison.since,
+        comparison.only_missing,
+        comparison.allow_other_cluster,
+        comparison.old_secrets,
+        comparison.live_secrets,
+    )
     return last_state.compare(job, Request.parse(comparison.snapshot), wish)
 
 

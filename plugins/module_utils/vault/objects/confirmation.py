@@ -10,11 +10,12 @@ from typing import Any, NamedTuple
 
 from ...base.errors import SecretsError
 from ...base.text import escape_line
+from ...report.model import Fix
 from ...report.risks import Consent, Risk, Setting, confirm
 from ..catalog.fetch import FetchResult
 from .engines.described import describe_effect
 from .engines.plan import KEY_KINDS
-from .secrets_compare import NEWER, SAME, UNREADABLE, Difference
+from .secrets_compare import CHANGED, MISSING, NEWER, SAME, UNKNOWN, UNREADABLE, Choice, Difference
 
 OTHER_CLUSTER = Risk(
     "other_cluster",
@@ -51,7 +52,25 @@ def obtain_confirmation(comparison: Mapping[str, Any], consent: Consent) -> Conf
         for path, question in comparison["questions"].items()
     }
     consent.require(restore)
-    return Confirmation(value, _choose_grants(grants, consent))
+    chosen = _choose_grants(grants, consent)
+    consent.require(
+        *(_describe_unknown_secret(path) for path in comparison.get("unknown_secrets", ()) if path in chosen)
+    )
+    return Confirmation(value, chosen)
+
+
+def _describe_unknown_secret(path: str) -> Risk:
+    text = (
+        f"{path} may hold a secret that was not compared. The write may erase or replace it, and no copy would have it."
+    )
+    return Risk(
+        f"unknown_secret:{path}", text, Fix("Run this with the key shares, and with a token that may take a snapshot.")
+    )
+
+
+def has_unknown_secret(difference: Difference) -> bool:
+    """Return whether a write is a risk, because it may destroy the only copy of a secret."""
+    return difference.choice in (Choice.UNKNOWN, Choice.UNKNOWN_OLD) and difference.seen != "absent"
 
 
 def _choose_grants(grants: Mapping[str, Risk], consent: Consent) -> list[str]:
@@ -89,5 +108,8 @@ def is_unrestorable(difference: Difference, counts: Mapping[str, int]) -> bool:
     """Return whether a result is a loss or an error that no restore repairs."""
     # A token for secrets and roles need not read the keys and settings that only a wildcard has selected beside them.
     is_extra = difference.is_added or difference.is_described
-    is_optional = is_extra and difference.status == UNREADABLE and bool(counts[SAME])
+    is_unread = difference.status == UNKNOWN or (is_extra and difference.status == UNREADABLE)
+    is_optional = is_unread and bool(
+        counts[SAME] or (difference.status == UNKNOWN and (counts[MISSING] or counts[CHANGED]))
+    )
     return not (difference.action or difference.status == NEWER or is_optional)

@@ -52,6 +52,8 @@ class Wish(NamedTuple):
     since: Optional[str] = None
     only_missing: bool = False
     allow_other_cluster: bool = False
+    old_secrets: Sequence[str] = ()
+    live_secrets: Sequence[str] = ()
 
 
 class Point(NamedTuple):
@@ -98,7 +100,8 @@ def compare(job: Job, request: Request, wish: Wish) -> Result:
 
 
 def _run(job: Job, request: Request, paths: Sequence[str], wish: Wish) -> Result:
-    selection = Selection(paths, wish.since, only_missing=wish.only_missing)
+    old, live = split_paths(wish.old_secrets), split_paths(wish.live_secrets)
+    selection = Selection(paths, wish.since, only_missing=wish.only_missing, old_secrets=old, live_secrets=live)
     return run_comparison(job, request, selection, allow_other_cluster=wish.allow_other_cluster)
 
 

@@ -66,11 +66,13 @@ def build_restore(result: Mapping[str, Any]) -> Report:
     problems = [Notice(f"{row['path']}: {row['problem']}") for row in rows if row["problem"]]
     refusals = [Note(f"Not restored, because not confirmed: {', '.join(skipped)}.", _CONFIRM)] if skipped else []
     copies = [Notice(f"The previous content of {row['path']} is in {row['copy']}.") for row in rows if row["copy"]]
+    open_points = [load_remark(row["open_point"]) for row in rows if row.get("open_point")]
+    level = Level.BAD if problems else Level.DOUBTFUL if open_points else Level.GOOD
     return Report(
         title="Restore of single objects",
-        headline=Verdict(f"Objects: {totals}.", Level.BAD if problems else Level.GOOD),
+        headline=Verdict(f"Objects: {totals}.", level),
         facts=[Fact("Record", result["record_file"])],
-        remarks=refusals,
+        remarks=[*open_points, *refusals],
         attention=problems,
         sections=[Section("Replaced", notices=copies)],
         next_steps=list(_list_next_steps(rows)),

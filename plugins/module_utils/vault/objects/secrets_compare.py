@@ -9,6 +9,7 @@ import re
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from enum import Enum
 from functools import partial
 from itertools import islice
 from typing import Any, NamedTuple, Optional, Protocol
@@ -32,7 +33,9 @@ from .secrets_objects import (
 )
 
 MISSING, CHANGED, OLDER, NEWER, SAME, UNREADABLE = "missing", "changed", "older", "newer", "same", "unreadable"
-STATUSES = (MISSING, CHANGED, OLDER, NEWER, SAME, UNREADABLE)
+UNKNOWN = "unknown"
+"""The reads are equal, but the object can hold a secret that was not compared."""
+STATUSES = (MISSING, CHANGED, OLDER, NEWER, SAME, UNKNOWN, UNREADABLE)
 WRITE, UNDELETE = "write", "undelete"
 
 THREADS = 4
@@ -44,6 +47,17 @@ ITEM_ERRORS = (VaultApiError, VaultPermissionError, VaultConfigError)
 """Errors that may affect only one object."""
 _BATCH = 512
 _MAX_DEPTH = 64
+
+
+class Choice(str, Enum):
+    """What happens if a secret that no read returns differs. In the last two cases, the live one is not known."""
+
+    NONE = ""
+    UNDECIDED = "undecided"
+    LIVE = "live"
+    OLD = "old"
+    UNKNOWN = "unknown"
+    UNKNOWN_OLD = "unknown, old"
 
 
 class Side(Protocol):
@@ -71,6 +85,7 @@ class Difference(NamedTuple):
         source, target: the collection in the snapshot and in the live cluster.
         is_added: only a comparison with keys and missing mounts has this result. See `is_unrestorable`.
         is_described: only a comparison by the descriptions of the mounts has this result.
+        choice: the decision on its hidden secrets.
     """
 
     path: str
@@ -87,6 +102,7 @@ class Difference(NamedTuple):
     target: Optional[Collection] = None
     is_added: bool = False
     is_described: bool = False
+    choice: Choice = Choice.NONE
 
 
 Pair = tuple[Optional[Collection], Optional[Collection]]
@@ -99,12 +115,22 @@ class Selection:
     Args:
         since: leave out the differences that are known to be older than this RFC 3339 time.
         only_missing: leave out all differences but deletions.
+        old_secrets, live_secrets: patterns for the objects that get the snapshot's secrets, or that keep their own.
 
     Raises:
         SecretsError: the time is invalid.
     """
 
-    def __init__(self, patterns: Sequence[str], since: Optional[str] = None, *, only_missing: bool = False) -> None:
+    def __init__(
+        self,
+        patterns: Sequence[str],
+        since: Optional[str] = None,
+        *,
+        only_missing: bool = False,
+        old_secrets: Sequence[str] = (),
+        live_secrets: Sequence[str] = (),
+    ) -> None:
+        self._choices = {Choice.OLD: old_secrets, Choice.LIVE: live_secrets}
         self._patterns = [f"{one}*".lstrip("/") if one.endswith("/") else one.lstrip("/") for one in patterns]
         self._regex = re.compile("|".join(re.escape(one).replace(r"\*", ".*") for one in self._patterns), re.DOTALL)
         self._since, self._only_missing = parse_time(since), only_missing
@@ -118,6 +144,11 @@ class Selection:
     def matches(self, path: str) -> bool:
         """Return whether a pattern matches the path."""
         return bool(self._regex.fullmatch(path))
+
+    def choose_secret(self, path: str) -> Choice:
+        """Return the operator's decision on the hidden secrets of an object."""
+        chosen = (choice for choice, patterns in self._choices.items() if Selection(patterns).matches(path))
+        return next(chosen, Choice.UNDECIDED)
 
     def needs_listing(self, directory: str) -> bool:
         """Return whether a wildcard may match an entry of the directory."""

@@ -37,7 +37,7 @@ _BUILT_IN = ("system", "identity", "cubbyhole", "agent_registry")
 _MOUNT_FIELDS = ("type", "description", "config", "options", "local", "seal_wrap")
 _OLD_NAMES = ("policies", "ttl", "max_ttl", "period", "num_uses", "bound_cidrs", "bound_cidr_list")
 """Deprecated role parameters of an auth method, which repeat those that start with ``token_``."""
-_NOT_A_SETTING = re.compile(r"status|verify_connection|(last|next)_vault_rotation")
+_NOT_A_SETTING = re.compile(r"status|verify_connection|(last|next)_\w*rotation\w*|password_last_set")
 """Fields that show the state of an outside system, or only apply to a write."""
 _METADATA = {"current_version": int, "versions": {str: dict}, "updated_time": str}
 _DIGEST_KEY = os.urandom(32)
@@ -133,6 +133,7 @@ class Cluster:
 
     def __init__(self, client: VaultClient, rate: float = 0, taken_at: float = 0) -> None:
         self._client, self._local, self._taken_at = client, threading.local(), taken_at
+        self.url = client.connection.url
         self._descriptions: dict[str, Description] = {}
         self._interval, self._next, self._lock = 1 / rate if rate else 0, 0.0, threading.Lock()
 
@@ -233,7 +234,8 @@ def describe(kind: str, data: Mapping[str, Any], now: float = 0) -> State:
     if kind == POLICY:
         # OpenBao has further settings, such as an expiration.
         return {name: value for name, value in data.items() if value and name not in ("name", "version", "modified")}
-    repeated = _OLD_NAMES if "token_type" in data else ()
+    # A role of the AWS method gets a random role_id, which no write sets.
+    repeated = (*_OLD_NAMES, "role_id") if "token_type" in data else ()
     return {
         name: value
         for name, value in data.items()

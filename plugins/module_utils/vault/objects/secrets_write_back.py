@@ -14,7 +14,7 @@ from typing import Any, NamedTuple, Optional
 
 from ...base.errors import Code, SecretsError, VaultApiError
 from ...base.untrusted import dump_exact_json
-from ...report.model import Fix
+from ...report.model import Fix, OpenPoint
 from . import secrets_objects
 from .secrets_compare import UNDELETE, Difference
 from .secrets_objects import KV1, KV2, PLANNED, POLICY, SETTINGS, Cluster, Collection, State
@@ -23,20 +23,28 @@ RESTORED, UNCHANGED, FAILED = "restored", "already restored", "failed"
 NOT_RESTORED = "not restored"
 DEFAULT_MAX_VERSIONS = 10
 _SETTINGS = ("max_versions", "cas_required", "delete_version_after", "custom_metadata", "metadata_cas_required")
-_CHANGED = "It has changed since the comparison, so it was not written. Run this again to compare it again."
+CHANGED_MEANWHILE = "It has changed since the comparison, so it was not written. Run this again to compare it again."
 
 KeepCopy = Callable[[str, Mapping[str, Any]], str]
 """Function that takes a path and its live content, stores them encrypted, and returns the name of the file."""
 
 
 class Outcome(NamedTuple):
-    """The result for one object. `todo` is what the operator must still do. `copy` holds the replaced content."""
+    """The result for one object.
+
+    Attributes:
+        todo: what the operator should still do.
+        copy: the file with the replaced content.
+        problem: why the write has failed.
+        open_point: why the object, or what depends on it, may not work yet.
+    """
 
     result: str
     version_after: Optional[int] = None
     todo: Fix = Fix()
     copy: str = ""
     problem: str = ""
+    open_point: Optional[OpenPoint] = None
 
 
 def write_back(snapshot: Cluster, live: Cluster, difference: Difference, keep_copy: KeepCopy) -> Outcome:
@@ -76,7 +84,7 @@ def _undelete(live: Cluster, target: Collection, name: str, difference: Differen
     if state and (state["version"], state["state"]) == (version, "live"):
         return Outcome(UNCHANGED, version)
     if secrets_objects.fingerprint(KV2, state) != difference.seen:
-        raise SecretsError(_CHANGED)
+        raise SecretsError(CHANGED_MEANWHILE)
     live.write(f"{target.path}undelete/{name}", {"versions": [version]})
     metadata = live.read(target.get_api_path(name)) or {}
     if not secrets_objects.is_live((metadata.get("versions") or {}).get(str(version)) or {}):
@@ -93,14 +101,14 @@ def _write_version(
     is_done = bool(state and state["state"] == "live" and _is_equal(_read_version(live, target, name, current), value))
     if not is_done:
         if secrets_objects.fingerprint(KV2, state) != difference.seen:
-            raise SecretsError(_CHANGED)
+            raise SecretsError(CHANGED_MEANWHILE)
         if refusal := _check_history(live, target, difference.path, metadata or {}, current):
             return refusal
         try:
             response = live.write(f"{target.path}data/{name}", {"data": value, "options": {"cas": current}})
         except VaultApiError as error:
             if error.cause is Code.WRITE_CONFLICT:
-                raise SecretsError(_CHANGED) from error
+                raise SecretsError(CHANGED_MEANWHILE) from error
             raise
         current = response.get("version")
         if not _is_equal(_read_version(live, target, name, current), value):
@@ -144,31 +152,35 @@ def replace_object(
     keep_copy: KeepCopy,
     *,
     has_versions: bool = False,
+    is_due: bool = False,
 ) -> Outcome:
-    """Write an object that may have no check-and-set. The last read therefore comes right before the write."""
+    """Write an object that may have no check-and-set. The last read therefore comes right before the write.
+
+    With `is_due`, the object differs in something that no read returns.
+    """
     kind, path = difference.kind, difference.path
     before = live.read(path)
     state = None if before is None else secrets_objects.describe(kind, before)
-    if state == wanted:
+    if state == wanted and not is_due:
         return Outcome(UNCHANGED)
     has_defaults = kind in SETTINGS and difference.target is not None and difference.target.uuid == PLANNED
     if secrets_objects.fingerprint(kind, state) != difference.seen and not has_defaults:
-        raise SecretsError(_CHANGED)
+        raise SecretsError(CHANGED_MEANWHILE)
     request = dict(body)
     if has_versions:
         request["cas"] = before["version"] if before else -1
     is_described = kind not in (KV1, POLICY)
     if state is not None and is_described:
-        request = _add_resets(request, state, wanted)
+        request = add_resets(request, state, wanted)
     copy = "" if before is None or has_defaults else keep_copy(path, before)
     # Encrypting and storing the copy takes much longer than a request.
     if copy and secrets_objects.describe(kind, live.read(path) or {}) != state:
-        raise SecretsError(_CHANGED)
+        raise SecretsError(CHANGED_MEANWHILE)
     live.write(path, request)
     after = secrets_objects.describe(kind, live.read(path) or {})
     if is_described and after.keys() - wanted.keys():
         # The server has given a default to a field that was empty.
-        live.write(path, _add_resets(request, after, wanted))
+        live.write(path, add_resets(request, after, wanted))
         after = secrets_objects.describe(kind, live.read(path) or {})
     if after != wanted:
         fields = ", ".join(sorted(name for name in {*after, *wanted} if after.get(name) != wanted.get(name)))
@@ -177,8 +189,8 @@ def replace_object(
     return Outcome(RESTORED, copy=copy)
 
 
-def _add_resets(body: Mapping[str, Any], live: State, wanted: State) -> dict[str, Any]:
-    """An update keeps the parameters that it does not name."""
+def add_resets(body: Mapping[str, Any], live: State, wanted: State) -> dict[str, Any]:
+    """Return the body of an update, which keeps the parameters that it does not name."""
     request = {**{name: type(value)() for name, value in live.items() if name not in wanted}, **body}
     # This one can only be set when a role is created.
     request.pop("local_secret_ids", None)

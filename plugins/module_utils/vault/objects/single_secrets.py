@@ -19,6 +19,7 @@ import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import asdict, dataclass, replace
+from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -27,7 +28,7 @@ from ...base.errors import CustodesError, SecretsError, VaultConfigError
 from ...base.text import escape_line, join_names
 from ...base.times import format_now, parse_time
 from ...base.untrusted import dump_exact_json
-from ...report.model import Fix, Note, OpenPoint, Remark
+from ...report.model import Fix, Note, OpenPoint, Remark, load_remark
 from ...report.outcome import REMARKS
 from ...report.risks import Consent
 from ...report.terminal import render_lines
@@ -49,14 +50,23 @@ from ..snapshot.manifest import taken_by
 from ..stores import STORES_SPEC, open_store
 from ..stores.base import Store
 from . import secrets_compare
-from .confirmation import OTHER_CLUSTER, format_confirmation, format_question, is_unrestorable, refuse_forged
+from .confirmation import (
+    OTHER_CLUSTER,
+    format_confirmation,
+    format_question,
+    has_unknown_secret,
+    is_unrestorable,
+    refuse_forged,
+)
+from .engines.described import DECIDE
+from .engines.entries import States, Stored
 from .engines.plan import Plan
 from .engines.sides import OpenStorage
 from .engines.writer import Writer, sort_for_restore
 from .report import build_restore
-from .secrets_compare import ITEM_ERRORS, Difference, Selection
+from .secrets_compare import ITEM_ERRORS, Choice, Difference, Selection
 from .secrets_objects import KV2, Cluster, Collection
-from .secrets_write_back import FAILED, RESTORED, Outcome
+from .secrets_write_back import FAILED, NOT_RESTORED, RESTORED, Outcome
 
 COMPARISON, PROGRESS, RECORD = "comparison.json", "progress.txt", "record.jsonl"
 JOB_SPEC: dict[str, dict[str, Any]] = {
@@ -65,6 +75,7 @@ JOB_SPEC: dict[str, dict[str, Any]] = {
     "directory": {"type": "path", "required": True},
     "max_requests_per_second": {"type": "float", "default": 500.0},
 }
+_HARMLESS = (secrets_compare.NEWER, secrets_compare.UNKNOWN)
 PUBLIC_FIELDS = ("path", "kind", "status", "detail", "action", "grants_access", "snapshot_version", "live_version")
 
 
@@ -92,11 +103,17 @@ class NoMatchError(SecretsError):
 
 
 class Sides(NamedTuple):
-    """`no_keys` is the reason why the keys of the engines cannot return, or ""."""
+    """The restored snapshot and the live cluster.
+
+    Attributes:
+        no_keys: the reason why the keys of the engines cannot return, or "".
+        read_stored: takes a snapshot of the live cluster, and compares the stored entries.
+    """
 
     snapshot: Cluster
     live: Cluster
     no_keys: str
+    read_stored: Callable[[], Stored]
 
 
 @dataclass(frozen=True)
@@ -136,11 +153,16 @@ class Job:
             self.report(f"Restoring {snapshot.title} on an isolated node.")
             with restored_node(options, snapshot, self.environ) as node, self.log_in() as client:
                 taken_at = parse_time(get_moment(snapshot.to_dict()))
-                live = Cluster(client.for_leader(), self.rate)
+                leader = client.for_leader()
+                live = Cluster(leader, self.rate)
                 try:
-                    sides = Sides(self._open_storage(node.client, client, taken_at), live, "")
+                    storage = self._open_storage(node.client, client, taken_at)
+                    sides = Sides(
+                        storage, live, "", States(storage, snapshot.path, leader, options.restore_timeout).compare
+                    )
                 except (SecretsError, VaultConfigError) as error:
-                    sides = Sides(Cluster(node.client, self.rate, taken_at), live, str(error))
+                    unopened = partial(Stored, str(error))
+                    sides = Sides(Cluster(node.client, self.rate, taken_at), live, str(error), unopened)
                 yield sides
 
     def _open_storage(self, node: VaultClient, live: VaultClient, taken_at: float) -> OpenStorage:
@@ -193,7 +215,7 @@ def run_comparison(job: Job, request: Request, selection: Selection, *, allow_ot
         facts["warnings"] = list(map(str, remarks))
 
     with job.open_sides(request, check) as sides:
-        plan = Plan(sides.snapshot, sides.live, selection, sides.no_keys)
+        plan = Plan(sides.snapshot, sides.live, selection, sides.no_keys, sides.read_stored)
         counts, differences = secrets_compare.summarize(
             plan.compare(), selection, lambda count: job.report(f"Compared {count}.")
         )
@@ -212,7 +234,7 @@ def run_comparison(job: Job, request: Request, selection: Selection, *, allow_ot
     }
     write_json(job.directory / COMPARISON, {**header, "differences": [one._asdict() for one in differences]})
     restorable = [one for one in differences if one.action]
-    unrestorable = [one.path for one in differences if is_unrestorable(one, counts)]
+    unrestorable = [one for one in differences if is_unrestorable(one, counts)]
     remarks += [*map(Note, plan.notes), *_list_left_out(counts, unrestorable)]
     return {
         **header,
@@ -226,6 +248,7 @@ def run_comparison(job: Job, request: Request, selection: Selection, *, allow_ot
         "confirmation": format_confirmation(restorable, cluster),
         "questions": {one.path: format_question(one) for one in restorable if one.grants_access},
         "grants": [one.path for one in restorable if one.grants_access],
+        "unknown_secrets": [one.path for one in restorable if has_unknown_secret(one)],
         "replaces": [one.path for one in restorable if _replaces(one)],
     }
 
@@ -243,9 +266,11 @@ def _refuse_other_cluster(snapshot: FetchResult, cluster: Mapping[str, Any]) -> 
     Consent().require(replace(OTHER_CLUSTER, text=text, fix=Fix("Check the address and the store.")))
 
 
-def _list_left_out(counts: dict[str, int], unrestorable: Sequence[str]) -> Iterator[Remark]:
-    if unrestorable:
-        yield OpenPoint(f"NOT RESTORABLE, for the reasons in the comparison: {join_names(unrestorable, 10)}.")
+def _list_left_out(counts: dict[str, int], unrestorable: Sequence[Difference]) -> Iterator[Remark]:
+    if undecided := [one.path for one in unrestorable if one.choice == Choice.UNDECIDED]:
+        yield OpenPoint(f"A secret differs from the snapshot's, and stays: {join_names(undecided, 100)}.", Fix(DECIDE))
+    if others := [one.path for one in unrestorable if one.choice != Choice.UNDECIDED]:
+        yield OpenPoint(f"NOT RESTORABLE, for the reasons in the comparison: {join_names(others, 100)}.")
     if counts["omitted"]:
         limit = secrets_compare.MAX_DIFFERENCES
         yield OpenPoint(f"{counts['omitted']} differences are beyond the limit of {limit}.", Fix("Use narrower paths."))
@@ -266,7 +291,7 @@ def _load(path: Path) -> tuple[dict[str, Any], list[Difference]]:
     try:
         content = read_own_json(path)
         rows = content.pop("differences")
-        content["left"] = [row["path"] for row in rows if not row["action"] and row["status"] != secrets_compare.NEWER]
+        content["left"] = [row["path"] for row in rows if not row["action"] and row["status"] not in _HARMLESS]
         return content, [
             Difference(**{**row, "source": Collection(*row["source"]), "target": Collection(*row["target"])})
             for row in rows
@@ -336,7 +361,7 @@ def run_restore(
     rows = []
     compared = Request.named(comparison["snapshot"]["name"])
     with job.open_sides(compared, check, comparison["snapshot"].get("replay")) as sides:
-        writer = Writer(sides.snapshot, sides.live, keep_copy, job.report)
+        writer = Writer(sides.snapshot, sides.live, keep_copy, job.report, sides.read_stored)
         record("started", **identity, snapshot=comparison["snapshot"], objects=len(chosen), unconfirmed=skipped)
         for number, one in enumerate(chosen, 1):
             facts = {"path": one.path, "action": one.action, "version_before": one.live_version}
@@ -347,21 +372,35 @@ def run_restore(
                 outcome = Outcome(FAILED, problem=str(error))
                 is_fatal = not isinstance(error, (SecretsError, *ITEM_ERRORS))
             todo = replace(outcome.todo, command=name_product(outcome.todo.command, identity["product"]))
-            row = {**facts, **outcome._asdict(), "todo": str(todo)}
+            open_point = _name_open_point(one.path, outcome.open_point, identity["product"])
+            row = {**facts, **outcome._asdict(), "todo": str(todo), "open_point": open_point}
             record("written", **row)
             rows.append({**row, "fix": asdict(todo)})
             job.report(f"{number} of {len(chosen)}: {one.path}: {outcome.result}.")
             if is_fatal:
                 break
+        reasons = writer.judge()
+        for row in (row for row in rows if row["path"] in reasons):
+            judged = _name_open_point(row["path"], OpenPoint(reasons[row["path"]]), "")
+            row.update(result=NOT_RESTORED, open_point=row["open_point"] or judged, is_written=True)
+            record("judged", path=row["path"], result=NOT_RESTORED, reason=reasons[row["path"]])
         record("finished")
     omitted = {"unconfirmed": skipped, "unrestorable": comparison["left"], "untried": len(chosen) - len(rows)}
     return _summarize(rows, omitted, job.directory / RECORD)
 
 
+def _name_open_point(path: str, point: OpenPoint | None, product: str) -> dict[str, str] | None:
+    if point is None:
+        return None
+    fix = replace(point.fix, command=name_product(point.fix.command, product))
+    return OpenPoint(f"{path}: {point.text}", fix).to_dict()
+
+
 def _summarize(rows: list[dict[str, Any]], omitted: Mapping[str, Any], record: Path) -> dict[str, Any]:
     problems = [f"{row['path']}: {row['problem']}" for row in rows if row["problem"]]
     result: dict[str, Any] = {"objects": rows, **omitted, "record_file": str(record)}
-    result["changed"] = bool(problems) or any(row["result"] == RESTORED for row in rows)
+    result["changed"] = bool(problems) or any(row["result"] == RESTORED or row.get("is_written") for row in rows)
+    result["open_points"] = [str(load_remark(row["open_point"])) for row in rows if row["open_point"]]
     report = build_restore(result)
     result["summary"] = [line.text for line in render_lines(report)]
     if problems:

@@ -1,38 +1,43 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Restore a setting or a role that a mount's description names, with the secrets that no read returns."""
+"""Compare and restore a setting or a role that a mount's description names, with the secrets that no read returns."""
 
 from __future__ import annotations
 
 import base64
+import copy
 import os
 import re
 import shlex
 from collections.abc import Iterator, Mapping
-from typing import Any, NamedTuple
+from typing import Any, Optional
 
 from ....base.errors import SecretsError
-from ....report.model import Fix
-from ..secrets_compare import SAME, Difference, compare_object
-from ..secrets_objects import PKI_ROLE, SETTINGS, Cluster, Collection, State, describe
+from ....report.model import Fix, OpenPoint
+from ..secrets_compare import CHANGED, NEWER, SAME, UNKNOWN, WRITE, Choice, Difference, compare_object
+from ..secrets_objects import PKI_ROLE, Cluster, Collection, State, describe, fingerprint
 from ..secrets_write_back import KeepCopy, Outcome, replace_object
-from . import entries
+from . import entries, hidden
+from .entries import Stored
 from .sides import OpenStorage
 
+DECIDE = (
+    "If Vault or your team has changed it, accept that with -e vault_secrets_live_secrets=PATH. Otherwise bring back "
+    "the snapshot's with -e vault_secrets_old_secrets=PATH."
+)
 _TESTED_AUTH = ("approle", "cert", "jwt", "kubernetes", "ldap", "oidc", "token", "ns_token", "userpass")
-_TESTED_ENGINES = ("database", "generic", "kv", "pki", "ssh", "totp", "transit")
-_SECRET = re.compile(r"pass(word)?$|secret$|_jwt$|_key$|^key$|^token$|^credentials$")
+_TESTED_ENGINES = ("database", "generic", "kv", "ldap", "openldap", "pki", "ssh", "totp", "transit")
+_KEEP_OMITTED_SECRETS = ("database", "ldap", "openldap", "userpass")
+"""A write to these leaves out a secret that stays, because the server may have rotated it since it was read."""
 _DETAILS = "connection_details"
+_MASKED = re.compile(r"[:=](x{5}|\*{5})([@&;\s]|$)")
 _WRITTEN_AS = {"root_credentials_rotate_statements": "root_rotation_statements"}
 
 
-class Content(NamedTuple):
-    """An object's `state` after a successful write of `body`. The body may hold a secret."""
-
-    state: State
-    body: dict[str, Any]
-    todo: Fix
+def has_entry_to_judge(collection: Collection) -> bool:
+    """Return whether an object is a setting or a role. A read returns all of a KV mount's setting and a token role."""
+    return bool(collection.directory) and collection.type not in ("kv", "generic", "token", "ns_token")
 
 
 def describe_effect(difference: Difference) -> str:
@@ -40,10 +45,8 @@ def describe_effect(difference: Difference) -> str:
     collection = difference.source
     if collection is None or not collection.directory:
         return ""
-    if collection.type == "totp" and difference.seen != "absent":
-        return "WRITING IT REPLACES THE LIVE KEY, which no read returns"
-    if collection.type == "database" and collection.directory.startswith("static"):
-        return "WRITING IT ROTATES THE PASSWORD in the database"
+    if collection.directory.startswith("static") and collection.type in _TESTED_ENGINES:
+        return "WRITING IT ROTATES THE PASSWORD of the account" if difference.seen == "absent" else ""
     if collection.type not in (_TESTED_AUTH if collection.is_auth else _TESTED_ENGINES):
         return f"{collection.type} is not tested, so WRITING IT MAY CHANGE AN OUTSIDE SYSTEM"
     return ""
@@ -66,93 +69,166 @@ def describe_lost_secret_ids(snapshot: Cluster, old_path: str, live: Cluster, li
     old = snapshot.list_keys(f"{old_path}/secret-id")
     if not old or any(accessor in old for accessor in live.list_keys(f"{live_path}/secret-id")):
         return ""
-    return (
-        "None of its secret IDs in the snapshot is valid now, and they do not return. If a client still has one, issue "
-        f"a new one at {live_path}/secret-id."
-    )
+    return "None of its secret IDs in the snapshot is valid now, and they do not return."
 
 
-def describe_uncompared(snapshot: Cluster, source: Collection, name: str) -> str:
-    """Return what ``same`` leaves out for an object with a secret that no read returns, or "". Raises CustodesError."""
-    data = snapshot.read(source.get_api_path(name)) or {}
-    unread = snapshot.read_description(source).get_fields(source.directory) - data.keys()
-    secrets = _list_secrets(unread, has_details=_DETAILS in data)
-    if not secrets:
-        return ""
-    step = "change another field of this setting" if source.kind in SETTINGS else "delete the object"
-    return (
-        f"NOT COMPARED: {', '.join(secrets)}, because no read returns a secret. If one was overwritten, {step}, and "
-        "run this again with a vault_secrets_snapshot from before that."
-    )
+class Described:
+    """One object of the snapshot, and what its restore makes of it. Raises CustodesError.
 
+    Args:
+        live: None if the live cluster lacks the object.
 
-def _list_secrets(unread: frozenset[str], *, has_details: bool) -> list[str]:
-    return sorted({*filter(_SECRET.search, unread), *(["password"] if has_details else [])})
+    Attributes:
+        intent: None if the snapshot's entry is not known.
+        unknown: the fields that may hold a secret which cannot be compared.
+    """
 
+    def __init__(
+        self,
+        snapshot: Cluster,
+        live: Optional[Cluster],
+        stored: Stored,
+        place: tuple[Collection, Collection, str],
+        choice: Choice,
+    ) -> None:
+        self._snapshot, self._choice = snapshot, choice
+        self._source, self._target, self._name = source, target, name = place
+        self._shown = snapshot.read(source.get_api_path(name)) or {}
+        self._live_shown = live.read(target.get_api_path(name)) if live else None
+        self._fields = snapshot.read_description(source).get_fields(source.directory)
+        is_open = isinstance(snapshot, OpenStorage)
+        self._entry = entries.read_object(snapshot, source, name) if is_open and has_entry_to_judge(source) else None
+        self._live_entry = None if stored.problem or self._live_shown is None else self._find_live_entry(stored)
+        self.intent: Optional[hidden.Intent] = None
+        if self._entry is not None:
+            old = hidden.Side(self._entry, self._shown)
+            present = hidden.Side(self._live_entry, self._live_shown) if self._live_entry and self._live_shown else None
+            self.intent = hidden.decide(old, present, self._fields, replaces=choice == Choice.OLD)
+        is_known = self.intent is not None and (self._live_shown is None or self._live_entry is not None)
+        may_hide = not is_known and not source.directory.startswith("static")
+        self.unknown = hidden.list_secret_fields(self._fields, self._shown) if may_hide else []
 
-def restore(
-    snapshot: Cluster, live: Cluster, source: Collection, name: str, difference: Difference, keep_copy: KeepCopy
-) -> Outcome:
-    """Restore one result of a comparison. Raises CustodesError."""
-    content = read_content(snapshot, source, name, difference.path, is_new=difference.seen == "absent")
-    return replace_object(live, difference, content.state, content.body, keep_copy)._replace(todo=content.todo)
+    def _find_live_entry(self, stored: Stored) -> Optional[entries.Fields]:
+        """A setting without an entry shows its defaults."""
+        values = stored.find(self._target, self._name)
+        return entries.parse(values.live or b"{}") if values else self._entry
 
+    @property
+    def _state(self) -> State:
+        return describe(self._source.kind, self.intent.shown if self.intent else self._shown)
 
-def read_content(snapshot: Cluster, source: Collection, name: str, live_path: str, *, is_new: bool) -> Content:
-    """Return an object of the snapshot. Raises CustodesError."""
-    data = snapshot.read(source.get_api_path(name))
-    if data is None:
-        raise SecretsError("The snapshot has no readable value for it.")
-    state = describe(source.kind, data)
-    fields = snapshot.read_description(source).get_fields(source.directory)
-    body = {_WRITTEN_AS.get(field, field): value for field, value in state.items() if field != _DETAILS}
-    body.update(state.get(_DETAILS, {}))
-    if source.kind == PKI_ROLE:
-        # A missing list gets a default.
-        body.update({field: [] for field, value in data.items() if value == []})
-    if "verify_connection" in fields:
-        body["verify_connection"] = False
-    # An update of a role keeps its secrets, which may be newer.
-    replaces_all_fields = is_new or source.kind in SETTINGS or source.type == "totp"
-    if source.type == "approle" and name.endswith("/role-id"):
-        command = f"vault write -f {shlex.quote(live_path.removesuffix('/role-id'))}/secret-id"
-        return Content(state, body, Fix("If the role was created again, issue new secret IDs too:", command))
-    if not replaces_all_fields:
-        return Content(state, body, Fix())
-    entry = entries.read_object(snapshot, source, name) if isinstance(snapshot, OpenStorage) else None
-    quoted = shlex.quote(live_path)
-    if source.type == "approle":
-        body["role_id"] = (snapshot.read(f"{source.get_api_path(name)}/role-id") or {}).get("role_id")
-        todo = Fix("It has its old role ID, but no secret ID. Issue new ones:", f"vault write -f {quoted}/secret-id")
-    elif source.type == "userpass":
-        todo = _add_password(body, entry or {}, fields, quoted)
-    else:
-        todo = _add_secrets(body, entry, fields - data.keys(), has_details=_DETAILS in data)
-    return Content(state, body, todo)
+    def refine(self, result: Difference) -> Difference:
+        """Return the result of the reads with what the entries show."""
+        if self.unknown:
+            names = ", ".join(self.unknown)
+            if result.status == SAME:
+                return result._replace(status=UNKNOWN, detail=f"the reads are equal, and {names} is unknown")
+            choice = Choice.UNKNOWN_OLD if self._choice == Choice.OLD and self.intent else Choice.UNKNOWN
+            return result._replace(detail=f"{result.detail}; {names} is unknown", choice=choice)
+        if self.intent is None:
+            return result
+        if self._live_shown is None or self._live_entry is None:
+            verdicts = self.intent.verdicts if self._live_shown is None else []
+            return result._replace(detail="; ".join(filter(None, [result.detail, *verdicts])))
+        return self._compare_entries(result, self.intent, self._live_entry, describe(result.kind, self._live_shown))
 
+    def _compare_entries(
+        self, result: Difference, intent: hidden.Intent, entry: entries.Fields, live: State
+    ) -> Difference:
+        wanted = self._state
+        shown = sorted(name for name in {*wanted, *live} if wanted.get(name) != live.get(name))
+        if fields := shown or intent.list_deviations(entry):
+            return result._replace(
+                status=CHANGED,
+                detail="; ".join([f"differs in {', '.join(fields)}", *intent.verdicts]),
+                action=WRITE,
+                grants_access=True,
+                seen=fingerprint(result.kind, live),
+                source=self._source,
+                target=self._target,
+                choice=self._choice,
+            )
+        if not intent.keeps_live:
+            return Difference(result.path, result.kind, SAME)
+        status = NEWER if self._choice == Choice.LIVE else CHANGED
+        return Difference(result.path, result.kind, status, "; ".join(intent.verdicts), choice=self._choice)
 
-def _add_password(body: dict[str, Any], entry: Mapping[str, Any], fields: frozenset[str], quoted: str) -> Fix:
-    if entry.get("PasswordHash") and "password_hash" in fields:
-        body["password_hash"] = base64.b64decode(entry["PasswordHash"]).decode()
+    def restore(self, live: Cluster, difference: Difference, keep_copy: KeepCopy) -> Outcome:
+        """Write the object, and read it back. `judge` has the last word."""
+        if not self._shown:
+            raise SecretsError("The snapshot has no readable value for it.")
+        exists = self._live_shown is not None
+        if self.unknown and exists and difference.choice not in (Choice.UNKNOWN, Choice.UNKNOWN_OLD):
+            raise SecretsError("Its live secret can no longer be read, so it was not written. Run this again.")
+        body = self._build_body(sends_secrets=not (self.unknown and exists) or self._choice == Choice.UNKNOWN_OLD)
+        is_due = bool(self.intent and self._live_entry and self.intent.list_deviations(self._live_entry))
+
+        def keep_with_entry(path: str, content: Mapping[str, Any]) -> str:
+            return keep_copy(path, {**content, "stored_entry": self._live_entry} if self._live_entry else content)
+
+        outcome = replace_object(live, difference, self._state, body, keep_with_entry, is_due=is_due)
+        return outcome._replace(
+            todo=self._find_todo(body), open_point=self._find_open_point(live, difference.path, body)
+        )
+
+    def judge(self, stored: Stored) -> str:
+        """Return why the entry after the writes does not prove the restore, or ""."""
+        if self.intent is None:
+            return ""
+        if stored.problem:
+            names = ", ".join(secret.field[-1] for secret in self.intent.secrets.values())
+            return f"It was written, but its {names} cannot be checked. {stored.problem}" if names else ""
+        fields = ", ".join(self.intent.list_deviations(self._find_live_entry(stored) or {}))
+        return f"It was written, but its stored entry lacks the intended {fields}." if fields else ""
+
+    def _build_body(self, *, sends_secrets: bool) -> dict[str, Any]:
+        source, intent = self._source, self.intent
+        body = {_WRITTEN_AS.get(field, field): value for field, value in copy.deepcopy(self._state).items()}
+        if source.kind == PKI_ROLE:
+            # A missing list gets a default.
+            body.update({field: [] for field, value in self._shown.items() if value == []})
+        if "verify_connection" in self._fields:
+            body["verify_connection"] = False
+        if intent and sends_secrets and not (intent.keeps_live and source.type in _KEEP_OMITTED_SECRETS):
+            for field, value in intent.secrets.values():
+                hidden.get_parent(body, field)[field[-1]] = value
+        details = body.pop(_DETAILS, {})
+        body.update({field: value for field, value in details.items() if not _MASKED.search(str(value))})
+        if self._entry and "skew" in self._fields:
+            # Only this hidden number has the same unit in the entry as in the API.
+            body["skew"] = self._entry.get("skew", 1)
+        if source.type == "userpass":
+            self._convert_password(body)
+        if source.type == "approle" and self._live_shown is None:
+            body["role_id"] = (self._snapshot.read(f"{source.get_api_path(self._name)}/role-id") or {}).get("role_id")
+        return body
+
+    def _convert_password(self, body: dict[str, Any]) -> None:
+        if body.get("password_hash"):
+            body["password_hash"] = base64.b64decode(body["password_hash"]).decode()
+        elif (body.pop("PasswordHash", None) and self._choice == Choice.OLD) or self._live_shown is None:
+            # This server accepts no hash, and creates no user without a password. This one is never stored or shown.
+            body["password"] = base64.b64encode(os.urandom(33)).decode()
+
+    def _find_todo(self, body: Mapping[str, Any]) -> Fix:
+        has_old_secrets = self.intent and self.intent.secrets and self._live_shown is None
+        if has_old_secrets and not body.keys() & {"password_hash", "key"}:
+            return Fix("It has the secrets of the snapshot. If one was rotated since then, set the current one.")
         return Fix()
-    # Vault creates no user without a password. This one is never stored or shown.
-    body["password"] = base64.b64encode(os.urandom(33)).decode()
-    return Fix("The user has a random password. Set a new one:", f"vault write {quoted}/password password=-")
 
-
-def _add_secrets(
-    body: dict[str, Any], entry: Mapping[str, Any] | None, unread: frozenset[str], *, has_details: bool
-) -> Fix:
-    if entry is None:
-        secrets = _list_secrets(unread, has_details=has_details)
-        advice = f"Its secrets return only with the key shares. If it had any of these, set them: {', '.join(secrets)}."
-        return Fix(advice) if secrets else Fix()
-    # A stored number can have another unit than the API. The skew of a TOTP key has none.
-    stored = {field: entry[field] for field in unread if isinstance(entry.get(field), str) and entry[field]}
-    if "skew" in unread and "skew" in entry:
-        stored["skew"] = entry["skew"]
-    details = entry.get(_DETAILS) or {}
-    body.update({**stored, **details})
-    if any(map(_SECRET.search, (*stored, *details))) and "key" not in stored:
-        return Fix("It has the secrets of the snapshot. If one was rotated since then, set the current one.")
-    return Fix()
+    def _find_open_point(self, live: Cluster, path: str, body: Mapping[str, Any]) -> Optional[OpenPoint]:
+        if self._source.type == "userpass" and "password" in body:
+            command = f"vault write {shlex.quote(path)}/password password=-"
+            return OpenPoint("The user has a random password.", Fix("Set a new one:", command))
+        if self.intent and self.intent.keeps_live and self._choice != Choice.LIVE:
+            return OpenPoint("Its secret differs from the snapshot's, and has stayed.", Fix(DECIDE))
+        if self.unknown and self._live_shown is None:
+            names = ", ".join(self.unknown)
+            return OpenPoint("Its secrets return only with the key shares.", Fix(f"Set those that it had: {names}."))
+        if self._source.type == "approle" and "role_id" in body:
+            old_path, role = (one.removesuffix("/role-id") for one in (self._source.path + self._name, path))
+            if loss := describe_lost_secret_ids(self._snapshot, old_path, live, role):
+                return OpenPoint(
+                    loss, Fix("Issue new ones to its clients:", f"vault write -f {shlex.quote(role)}/secret-id")
+                )
+        return None

@@ -12,8 +12,7 @@ from ....base.waiting import attempts
 from ....report.model import Fix
 from ..secrets_objects import KV1, KV2, SETTING, Cluster, Collection, State, describe, describe_mount
 from ..secrets_write_back import RESTORED, UNCHANGED, Outcome
-from . import aliases, entries
-from .sides import OpenStorage
+from . import aliases
 
 _CONTENT = {KV1: "", KV2: "metadata/", "transit": "keys", "pki": "issuers", "ssh": "roles"}
 """The engines whose keys or values have their own code, and the directory that shows whether one is in use."""
@@ -46,19 +45,6 @@ def is_empty(live: Cluster, target: Collection) -> bool:
     return not live.list_keys(target.path + _CONTENT[target.kind])
 
 
-def describe_rest(snapshot: Cluster, source: Collection, live: Cluster) -> str:
-    """Return what a new mount lacks after all its objects have returned, or "". Raises VaultError."""
-    if source.kind in (KV1, KV2):
-        return ""
-    if isinstance(snapshot, OpenStorage):
-        sentences = entries.describe_losses(snapshot, source)
-    else:
-        sentences = ["Without the key shares, its stored entries were not checked, so more may be missing."]
-    if source.is_auth:
-        sentences.append(aliases.describe_references(snapshot, source, live))
-    return " ".join(filter(None, sentences))
-
-
 def restore(snapshot: Cluster, source: Collection, live: Cluster, target: Collection) -> Outcome:
     """Enable a mount unless it exists, and give an empty one its old settings. Raises CustodesError."""
     key = get_key(target)
@@ -76,8 +62,10 @@ def restore(snapshot: Cluster, source: Collection, live: Cluster, target: Collec
         raise SecretsError(f"It is enabled, but reading it back shows a difference in {', '.join(differing)}.")
     todo = [f"The server refuses the zeros in {path}, and keeps its defaults there." for path in defaults]
     todo += _compare_options(snapshot, source, live, target) if existing is None else []
-    todo.append(describe_rest(snapshot, source, live))
-    return Outcome(UNCHANGED if existing and not settings else RESTORED, todo=Fix(" ".join(todo).strip()))
+    open_point = aliases.find_old_accessor(snapshot, source, live) if source.is_auth else None
+    return Outcome(
+        UNCHANGED if existing and not settings else RESTORED, todo=Fix(" ".join(todo)), open_point=open_point
+    )
 
 
 def _get_engine(mount: Collection) -> str:

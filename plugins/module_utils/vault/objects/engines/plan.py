@@ -1,13 +1,14 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Add missing mounts, the keys of the engines and the aliases of the auth methods to a comparison."""
+"""Add missing mounts, keys, identities and the stored entries to the comparison of the reads."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
+from functools import cached_property
 from typing import Optional
 
 from ....base.errors import SecretsError
@@ -15,7 +16,6 @@ from .. import secrets_compare
 from ..description import Description
 from ..secrets_compare import CHANGED, ITEM_ERRORS, MISSING, SAME, UNREADABLE, WRITE, Difference, Selection
 from ..secrets_objects import (
-    AUTH,
     ISSUER,
     KV1,
     KV2,
@@ -32,7 +32,8 @@ from ..secrets_objects import (
     describe_mount,
     list_mounts,
 )
-from . import aliases, described, entries, mounts, pki, ssh, transit, unsupported
+from . import aliases, default_issuer, described, entries, identities, leftovers, mounts, pki, ssh, transit
+from .entries import Stored
 from .sides import Mounts, OpenStorage, iter_names
 
 KEY_KINDS = (transit.KEY, ISSUER, pki.KEY, ssh.CA)
@@ -46,12 +47,23 @@ class Plan:
 
     Args:
         snapshot: an OpenStorage, unless `no_keys` says why keys cannot return.
+        read_stored: compares a new snapshot of the live cluster. Without it, only the reads are compared. KV secrets
+            and policies never make the plan call it.
 
     Attributes:
         notes: what cannot return. They are complete after `compare`.
     """
 
-    def __init__(self, snapshot: Cluster, live: Cluster, selection: Selection, no_keys: str) -> None:
+    def __init__(
+        self,
+        snapshot: Cluster,
+        live: Cluster,
+        selection: Selection,
+        no_keys: str,
+        read_stored: Optional[Callable[[], Stored]] = None,
+    ) -> None:
+        self._read_stored = read_stored
+        self._without_secrets: set[Collection] = set()
         self._snapshot, self._live, self._selection, self._no_keys = snapshot, live, selection, no_keys
         self._live_mounts = live.read_mounts()
         self._old_mounts = snapshot.read_mounts()
@@ -62,7 +74,7 @@ class Plan:
 
     def compare(self) -> Iterator[Difference]:
         """Yield a result for each selected object, and for what it needs."""
-        yield from unsupported.find(self._snapshot, self._named)
+        yield from leftovers.find_named(self._snapshot, self._named)
         planned = {target: source for source, target in self._pairs.items() if target.uuid == PLANNED}
         replaced = set(map(mounts.get_key, planned))
         for source, target in self._pairs.items():
@@ -83,10 +95,63 @@ class Plan:
                 yield result._replace(is_added=True)
             elif result.kind != MOUNT or result.path not in replaced:
                 yield result
+        yield from self._compare_identities()
+        yield from self._compare_default_issuers()
+        yield from self._compare_leftovers()
+
+    @cached_property
+    def _stored(self) -> Stored:
+        stored = self._read_stored() if self._read_stored else Stored()
+        if stored.problem:
+            self.notes.append(
+                f"Secrets that no read returns, and objects of other kinds, were not compared. {stored.problem}"
+            )
+        elif stored.others:
+            self.notes.append(
+                f"{stored.others} further stored entries differ: bookkeeping, such as tokens, or what the reads cover."
+            )
+        return stored
+
+    def _compare_identities(self) -> Iterator[Difference]:
+        """The logins of an auth method need its entities and groups."""
+        needed = []
         for source, target in self._pairs.items():
-            self._note_rest(source, target)
-            if source.is_auth and (deleted := aliases.describe_deleted_owners(self._snapshot, source, self._live)):
-                self.notes.append(f"{target.path}: {deleted}")
+            if source.is_auth and (target.uuid != source.uuid or self._is_whole(source)):
+                with suppress(*ITEM_ERRORS):  # The comparison of its aliases reports the error.
+                    needed += aliases.list_deleted_owners(self._snapshot, source, self._live)
+        results = identities.Identities(aliases.Pairing(self._snapshot, self._live)).compare(self._named.extend(needed))
+        # A deleted member can be needed by several objects.
+        yield from {result.path: result for result in results}.values()
+
+    def _compare_default_issuers(self) -> Iterator[Difference]:
+        old, live = list_mounts(self._old_mounts), list_mounts(self._live_mounts)
+        for source, target in secrets_compare.pair(old, live, self._named):
+            is_pair = source is not None and target is not None and source.kind in ("pki", "ssh")
+            if source and target and is_pair and self._named.matches(target.path + default_issuer.SETTING):
+                yield from default_issuer.compare(self._snapshot, source, self._live, target)
+
+    def _compare_leftovers(self) -> Iterator[Difference]:
+        """Yield a result for each selected entry that differs, and that no other result stands for."""
+        sources = {(target.path, target.type): source for source, target in self._pairs.items()}
+        covers_mount = any(self._is_whole(source) and source.kind not in (KV1, KV2) for source in sources.values())
+        covers_system = any(map(self._named.needs_listing, ("sys/", "identity/")))
+        if not (covers_mount or covers_system or "_stored" in vars(self)):
+            return
+        for values in self._stored.differing.values():
+            mount, source = values.place.mount, None
+            if mount and mount.type != "identity":
+                source = sources.get((mount.path, mount.type))
+                if source is None or self._is_covered(source, values.place.name):
+                    continue
+            is_lost = source is not None and self._pairs[source].uuid == PLANNED
+            if self._selection.matches(values.place.path) and (is_lost or not self._stored.problem):
+                yield leftovers.describe_entry(values)
+
+    def _is_covered(self, source: Collection, entry: str) -> bool:
+        try:
+            return entries.is_described(entry, self._snapshot.read_description(source))
+        except ITEM_ERRORS:
+            return False
 
     def _is_whole(self, source: Collection) -> bool:
         return self._named.matches(source.path) or self._named.matches(mounts.get_key(source))
@@ -109,33 +174,20 @@ class Plan:
             # The comparison of its content reports the error.
             return False
 
-    def _note_rest(self, source: Collection, target: Collection) -> None:
-        """Account for the stored entries that no result stands for."""
-        if target.uuid == source.uuid and not self._named.matches(source.path):
-            return
-        try:
-            if target.uuid != source.uuid:
-                rest = mounts.describe_rest(self._snapshot, source, self._live)
-            elif isinstance(self._snapshot, OpenStorage) and source.kind not in (KV1, KV2):
-                losses = " ".join(entries.describe_losses(self._snapshot, source))
-                rest = f"Some entries were not compared. If they were deleted, this applies: {losses}" if losses else ""
-            else:
-                rest = ""
-        except ITEM_ERRORS as error:
-            rest = f"Its stored entries were not checked, so more may be missing. {error}"
-        if rest:
-            self.notes.append(f"{target.path}: {rest}")
-
     def _compare_objects(self) -> Iterator[Difference]:
         for source, target in self._pairs.items():
             if source.kind in ENGINES and isinstance(self._snapshot, OpenStorage):
                 results = self._compare_keys(Mounts(self._snapshot, source, self._live, target, target.uuid != PLANNED))
                 is_named = self._named.may_contain(source.path)
                 yield from (one._replace(is_described=one.is_described or not is_named) for one in results)
-            elif source.is_auth and (target.uuid != source.uuid or self._is_whole(source)):
+            elif source.is_auth and (target.uuid != source.uuid or self._is_whole(source) or source.type == "aws"):
                 results = aliases.compare(self._snapshot, source, self._live, target)
                 yield from (one._replace(is_described=True) for one in results)
-        yield from secrets_compare.compare_mounts(self._old_mounts, self._live_mounts, self._named)
+        # A mount that was enabled again has another UUID, and its content has its own results.
+        old, new = (
+            {key: {**one, "uuid": ""} for key, one in table.items()} for table in (self._old_mounts, self._live_mounts)
+        )
+        yield from secrets_compare.compare_mounts(old, new, self._named)
         live = _WithPlanned(self._live, self._live_mounts)
         pairs, failures = secrets_compare.pair_collections(self._snapshot, live, self._selection)
         yield from (failure._replace(is_described=True) for failure in failures)
@@ -144,36 +196,45 @@ class Plan:
 
     def _compare_pair(self, live: _WithPlanned, pair: secrets_compare.Pair) -> Iterator[Difference]:
         source, target = pair
-        intact = ""
         for result in secrets_compare.compare_pair(self._snapshot, live, self._selection, pair):
             if not self._counts(result, pair):
                 continue
-            yield self._mark(result, [one for one in pair if one])
-            if result.status == SAME:
-                intact = intact or result.path
-            if source and target and result.status in (SAME, CHANGED):
-                name = result.path.removeprefix(target.path)
+            if source is None or target is None:
+                yield self._mark(result, [one for one in pair if one])
+                continue
+            name = result.path.removeprefix(target.path)
+            yield self._mark(self._add_hidden(result, source, target, name), [source, target])
+            if result.status in (SAME, CHANGED):
                 yield from self._compare_logins(source, target, name)
-        if intact and source and target and source.kind in (ROLE, *SETTINGS):
-            self._note_secret(source, target, intact.removeprefix(target.path))
+
+    def _add_hidden(self, result: Difference, source: Collection, target: Collection, name: str) -> Difference:
+        """Return the result of the reads with what the stored entries show."""
+        is_judged = self._read_stored and described.has_entry_to_judge(source) and source.kind != ISSUER
+        if not is_judged or result.status not in (SAME, CHANGED, MISSING):
+            return result
+        is_settled = source in self._without_secrets if self._stored.problem else not self._stored.find(target, name)
+        if result.status == SAME and is_settled:
+            return result
+        live = None if result.status == MISSING else self._live
+        choice = self._named.choose_secret(result.path)
+        try:
+            one = described.Described(self._snapshot, live, self._stored, (source, target, name), choice)
+        except ITEM_ERRORS as error:
+            return Difference(result.path, result.kind, UNREADABLE, str(error))
+        if result.status == SAME and not one.unknown:
+            # The objects of a directory have the same fields.
+            self._without_secrets.add(source)
+        return one.refine(result)
 
     def _compare_logins(self, source: Collection, target: Collection, name: str) -> Iterator[Difference]:
         """A read of an AppRole returns neither its role ID nor its secret IDs."""
         if source.type != "approle" or source.kind != ROLE:
             return
         yield from described.compare_role_id(self._snapshot, self._live, source, target, name)
-        # For a whole mount, the account of its entries names the secret IDs.
-        if not self._is_whole(source.locate(AUTH, "")):
-            with suppress(*ITEM_ERRORS):
-                path = target.path + name
-                if loss := described.describe_lost_secret_ids(self._snapshot, source.path + name, self._live, path):
-                    self.notes.append(f"{path}: {loss}")
-
-    def _note_secret(self, source: Collection, target: Collection, name: str) -> None:
-        """The objects of a directory have the same fields, so one of them stands for all."""
-        with suppress(SecretsError, *ITEM_ERRORS):
-            if limit := described.describe_uncompared(self._snapshot, source, name):
-                self.notes.append(f"{target.path}: {limit}")
+        with suppress(*ITEM_ERRORS):
+            path = target.path + name
+            if loss := described.describe_lost_secret_ids(self._snapshot, source.path + name, self._live, path):
+                self.notes.append(f"{path}: {loss} If a client still has one, issue a new one at {path}/secret-id.")
 
     def _counts(self, result: Difference, pair: secrets_compare.Pair) -> bool:
         """An intact setting must not hide that the paths match no secret or role."""

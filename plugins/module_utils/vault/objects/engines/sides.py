@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import base64
 from collections.abc import Callable, Iterator
 from itertools import count
 from typing import Any, NamedTuple, Optional
@@ -14,6 +15,9 @@ from ....base.untrusted import load_object_at
 from ....vault_api.client import VaultClient
 from ..secrets_compare import MISSING, WRITE, Difference
 from ..secrets_objects import Cluster, Collection
+
+_ROOT_KEYS = ("core/root-key", "core/master")
+"""The entry in OpenBao, and in Vault."""
 
 
 class OpenStorage(Cluster):
@@ -51,9 +55,12 @@ class OpenStorage(Cluster):
             raise SecretsError(f"The snapshot has no entry {name} of a known format in {mount.path}.")
         return entry
 
-    def list_entries(self, mount: Collection, directory: str) -> list[str]:
-        """Return the names in a directory of a mount's storage. Raises VaultError."""
-        return list(self._root.list_keys(f"sys/raw/{self._find_prefix(mount)}{directory}"))
+    def read_root_key(self) -> bytes:
+        """Return the key that opens the snapshot, and each later one until a rekey. Raises CustodesError."""
+        for name in _ROOT_KEYS:
+            if text := (self._root.read(f"sys/raw/{name}") or {}).get("value"):
+                return base64.b64decode((load_object_at(text, 0) or {}).get("Value", ""))
+        raise SecretsError("It has no root key at a known place.")
 
     def _find_prefix(self, mount: Collection) -> str:
         own = f"{'auth' if mount.is_auth else 'logical'}/{mount.uuid}/"

@@ -1,18 +1,27 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The secrets mounts of a snapshot. Sources: vault/mount.go of both products, and OpenBao's namespace_store.go."""
+"""The mounts of a snapshot. Sources: vault/mount.go of both products, and OpenBao's namespace_store.go."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from ....base.errors import UnknownFormatError
 from .storage import Storage, naming_format, parse_json
 
 _TABLES = ("core/local-mounts", "core/mounts")
-_KV_TYPES = ("kv", "generic")
+_AUTH_TABLES = ("core/auth", "core/local-auth")
+KV_TYPES = ("kv", "generic")
+
+
+class Mount(NamedTuple):
+    """A secrets engine or an auth method. `path` is what an operator writes, such as ``auth/jwt/``."""
+
+    path: str
+    type: str
+    uuid: str
 
 
 class KvMount(NamedTuple):
@@ -25,12 +34,22 @@ class KvMount(NamedTuple):
 
 def list_kv_mounts(storage: Storage, namespace: str) -> list[KvMount]:
     """Return the mounts of a namespace such as ``team/app``, in the order of the file. Raises SnapshotError."""
-    root = _find_namespace(storage, namespace)
+    root = find_namespace(storage, namespace)
     with naming_format("the mount table"):
         # A tainted mount is being removed or moved, and the server does not route to it.
-        entries = [entry for entry in _iter_table(storage, root) if not entry.get("tainted")]
-        mounts = [_to_mount(entry, root) for entry in entries if entry["type"] in _KV_TYPES]
+        entries = [entry for entry in _iter_table(storage, root, _TABLES) if not entry.get("tainted")]
+        mounts = [_to_mount(entry, root) for entry in entries if entry["type"] in KV_TYPES]
     return sorted(mounts, key=lambda mount: mount.prefix)
+
+
+def list_mounts(storage: Storage, root: str) -> list[Mount]:
+    """Return the auth methods and the secrets engines below the result of `find_namespace`. Raises SnapshotError."""
+    with naming_format("the mount table"):
+        return [
+            Mount(prefix + entry["path"], entry["type"].removeprefix("ns_"), entry["uuid"])
+            for prefix, tables in (("auth/", _AUTH_TABLES), ("", _TABLES))
+            for entry in _iter_table(storage, root, tables)
+        ]
 
 
 def _to_mount(entry: Mapping[str, Any], root: str) -> KvMount:
@@ -43,9 +62,9 @@ def _to_mount(entry: Mapping[str, Any], root: str) -> KvMount:
     raise UnknownFormatError(f"the mount {entry['path']} has the unknown KV version {version}")
 
 
-def _iter_table(storage: Storage, root: str) -> Iterator[Mapping[str, Any]]:
+def _iter_table(storage: Storage, root: str, tables: Sequence[str]) -> Iterator[Mapping[str, Any]]:
     """Vault has one entry for a table, and OpenBao has one for each mount."""
-    for table in _TABLES:
+    for table in tables:
         if whole := storage.read(root + table):
             entries = parse_json(whole)["entries"] or ()
             yield from (entry for entry in entries if root or entry.get("namespace_id") in (None, "", "root"))
@@ -53,7 +72,7 @@ def _iter_table(storage: Storage, root: str) -> Iterator[Mapping[str, Any]]:
             yield parse_json(storage.decrypt(name, value))
 
 
-def _find_namespace(storage: Storage, namespace: str) -> str:
+def find_namespace(storage: Storage, namespace: str) -> str:
     """Return the prefix of its entries. Each namespace lists its children."""
     root = path = ""
     names = [] if namespace.strip("/") == "root" else filter(None, namespace.split("/"))

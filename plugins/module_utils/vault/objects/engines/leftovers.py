@@ -1,18 +1,20 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Name the selected objects that belong to no mount's description, with the way that does bring them back."""
+"""Name what cannot return: the stored entries that differ but belong to no known object, and paths of other kinds."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import suppress
 
-from ..secrets_compare import ITEM_ERRORS, UNREADABLE, Difference, Selection
+from ..secrets_compare import CHANGED, ITEM_ERRORS, MISSING, NEWER, UNREADABLE, Difference, Selection
 from ..secrets_objects import POLICIES, Cluster
+from .entries import Values
+from .identities import DIRECTORIES
 
 _KIND = "other"
-_SUPPORTED = (POLICIES.path, "sys/mounts/", "sys/auth/")
+_SUPPORTED = (POLICIES.path, "sys/mounts/", "sys/auth/", "identity/entity/id/", "identity/group/id/", *DIRECTORIES)
 _RECOVER = "recover the whole cluster, which loses all later changes"
 _IN_NAMESPACE = (
     "One run covers one namespace. Create it again if it is missing, set namespace in vault_secrets_vault, and give "
@@ -21,12 +23,26 @@ _IN_NAMESPACE = (
 _WAYS = {
     "sys/namespaces/": f"A namespace itself cannot return. {_IN_NAMESPACE}",
     "identity/mfa/": f"An MFA method or enforcement cannot return. Create it and enroll its users again, or {_RECOVER}",
-    "identity/": f"An identity cannot return with its ID. Create it again, or {_RECOVER}",
-    "sys/": f"This kind of object is not compared, and cannot return. Create it again, or {_RECOVER}",
+    "identity/": "Give the owner of an alias as identity/entity/name/NAME or identity/group/name/NAME",
+    "sys/": f"This kind of object cannot return. Create it again, or {_RECOVER}",
 }
 
 
-def find(snapshot: Cluster, selection: Selection) -> Iterator[Difference]:
+def describe_entry(values: Values) -> Difference:
+    """Return the result for an entry that no read and no write of the API covers."""
+    place = values.place
+    if values.old is None:
+        return Difference(place.path, _KIND, NEWER, "created after the snapshot")
+    way = f"No write of the API restores this stored entry. Set it up again, or {_RECOVER}"
+    if place.mount is None:
+        way = next((text for prefix, text in _WAYS.items() if place.path.startswith(prefix)), way)
+    elif place.mount.type == "cert" and place.name.startswith("crls/"):
+        way = "A CRL does not return, so REVOKED CERTIFICATES CAN LOG IN until you write it again"
+    status, detail = (MISSING, "deleted") if values.live is None else (CHANGED, "differs")
+    return Difference(place.path, _KIND, status, f"{detail}. {way}")
+
+
+def find_named(snapshot: Cluster, selection: Selection) -> Iterator[Difference]:
     """Yield a result for each path that the operator has named. Nothing is read there, because a read may act."""
     ways = {**dict.fromkeys(_list_namespaces(snapshot), f"This is in a namespace. {_IN_NAMESPACE}"), **_WAYS}
     for pattern in selection.list_below(""):
