@@ -321,7 +321,7 @@ def test_new_keys_of_the_same_names_stay(world, tmp_path):
     assert live.read("pki/issuer/root-restored")["certificate"].strip() == kept.root.strip()
     assert live.read("ssh-restored/config/ca")["public_key"].split() == kept.ssh_key.split()
     assert live.read("ssh-restored/roles/ops") == world.before["ssh/roles/ops"]
-    assert compare(job, selected)["restorable"] == 0
+    assert compare(job, selected)["grants"] == ["pki/config/issuers"]
 
 
 @pytest.mark.extra

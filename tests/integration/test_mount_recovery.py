@@ -7,7 +7,6 @@ import base64
 import json
 import os
 import random
-import re
 import time
 from contextlib import nullcontext, suppress
 from dataclasses import replace
@@ -111,6 +110,17 @@ def fill_others(live):
     live.write("strict/data/app", {"data": {"a": "b"}})
     live.write("strict/metadata/app", {"custom_metadata": {"owner": "team"}})
     live.write("strict/config", {"metadata_cas_required": True})
+    live.write("sys/quotas/rate-limit/generous", {"rate": 100000, "path": "old/"})
+
+
+def fill_aws(live):
+    """Nothing here contacts AWS."""
+    live.write("sys/auth/aws", {"type": "aws"})
+    principal = "arn:aws:iam::111122223333:role/app"
+    live.write("auth/aws/role/app", {"bound_iam_principal_arn": principal, "resolve_aws_unique_ids": False})
+    entity = live.write("identity/entity", {"name": "app", "policies": ["machines"]})["id"]
+    alias = {"name": live.read("auth/aws/role/app")["role_id"], "canonical_id": entity}
+    live.write("identity/entity-alias", {**alias, "mount_accessor": live.read("sys/auth")["aws/"]["accessor"]})
 
 
 def is_ready(live, path):
@@ -135,7 +145,11 @@ def world(lab, tmp_path_factory):
         live.write("database/config/postgres", {"allowed_roles": ["*"]})
         live.write("database/static-roles/app", {"db_name": "postgres", "username": "static", "rotation_period": "24h"})
     fill_others(live)
+    if "aws" in methods:
+        fill_aws(live)
     mounts = fill_random(origin, live)
+    live.write("sys/auth/devices", {"type": "cert"})
+    live.write("auth/devices/crls/revoked", {"crl": live.read("ca/cert/crl")["certificate"]})
     take_snapshot(origin.cluster, directory / "store")
     node = NodeOptions.from_options(node_options(lab, origin.cluster, directory / "work") | {"key_shares": origin.keys})
     stores = [open_store({"type": "filesystem", "path": str(directory / "store")})]
@@ -178,7 +192,8 @@ def read_entries(job, mounts, world):
         storage = sides.snapshot
         pending = [(one, "") for one in list_mounts(storage.read_mounts()) if one.path.rstrip("/") in mounts]
         for mount, directory in pending:
-            for name in (directory + one for one in storage.list_entries(mount, directory)):
+            raw = f"sys/raw/{'auth' if mount.is_auth else 'logical'}/{mount.uuid}/{directory}"
+            for name in (directory + one for one in storage.list_keys(raw)):
                 if name.endswith("/"):
                     pending.append((mount, name))
                 elif name.endswith(("random", "config")) or name.startswith("config/"):
@@ -216,8 +231,6 @@ def test_changed_random_mounts_return_with_equal_stored_entries(world, tmp_path)
         random_mounts.fill(world.origin.cluster.client(), mount, changes, generator)
     comparison = compare(world, *(f"{mount}/" for mount in world.mounts))
     assert comparison["counts"]["changed"] >= len(world.mounts)
-    if "r-totp/keys/random" in comparison["grants"]:
-        assert "REPLACES THE LIVE KEY" in comparison["questions"]["r-totp/keys/random"]
     restore(world, comparison)
     check_entries(world, tmp_path)
 
@@ -228,8 +241,9 @@ def test_deleted_random_mounts_return_with_equal_stored_entries(world, tmp_path)
     result = restore(world, comparison)
     check_entries(world, tmp_path)
     # Each other entry is known to be bookkeeping.
-    assert [note for note in comparison["limits"] if "Issuers" not in note] == [
-        "auth/r-approle/: Its secret IDs do not return, so issue new ones to the clients."
+    assert comparison["unrestorable"] == 0
+    assert [text.partition(" in the snapshot")[0] for text in result["open_points"]] == [
+        "auth/r-approle/role/random: None of its secret IDs"
     ]
     texts = [json.dumps([comparison, result]), *(file.read_text() for file in world.job.directory.iterdir())]
     assert not [text for text in texts if "only-stored" in text]
@@ -273,14 +287,65 @@ def test_a_database_issues_credentials_again_and_rotates_nothing_unasked(world, 
 
 
 @pytest.mark.usefixtures("logins")
-def test_an_overwritten_password_is_named_as_not_compared_and_returns_as_advised(world):
-    world.live.write(f"{ALICE}/password", {"password": "of-an-intruder"})
-    comparison = compare(world, ALICE, "auth/r-approle/role/random")
-    (limit,) = [note for note in comparison["limits"] if "NOT COMPARED" in note]
-    assert re.match("auth/people/users/: NOT COMPARED: password, .* delete the object", limit)
-    connect(world.origin).request("DELETE", ALICE)
-    restore(world, compare(world, ALICE))
-    assert log_in(world, "auth/people/login/alice", password=PASSWORD)
+def test_without_a_snapshot_of_the_live_cluster_a_password_is_unknown_and_its_write_is_a_risk(world):
+    policy = 'path "*" { capabilities = ["read", "list"] }\npath "sys/storage/*" { capabilities = ["deny"] }'
+    world.live.write("sys/policies/acl/no-snapshot", {"policy": policy})
+    client = connect(world.origin)
+    client.token = client.request("POST", "auth/token/create", json={"policies": ["no-snapshot"]})["auth"][
+        "client_token"
+    ]
+    limited = SimpleNamespace(job=replace(world.job, log_in=lambda: nullcontext(client)))
+    comparison = compare(limited, ALICE)
+    assert [one["status"] for one in comparison["differences"]] == ["unknown"]
+    assert comparison["unrestorable"] == 1
+    assert "read on sys/storage/raft/snapshot" in " ".join(comparison["limits"])
+    world.live.write(ALICE, {"token_ttl": 60})
+    assert compare(limited, ALICE)["unknown_secrets"] == [ALICE]
+    comparison = compare(world, ALICE)
+    assert (comparison["unknown_secrets"], list_details(comparison)[ALICE]) == (
+        [],
+        "differs in token_ttl; password_hash is the same",
+    )
+    restore(world, comparison)
+
+
+@pytest.mark.usefixtures("logins")
+def test_a_write_that_loses_a_hidden_secret_is_not_restored(world, monkeypatch):
+    """The loss is simulated: the request lacks the field."""
+    path, write = "auth/r-kubernetes/config", Cluster.write
+    world.live.write(
+        path,
+        {"kubernetes_host": "https://127.0.0.1:2", "kubernetes_ca_cert": world.live.read(path)["kubernetes_ca_cert"]},
+    )
+    comparison = compare(world, path)
+    with monkeypatch.context() as patch:
+        patch.setattr(Cluster, "write", lambda live, to, body: write(live, to, {**body, "token_reviewer_jwt": "a.b.d"}))
+        result = restore(world, comparison)
+    assert [row["result"] for row in result["objects"]] == ["not restored"]
+    assert result["open_points"] == [
+        f"{path}: It was written, but its stored entry lacks the intended token_reviewer_jwt."
+    ]
+
+
+def test_a_wildcard_names_what_cannot_return(world):
+    connect(world.origin).request("DELETE", "sys/quotas/rate-limit/generous")
+    connect(world.origin).request("DELETE", "auth/devices/crls/revoked")
+    comparison = compare(world, "sys/*", "auth/devices/")
+    details = list_details(comparison)
+    assert "cannot return" in details["sys/quotas/rate-limit/generous"]
+    assert "REVOKED CERTIFICATES CAN LOG IN" in details["auth/devices/crls/revoked"]
+
+
+@pytest.mark.parametrize("deleted", ["auth/aws/role/app", "sys/auth/aws"])
+def test_the_alias_of_an_aws_role_follows_its_new_id(world, deleted):
+    if "aws/" not in world.live.read("sys/auth"):
+        pytest.skip("This server lacks the auth method AWS.")
+    connect(world.origin).request("DELETE", deleted)
+    restore(world, compare(world, "auth/aws/role/app"))
+    accessor = world.live.read("sys/auth")["aws/"]["accessor"]
+    login = {"alias_name": world.live.read("auth/aws/role/app")["role_id"], "alias_mount_accessor": accessor}
+    assert world.live.write("identity/lookup/entity", login)["policies"] == ["machines"]
+    assert compare(world, "auth/aws/role/app")["restorable"] == 0
 
 
 def test_metadata_returns_to_a_mount_that_demands_check_and_set(world):
@@ -320,14 +385,15 @@ def test_a_moved_mount_is_reported_also_in_the_result(world):
 
 @pytest.mark.extra
 @pytest.mark.usefixtures("logins")
-def test_lost_secret_ids_and_a_deleted_entity_are_named(world):
+def test_lost_secret_ids_are_named_and_a_deleted_entity_returns_with_its_method(world):
     role = "auth/fixed/role/app"
     connect(world.origin).request("DELETE", role)
     world.live.write(role, {"role_id": "fixed", "token_ttl": 60})
     connect(world.origin).request("DELETE", "identity/entity/name/alice")
-    limits = " ".join(compare(world, role, "auth/people/")["limits"])
-    assert f"{role}: None of its secret IDs" in limits
-    assert "The entities or groups of alice were deleted" in limits
+    comparison = compare(world, role, "auth/people/")
+    assert f"{role}: None of its secret IDs" in " ".join(comparison["limits"])
+    restore(world, comparison)
+    assert "payroll" in log_in(world, "auth/people/login/alice", password=PASSWORD)
 
 
 def test_a_changed_setting_is_found_and_other_objects_are_named(world):

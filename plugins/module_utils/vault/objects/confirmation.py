@@ -106,10 +106,11 @@ def format_question(difference: Difference) -> str:
 
 def is_unrestorable(difference: Difference, counts: Mapping[str, int]) -> bool:
     """Return whether a result is a loss or an error that no restore repairs."""
+    if difference.action or difference.status == NEWER:
+        return False
+    if difference.status == UNKNOWN:
+        # Without key shares, each user and many settings are unknown. That fails a run only if it knows nothing else.
+        return not any(counts[status] for status in (SAME, MISSING, CHANGED))
     # A token for secrets and roles need not read the keys and settings that only a wildcard has selected beside them.
     is_extra = difference.is_added or difference.is_described
-    is_unread = difference.status == UNKNOWN or (is_extra and difference.status == UNREADABLE)
-    is_optional = is_unread and bool(
-        counts[SAME] or (difference.status == UNKNOWN and (counts[MISSING] or counts[CHANGED]))
-    )
-    return not (difference.action or difference.status == NEWER or is_optional)
+    return not (is_extra and difference.status == UNREADABLE and counts[SAME])

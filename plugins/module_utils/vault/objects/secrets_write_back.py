@@ -8,6 +8,7 @@ A write that was interrupted can be repeated: an object that already equals the 
 
 from __future__ import annotations
 
+import re
 import shlex
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple, Optional
@@ -176,7 +177,10 @@ def replace_object(
     # Encrypting and storing the copy takes much longer than a request.
     if copy and secrets_objects.describe(kind, live.read(path) or {}) != state:
         raise SecretsError(CHANGED_MEANWHILE)
-    live.write(path, request)
+    if is_described:
+        request = _write_without_refused(live, path, request)
+    else:
+        live.write(path, request)
     after = secrets_objects.describe(kind, live.read(path) or {})
     if is_described and after.keys() - wanted.keys():
         # The server has given a default to a field that was empty.
@@ -187,6 +191,19 @@ def replace_object(
         previous = f" The previous content is in {copy}." if copy else ""
         raise SecretsError(f"It was written, but reading it back shows a difference in {fields}.{previous}")
     return Outcome(RESTORED, copy=copy)
+
+
+def _write_without_refused(live: Cluster, path: str, request: dict[str, Any]) -> dict[str, Any]:
+    """Return the accepted request. A read can return an empty field that this kind of role must not be given."""
+    try:
+        live.write(path, request)
+    except VaultApiError as error:
+        named = set(re.findall(r"\w+", " ".join(error.errors)))
+        rest = {name: value for name, value in request.items() if value or name not in named}
+        if error.status != 400 or rest == request:
+            raise
+        return _write_without_refused(live, path, rest)
+    return request
 
 
 def add_resets(body: Mapping[str, Any], live: State, wanted: State) -> dict[str, Any]:

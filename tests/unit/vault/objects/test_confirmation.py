@@ -44,3 +44,12 @@ def test_without_an_answer_the_run_stops_and_names_the_setting(variables, settin
     with pytest.raises(RiskError) as raised:
         confirm(**variables)
     assert setting in str(raised.value)
+
+
+def test_a_confirmed_write_to_an_unknown_secret_is_a_risk():
+    comparison = {**COMPARISON, "unknown_secrets": ["role/a"]}
+    answers = {"vault_secrets_confirm": "3 prod", "vault_secrets_confirm_grants": ["role/b,c"]}
+    assert obtain_confirmation(comparison, Consent(read=answers.get)).confirm_grants == ["role/b,c"]
+    answers["vault_secrets_confirm_grants"] = ["role/a"]
+    with pytest.raises(RiskError, match="unknown_secret:role/a"):
+        obtain_confirmation(comparison, Consent(read=answers.get))

@@ -34,11 +34,9 @@ def test_no_path_that_may_act_is_a_setting_or_a_directory():
 
 
 def test_an_entry_without_a_path_that_reads_and_writes_it_is_named():
-    stored = {"": ["config/", "role/", "tokens/"], "config/": ["connection", "lease"]}
-    snapshot = Mock(list_entries=lambda _mount, directory: stored[directory])
-    snapshot.read_description.return_value = description.parse({"paths": PATHS}, "cloud")
-    (sentence,) = entries.describe_losses(snapshot, CLOUD)
-    assert "entries config/connection, tokens/ do not return" in sentence
+    found = description.parse({"paths": PATHS}, "cloud")
+    stored = ["config/connection", "config/lease", "role/a", "tokens/a"]
+    assert [name for name in stored if not entries.is_described(name, found)] == ["config/connection", "tokens/a"]
 
 
 def test_the_question_says_that_an_untested_engine_may_act():

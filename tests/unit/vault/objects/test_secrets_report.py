@@ -55,7 +55,7 @@ def test_a_comparison_has_its_remarks():
 
 
 def test_what_no_restore_covers_is_open_unless_a_filter_has_left_it_out():
-    remarks = single_secrets._list_left_out({"omitted": 3, "filtered": 2}, ["sys/namespaces/team"])
+    remarks = single_secrets._list_left_out({"omitted": 3, "filtered": 2}, [POLICY])
     assert [type(remark) for remark in remarks] == [OpenPoint, OpenPoint, Note]
 
 
@@ -96,7 +96,7 @@ def test_a_command_has_the_program_of_the_live_cluster(monkeypatch, tmp_path, pr
     comparison = make_comparison(comparison_id="id", left=[])
     monkeypatch.setattr(single_secrets, "_load", lambda _path: (comparison, [POLICY._replace(seen="absent")]))
     outcome = Outcome("restored", todo=Fix("Issue new ones:", "vault write -f 'my vault write /secret-id'"))
-    monkeypatch.setattr(single_secrets, "Writer", lambda *_sides: Mock(write=lambda _one: outcome))
+    monkeypatch.setattr(single_secrets, "Writer", lambda *_sides: Mock(write=lambda _one: outcome, judge=dict))
     job = Mock(directory=tmp_path, open_sides=lambda *_arguments: nullcontext(Mock()))
     job.identify.return_value = {"cluster": comparison["cluster"], "product": product}
     (row,) = single_secrets.run_restore(job, "id", "1 prod", [POLICY.path], "", check_mode=False)["objects"]

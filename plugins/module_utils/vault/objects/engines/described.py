@@ -96,8 +96,9 @@ class Described:
         self._shown = snapshot.read(source.get_api_path(name)) or {}
         self._live_shown = live.read(target.get_api_path(name)) if live else None
         self._fields = snapshot.read_description(source).get_fields(source.directory)
-        is_open = isinstance(snapshot, OpenStorage)
-        self._entry = entries.read_object(snapshot, source, name) if is_open and has_entry_to_judge(source) else None
+        self._entry: Optional[entries.Fields] = None
+        if isinstance(snapshot, OpenStorage) and has_entry_to_judge(source):
+            self._entry = entries.read_object(snapshot, source, name)
         self._live_entry = None if stored.problem or self._live_shown is None else self._find_live_entry(stored)
         self.intent: Optional[hidden.Intent] = None
         if self._entry is not None:
@@ -167,9 +168,9 @@ class Described:
             return keep_copy(path, {**content, "stored_entry": self._live_entry} if self._live_entry else content)
 
         outcome = replace_object(live, difference, self._state, body, keep_with_entry, is_due=is_due)
-        return outcome._replace(
-            todo=self._find_todo(body), open_point=self._find_open_point(live, difference.path, body)
-        )
+        if self._source.type == "approle" and "role_id" in body:
+            return self._add_secret_ids(outcome, live, difference.path.removesuffix("/role-id"))
+        return outcome._replace(todo=self._find_todo(body), open_point=self._find_open_point(difference.path, body))
 
     def judge(self, stored: Stored) -> str:
         """Return why the entry after the writes does not prove the restore, or ""."""
@@ -204,10 +205,11 @@ class Described:
         return body
 
     def _convert_password(self, body: dict[str, Any]) -> None:
+        is_refused = body.pop("PasswordHash", None) and self._choice in (Choice.OLD, Choice.UNKNOWN_OLD)
         if body.get("password_hash"):
             body["password_hash"] = base64.b64decode(body["password_hash"]).decode()
-        elif (body.pop("PasswordHash", None) and self._choice == Choice.OLD) or self._live_shown is None:
-            # This server accepts no hash, and creates no user without a password. This one is never stored or shown.
+        elif is_refused or self._live_shown is None:
+            # Without a hash, or on a server that accepts none, the user gets a password that is never shown.
             body["password"] = base64.b64encode(os.urandom(33)).decode()
 
     def _find_todo(self, body: Mapping[str, Any]) -> Fix:
@@ -216,7 +218,7 @@ class Described:
             return Fix("It has the secrets of the snapshot. If one was rotated since then, set the current one.")
         return Fix()
 
-    def _find_open_point(self, live: Cluster, path: str, body: Mapping[str, Any]) -> Optional[OpenPoint]:
+    def _find_open_point(self, path: str, body: Mapping[str, Any]) -> Optional[OpenPoint]:
         if self._source.type == "userpass" and "password" in body:
             command = f"vault write {shlex.quote(path)}/password password=-"
             return OpenPoint("The user has a random password.", Fix("Set a new one:", command))
@@ -225,10 +227,11 @@ class Described:
         if self.unknown and self._live_shown is None:
             names = ", ".join(self.unknown)
             return OpenPoint("Its secrets return only with the key shares.", Fix(f"Set those that it had: {names}."))
-        if self._source.type == "approle" and "role_id" in body:
-            old_path, role = (one.removesuffix("/role-id") for one in (self._source.path + self._name, path))
-            if loss := describe_lost_secret_ids(self._snapshot, old_path, live, role):
-                return OpenPoint(
-                    loss, Fix("Issue new ones to its clients:", f"vault write -f {shlex.quote(role)}/secret-id")
-                )
         return None
+
+    def _add_secret_ids(self, outcome: Outcome, live: Cluster, role: str) -> Outcome:
+        fix = Fix("It has its old role ID. Issue new secret IDs:", f"vault write -f {shlex.quote(role)}/secret-id")
+        old_role = self._source.path + self._name.removesuffix("/role-id")
+        if loss := describe_lost_secret_ids(self._snapshot, old_role, live, role):
+            return outcome._replace(open_point=OpenPoint(loss, fix))
+        return outcome._replace(todo=fix)

@@ -52,7 +52,7 @@ def find_secrets(side: Side, fields: frozenset[str]) -> dict[Leaf, Secret]:
     """Return each stored text that a read omits or masks, if a write accepts it or its name suggests a secret."""
     shown = set(map(_squash, side.shown))
     writable = {_squash(field): field for field in fields}
-    secrets = {}
+    secrets: dict[Leaf, Secret] = {}
     for leaf, value in _iter_leaves(side.entry):
         if not value or not isinstance(value, str) or _is_bookkeeping(leaf, side.entry):
             continue
@@ -108,7 +108,7 @@ def decide(old: Side, live: Side | None, fields: frozenset[str], *, replaces: bo
         else:
             verdict = "is the same" if leaf in live_secrets else "stays unset" if keeps_live else "returns"
         verdicts.append(f"{secret.field[-1]} {verdict}")
-    leaves = {leaf: value for leaf, value in _iter_leaves(old.entry) if not _is_bookkeeping(leaf, old.entry)}
+    leaves = {leaf: value for leaf, value in _iter_leaves(old.entry) if _is_judged(leaf, value, old)}
     if live is None or not keeps_live:
         # An empty value removes a secret that only the live object has.
         secrets = {**{leaf: Secret(one.field, "") for leaf, one in live_secrets.items()}, **old_secrets}
@@ -141,6 +141,12 @@ def get_parent(fields: dict[str, Any], leaf: Leaf) -> dict[str, Any]:
 def _is_same(live: Secret, old: Secret | None) -> bool:
     """Of a URL, only the password is hidden."""
     return old is not None and _PASSWORD_IN_URL.sub(r"\1", old.value) == _PASSWORD_IN_URL.sub(r"\1", live.value)
+
+
+def _is_judged(leaf: Leaf, value: object, side: Side) -> bool:
+    """For a field that is not set, a read returns the default, and a write then stores that."""
+    is_default = value is None and leaf[-1] in side.shown
+    return not (is_default or _is_bookkeeping(leaf, side.entry))
 
 
 def _is_bookkeeping(leaf: Leaf, entry: Mapping[str, Any]) -> bool:

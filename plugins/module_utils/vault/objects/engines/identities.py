@@ -13,7 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import cached_property, partial
 from typing import Any, NamedTuple, Optional
 
-from ....base.errors import SecretsError
+from ....base.errors import SecretsError, VaultApiError, VaultPermissionError
 from ....base.text import join_names
 from ....report.model import Fix, OpenPoint
 from ..secrets_compare import (
@@ -97,7 +97,8 @@ class Identities:
                 try:
                     yield from list(self._compare_directory(directory, selection))
                 except ITEM_ERRORS as error:
-                    yield Difference(directory, _get_kind(directory), UNREADABLE, str(error), is_described=True)
+                    failure = Difference(directory, _get_kind(directory), UNREADABLE, str(error))
+                    yield failure._replace(is_described=isinstance(error, VaultPermissionError))
 
     def _compare_directory(self, directory: str, selection: Selection) -> Iterator[Difference]:
         def is_selected(one: _Object) -> bool:
@@ -223,7 +224,15 @@ class Identities:
 
     def _read_live(self, one: _Object) -> Optional[dict[str, Any]]:
         key = self._find_live_key(one)
-        return None if one.directory in _OWNERS and not key else self._live.read(_get_api_path(one.directory, key))
+        if one.directory in _OWNERS and not key:
+            return None
+        try:
+            return self._live.read(_get_api_path(one.directory, key))
+        except VaultApiError as error:
+            # For a missing password policy, the response has a message.
+            if error.status == 404:
+                return None
+            raise
 
     def _list_members(self, one: _Object, old: Mapping[str, Any]) -> Iterator[_Object]:
         state = self._describe(one, old)
@@ -260,10 +269,10 @@ class Identities:
         wanted, present = self._describe(one, old), self._describe(one, live)
         for field, directory in _REFERENCES.get(one.directory, {}).items():
             if directory in _OWNERS:
-                ids = self._pairing.pair_ids(_OWNERS[directory])
-                wanted[field] = sorted(ids[key] for key in wanted.get(field, ()) if key in ids)
-                known = self._pairing.list_names(_OWNERS[directory])[0]
-                present[field] = [key for key in present.get(field, ()) if key not in known or ids.get(key) == key]
+                ids, names = self._pairing.pair_ids(_OWNERS[directory]), self._pairing.list_names(_OWNERS[directory])[0]
+                for state in (wanted, present):
+                    state[field] = [key for key in state.get(field, ()) if key in ids or key not in names]
+                wanted[field] = sorted(ids.get(key, key) for key in wanted[field])
             else:
                 wanted[field] = sorted(self._client_ids.get(key, key) for key in wanted.get(field, ()))
         if wanted.get("issuer") == self._snapshot.url:

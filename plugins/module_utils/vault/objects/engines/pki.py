@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from ....base.errors import SecretsError, VaultApiError
-from ....report.model import Fix
+from ....report.model import Fix, OpenPoint
 from ..secrets_compare import CHANGED, MISSING, NEWER, OLDER, SAME, Difference, Selection
 from ..secrets_objects import ISSUER
 from ..secrets_write_back import NOT_RESTORED, RESTORED, UNCHANGED, Outcome
@@ -187,7 +187,7 @@ def _restore_issuer(mounts: Mounts, old_id: str) -> Outcome:
         raise SecretsError("The live mount has accepted its certificate, but does not list it.")
     revocations.revoke_missing(mounts, issuers.select_revocations([old_id]))
     _configure_issuer(mounts, issuers, old_id, name, issuers.live[live_id].get("manual_chain") or [])
-    switch = _settle_default(mounts, old_id, live_id, live_default or "")
+    other_default = _settle_default(mounts, old_id, live_id, live_default or "")
     if old.get("revoked"):
         mounts.write(f"issuer/{live_id}/revoke")
     if old.get("key_id"):
@@ -200,7 +200,7 @@ def _restore_issuer(mounts: Mounts, old_id: str) -> Outcome:
     urls = json.dumps([mounts.read_old("config/urls"), [old.get(field) for field in _ISSUER_SETTINGS]])
     if old.get("key_id") and live_id != old_id and ("issuer_id" in urls or old_id in urls):
         todo.append(f"Its certificates have URLs with its old ID. Redirect issuer/{old_id} to issuer/{live_id}.")
-    return Outcome(RESTORED, todo=Fix(" ".join([*todo, switch.advice]).strip(), switch.command))
+    return Outcome(RESTORED, todo=Fix(" ".join(todo)), open_point=other_default)
 
 
 def _restore_settings(mounts: Mounts, issuers: Issuers, old_id: str) -> Outcome:
@@ -246,7 +246,7 @@ def _complete_chains(mounts: Mounts, member_id: str) -> list[str]:
     return todo
 
 
-def _settle_default(mounts: Mounts, old_id: str, live_id: str, live_default: str) -> Fix:
+def _settle_default(mounts: Mounts, old_id: str, live_id: str, live_default: str) -> OpenPoint | None:
     """Keep the live default. Without one, take that of the snapshot. Return what the operator must still do."""
     old = mounts.read_old("config/issuers")
     was_default = old.get("default") == old_id
@@ -254,17 +254,17 @@ def _settle_default(mounts: Mounts, old_id: str, live_id: str, live_default: str
         if was_default:
             follows = bool(old.get("default_follows_latest_issuer"))
             mounts.write("config/issuers", default=live_id, default_follows_latest_issuer=follows)
-        return Fix()
+        return None
     # With default_follows_latest_issuer, an import can move the default.
     if mounts.read_live("config/issuers").get("default") != live_default:
         mounts.write("config/issuers", default=live_default)
     path = mounts.target.path
-    advice = (
+    text = (
         f"It was the default, but the live default was left alone. So {path}crl DOES NOT LIST ITS REVOCATIONS, only "
-        f"{path}issuer/{live_id}/crl does. To switch:"
+        f"{path}issuer/{live_id}/crl does."
     )
     command = shlex.join(["vault", "write", f"{path}config/issuers", f"default={live_id}"])
-    return Fix(advice, command) if was_default else Fix()
+    return OpenPoint(text, Fix("To switch:", command)) if was_default else None
 
 
 def _import_key(mounts: Mounts, old_id: str) -> bool:

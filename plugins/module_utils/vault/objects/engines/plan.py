@@ -108,7 +108,7 @@ class Plan:
             )
         elif stored.others:
             self.notes.append(
-                f"{stored.others} further stored entries differ: bookkeeping, such as tokens, or what the reads cover."
+                f"Differing entries of bookkeeping, such as tokens, or that reads compare: {stored.others}."
             )
         return stored
 
