@@ -152,12 +152,17 @@ playbooks:
       vault_snapshot_kubernetes_manifest: Output path on the controller for the CronJob manifest, if Vault runs on Kubernetes.
   diff_vault_snapshots:
     only_reads: true
-    also: [vault_store, vault_secrets_node, vault_secrets_paths, vault_recovery_store, vault_key_shares, vault_binary]
+    also: [vault_store, vault_secrets_node, vault_secrets_paths, vault_recovery_store, vault_key_shares, vault_binary, vault_lost_window_sources]
     variables:
       vault_diff_old: "A name, a URL, a path, or a time that selects the newest snapshot before it. Default: previous."
       vault_diff_new: "The later snapshot, in the same forms. Default: latest."
       vault_diff_depth: >-
-        storage (default) needs no key. objects restores both snapshots with vault_secrets_node, and also names the KV version 2 secrets in vault_secrets_paths.
+        storage (default) needs no key. objects needs the key shares, and names the changed fields and the KV version 2 secrets in vault_secrets_paths.
+        Under auto-unseal without an escrow snapshot, it restores both snapshots with vault_secrets_node.
+      vault_diff_intrusion: The period of an intrusion, such as 2026-11-23T12:00Z..2026-11-23T13:00Z. The playbook then lists what is still open.
+      vault_diff_stolen_keys: Set to true if the intruder had key shares, or root on a node.
+      vault_diff_close: "Rows to close for good, separated by commas: PATH, PATH#FIELD or #FIELD. A * matches any text."
+      vault_diff_reason: The reason for vault_diff_close, for the record.
       vault_diff_json: Set to true to print all differences as JSON instead of the table.
   dr_drill:
     roles: [dr_drill, vault_recovery]

@@ -77,6 +77,9 @@
 - data: "lost-window record"
   file: "`lost-window.json`"
   constant: vault.lost_window.job.FORMAT
+- data: "record of [an intrusion](../runbooks/disasters/intruder-changes.md)"
+  file: "`vault-intrusion-PERIOD/record.json`"
+  constant: vault.intrusion.record.FORMAT
 - data: "[drill record](drill-record.md) and drill journal"
   file: "`drill-ID.json`, `open.json`"
   constant: drill.history.versions.SCHEMA_VERSION

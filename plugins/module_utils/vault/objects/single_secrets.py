@@ -16,7 +16,7 @@ import hmac
 import json
 import os
 import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import asdict, dataclass, replace
 from functools import partial
@@ -417,20 +417,22 @@ def compare_snapshots(
     selection: Selection,
     environ: Mapping[str, str],
 ) -> dict[str, Any]:
-    """Restore two snapshots one after the other, and compare their objects. Raises CustodesError."""
+    """Restore two snapshots that no key shares open, one after the other, and compare them. Raises CustodesError."""
     with workspace(node.directory) as work, restored_node(node, download(*sources[0], work), environ) as first:
         old = secrets_compare.Recording(Cluster(first.client), selection)
     with workspace(node.directory) as work, restored_node(node, download(*sources[1], work), environ) as second:
         results = secrets_compare.compare(old, Cluster(second.client), selection)
-        counts, differences = secrets_compare.summarize(
-            (one._replace(grants_access=False) for one in results), selection
-        )
+        return describe_diff([first.snapshot, second.snapshot], results, selection)
+
+
+def describe_diff(
+    snapshots: Sequence[FetchResult], results: Iterable[Difference], selection: Selection
+) -> dict[str, Any]:
+    """Return the result of a comparison of two snapshots."""
+    counts, differences = secrets_compare.summarize((one._replace(grants_access=False) for one in results), selection)
     return {
-        "snapshots": [one.snapshot.copy.entry.name for one in (first, second)],
+        "snapshots": [one.copy.entry.name for one in snapshots],
         "counts": counts,
         "differences": [{name: getattr(one, name) for name in PUBLIC_FIELDS[:4]} for one in differences],
-        "table": [
-            *describe_compared(first.snapshot, second.snapshot),
-            *secrets_compare.format_table(differences, counts),
-        ],
+        "table": [*describe_compared(*snapshots), *secrets_compare.format_table(differences, counts)],
     }

@@ -17,6 +17,7 @@ Leaf = tuple[str, ...]
 """The keys on the way to a value in an entry, or in the body of a request."""
 
 _SECRET = re.compile(r".*(pass|password|secret|jwt|key|token|credentials|hash)")
+_PUBLIC = re.compile(r"public|accesskey|hmackey|^last")
 _ACCOUNT = re.compile(r"binddn|user(name)?|accesskey|.*(client|tenant|role)id|tlscertificate")
 """The fields that say whose secret it is. An old name with a new secret would not log in."""
 _BOOKKEEPING = re.compile(r"(last|next).*|.*version|hmackey|roleid|rotationid|name|issuer|verifyconnection")
@@ -53,8 +54,8 @@ def find_secrets(side: Side, fields: frozenset[str]) -> dict[Leaf, Secret]:
     shown = set(map(_squash, side.shown))
     writable = {_squash(field): field for field in fields}
     secrets: dict[Leaf, Secret] = {}
-    for leaf, value in _iter_leaves(side.entry):
-        if not value or not isinstance(value, str) or _is_bookkeeping(leaf, side.entry):
+    for leaf, value in iter_leaves(side.entry):
+        if not value or not isinstance(value, str) or is_bookkeeping(leaf, side.entry):
             continue
         name = _SUFFIX.sub("", _squash(leaf[-1]))
         parent = side.shown.get(leaf[0])
@@ -86,8 +87,8 @@ class Intent:
 
     def list_deviations(self, entry: Mapping[str, Any]) -> list[str]:
         """Return the fields in which an entry lacks the intended value. A later version may add fields."""
-        actual = dict(_iter_leaves(entry))
-        differing = [leaf for leaf, value in self.leaves.items() if _normalize(value) != _normalize(actual.get(leaf))]
+        actual = dict(iter_leaves(entry))
+        differing = [leaf for leaf, value in self.leaves.items() if normalize(value) != normalize(actual.get(leaf))]
         names = (self.secrets[leaf].field[-1] if leaf in self.secrets else leaf[-1] for leaf in differing)
         return sorted(set(names))
 
@@ -108,7 +109,7 @@ def decide(old: Side, live: Side | None, fields: frozenset[str], *, replaces: bo
         else:
             verdict = "is the same" if leaf in live_secrets else "stays unset" if keeps_live else "returns"
         verdicts.append(f"{secret.field[-1]} {verdict}")
-    leaves = {leaf: value for leaf, value in _iter_leaves(old.entry) if _is_judged(leaf, value, old)}
+    leaves = {leaf: value for leaf, value in iter_leaves(old.entry) if _is_judged(leaf, value, old)}
     if live is None or not keeps_live:
         # An empty value removes a secret that only the live object has.
         secrets = {**{leaf: Secret(one.field, "") for leaf, one in live_secrets.items()}, **old_secrets}
@@ -119,12 +120,12 @@ def decide(old: Side, live: Side | None, fields: frozenset[str], *, replaces: bo
         return leaf in old_secrets or leaf in live_secrets or bool(_ACCOUNT.fullmatch(_squash(leaf[-1])))
 
     leaves = {leaf: value for leaf, value in leaves.items() if not is_credential(leaf)}
-    leaves.update({leaf: value for leaf, value in _iter_leaves(live.entry) if is_credential(leaf)})
+    leaves.update({leaf: value for leaf, value in iter_leaves(live.entry) if is_credential(leaf)})
     shown = copy.deepcopy(dict(old.shown))
-    for leaf, _value in _iter_leaves(old.shown):
+    for leaf, _value in iter_leaves(old.shown):
         if is_credential(leaf):
             del get_parent(shown, leaf)[leaf[-1]]
-    for leaf, value in _iter_leaves(live.shown):
+    for leaf, value in iter_leaves(live.shown):
         if is_credential(leaf):
             get_parent(shown, leaf)[leaf[-1]] = value
     return Intent(shown, leaves, live_secrets, verdicts, keeps_live=True)
@@ -146,10 +147,20 @@ def _is_same(live: Secret, old: Secret | None) -> bool:
 def _is_judged(leaf: Leaf, value: object, side: Side) -> bool:
     """For a field that is not set, a read returns the default, and a write then stores that."""
     is_default = value is None and leaf[-1] in side.shown
-    return not (is_default or _is_bookkeeping(leaf, side.entry))
+    return not (is_default or is_bookkeeping(leaf, side.entry))
 
 
-def _is_bookkeeping(leaf: Leaf, entry: Mapping[str, Any]) -> bool:
+def is_named_as_secret(leaf: Leaf, value: object) -> bool:
+    """Return whether a value is a secret, as far as an entry shows that without a read."""
+    name = _SUFFIX.sub("", _squash(leaf[-1]))
+    is_secret = _SECRET.fullmatch(name) and not _PUBLIC.search(name)
+    return isinstance(value, str) and bool(
+        is_secret or (name.endswith("url") and re.search("://[^/{]*:[^/{]*@", value))
+    )
+
+
+def is_bookkeeping(leaf: Leaf, entry: Mapping[str, Any]) -> bool:
+    """Return whether the server sets a value itself."""
     name = _squash(leaf[-1])
     if leaf[0] == "static_account":
         # The server rotates the credential of a static role itself, and no write sets it.
@@ -157,16 +168,17 @@ def _is_bookkeeping(leaf: Leaf, entry: Mapping[str, Any]) -> bool:
     return bool(_BOOKKEEPING.fullmatch(name) or ("token_type" in entry and _DEPRECATED.fullmatch(name)))
 
 
-def _iter_leaves(fields: Mapping[str, Any], above: Leaf = ()) -> Iterator[tuple[Leaf, Any]]:
+def iter_leaves(fields: Mapping[str, Any], above: Leaf = ()) -> Iterator[tuple[Leaf, Any]]:
+    """Yield each value that is not a dictionary, with the keys on its way."""
     for key, value in fields.items():
         if isinstance(value, dict):
-            yield from _iter_leaves(value, (*above, key))
+            yield from iter_leaves(value, (*above, key))
         else:
             yield (*above, key), value
 
 
-def _normalize(value: object) -> object:
-    """A missing value equals an empty one, and the server sorts some lists."""
+def normalize(value: object) -> object:
+    """Return a value for a comparison. A missing one equals an empty one, and the server sorts some lists."""
     return (sorted(value, key=repr) if isinstance(value, list) else value) or None
 
 

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass, field
 from pathlib import Path
 from typing import NamedTuple
 
@@ -24,13 +23,12 @@ class OpenState(NamedTuple):
     mounts: list[Mount]
 
 
-@dataclass(frozen=True)
-class Entry:
+class Entry(NamedTuple):
     """A stored entry. It stays encrypted until it is needed, also after its state is closed."""
 
     storage: Storage
     name: str
-    ciphertext: bytes = field(repr=False)
+    ciphertext: bytes
 
     def read(self) -> bytes:
         """Return the value, which may be a secret. Raises UnknownFormatError."""
@@ -63,19 +61,21 @@ def compare_states(old: OpenState, new: OpenState | None) -> Iterator[Change]:
     olds, news = _iter_entries(old), _iter_entries(new)
     before, after = next(olds, None), next(news, None)
     while before or after:
-        if before and after and before[0] == after[0]:
-            if before[1].ciphertext != after[1].ciphertext:
-                yield Change(locate(before[0], mounts), before[1], after[1])
+        if before and before == after:
             before, after = next(olds, None), next(news, None)
-        elif before and (not after or before[0] < after[0]):
-            yield Change(locate(before[0], mounts), before[1], None)
+            continue
+        name = min(one[0] for one in (before, after) if one)
+        change = Change(locate(name, mounts), None, None)
+        if before and before[0] == name:
+            change = change._replace(old=Entry(old.storage, old.root + name, before[1]))
             before = next(olds, None)
-        elif after:
-            yield Change(locate(after[0], mounts), None, after[1])
+        if new and after and after[0] == name:
+            change = change._replace(new=Entry(new.storage, new.root + name, after[1]))
             after = next(news, None)
+        yield change
 
 
-def _iter_entries(state: OpenState | None) -> Iterator[tuple[str, Entry]]:
-    if state:
-        for name, ciphertext in state.storage.iter_below(state.root):
-            yield name.removeprefix(state.root), Entry(state.storage, name, ciphertext)
+def _iter_entries(state: OpenState | None) -> Iterator[tuple[str, bytes]]:
+    if state and state.root:
+        return ((name.removeprefix(state.root), value) for name, value in state.storage.iter_below(state.root))
+    return state.storage.iter_below("") if state else iter(())

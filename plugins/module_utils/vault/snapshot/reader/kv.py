@@ -6,13 +6,15 @@
 from __future__ import annotations
 
 import hashlib
+import json
+import re
 import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
 from ....base.errors import UnknownFormatError
 from ....base.untrusted import load_json
-from ....formats.protobuf import Message
+from ....formats.protobuf import Message, read_field
 from .mounts import KvMount
 from .storage import Storage, naming_format
 
@@ -24,6 +26,9 @@ _DATA = 1
 """The field of Version."""
 _UPGRADE_IS_DONE = 2
 """The field of UpgradeInfo."""
+_OF_VERSION_2 = re.compile(r"[0-9a-f-]{36}/(versions/|metadata/|archive/|policy/|salt$|upgrading$|config$)")
+_TEXTS = json.JSONDecoder(parse_int=str, parse_float=str)
+"""For values that are only compared. A PIN is the same as a number and as text."""
 
 Secrets = dict[str, Any]
 """The fields of each secret by its name in the mount. None stands for a secret that is listed, but has no value."""
@@ -50,6 +55,52 @@ def iter_names(storage: Storage, mount: KvMount) -> Iterator[str]:
             yield from (entry.removeprefix(mount.prefix) for entry, _value in storage.iter_below(mount.prefix))
 
 
+def iter_values(storage: Storage, mount: KvMount) -> Iterator[tuple[str, str, Any]]:
+    """Yield the entry, the name and the fields of each stored value. Only a current value has a name.
+
+    Raises SnapshotError and OSError.
+    """
+    with naming_format(f"a secret in {mount.path}"):
+        if not mount.is_versioned:
+            for entry, value in storage.iter_below(mount.prefix):
+                yield entry, entry.removeprefix(mount.prefix), _TEXTS.decode(storage.decrypt(entry, value).decode())
+            return
+        versions = [
+            (metadata.get_text(_KEY), _find_live_version(metadata)) for metadata in _iter_metadata(storage, mount)
+        ]
+        salt = _read_salt(storage, mount)
+        names = {_name_version(salt, name, number): name for name, number in versions if number}
+        for entry, value in storage.iter_below(f"{mount.prefix}versions/"):
+            fields = _TEXTS.decode(read_field(storage.decrypt(entry, value), _DATA).decode())
+            yield entry, names.get(entry.removeprefix(mount.prefix), ""), fields
+
+
+def parse_value(name: str, value: bytes) -> Any:
+    """Return the fields in an entry, or None if it holds no secret. `name` is below the mount. Raises SnapshotError."""
+    part = _OF_VERSION_2.match(name)
+    with naming_format("a secret"):
+        if part is None:
+            return _TEXTS.decode(value.decode())
+        return _TEXTS.decode(read_field(value, _DATA).decode()) if part[1] == "versions/" else None
+
+
+def parse_version(name: str, value: bytes) -> tuple[str, object] | None:
+    """Return the secret that an entry stands for, and a mark of its current value, which is 0 if there is none."""
+    part = _OF_VERSION_2.match(name)
+    if part is None:
+        return name, value
+    with naming_format("a secret"):
+        return (Message(value).get_text(_KEY), _find_live_version(Message(value))) if part[1] == "metadata/" else None
+
+
+def _read_salt(storage: Storage, mount: KvMount) -> bytes:
+    salt = storage.read(f"{mount.prefix}salt") or b""
+    upgrade = storage.read(f"{mount.prefix}upgrading")
+    if upgrade is not None and not Message(upgrade).get_number(_UPGRADE_IS_DONE):
+        raise UnknownFormatError(f"the upgrade of {mount.path} to KV version 2 is not finished")
+    return salt
+
+
 def _iter_metadata(storage: Storage, mount: KvMount) -> Iterator[Message]:
     # The names of these entries are encrypted, but each value repeats its name.
     return (Message(storage.decrypt(*entry)) for entry in storage.iter_below(f"{mount.prefix}metadata/"))
@@ -61,10 +112,7 @@ def _read_versioned(storage: Storage, mount: KvMount, is_wanted: Callable[[str],
         for metadata in _iter_metadata(storage, mount)
         if is_wanted(name := metadata.get_text(_KEY))
     }
-    salt = storage.read(f"{mount.prefix}salt") or b""
-    upgrade = storage.read(f"{mount.prefix}upgrading")
-    if upgrade is not None and not Message(upgrade).get_number(_UPGRADE_IS_DONE):
-        raise UnknownFormatError(f"the upgrade of {mount.path} to KV version 2 is not finished")
+    salt = _read_salt(storage, mount)
     secrets: Secrets = dict.fromkeys(versions)
     entries = {_name_version(salt, name, number): name for name, number in versions.items() if number}
     for entry, name in sorted(entries.items()):

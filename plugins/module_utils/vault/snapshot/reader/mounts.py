@@ -22,6 +22,17 @@ class Mount(NamedTuple):
     path: str
     type: str
     uuid: str
+    tuning: Mapping[str, Any]
+
+    @property
+    def prefix(self) -> str:
+        """The start of the names of its entries, in its namespace."""
+        return f"{'auth' if self.path.startswith('auth/') else 'logical'}/{self.uuid}/"
+
+    @property
+    def key(self) -> str:
+        """The path at which the API enables and disables it."""
+        return f"sys/{'' if self.path.startswith('auth/') else 'mounts/'}{self.path.rstrip('/')}"
 
 
 class KvMount(NamedTuple):
@@ -46,7 +57,7 @@ def list_mounts(storage: Storage, root: str) -> list[Mount]:
     """Return the auth methods and the secrets engines below the result of `find_namespace`. Raises SnapshotError."""
     with naming_format("the mount table"):
         return [
-            Mount(prefix + entry["path"], entry["type"].removeprefix("ns_"), entry["uuid"])
+            Mount(prefix + entry["path"], entry["type"].removeprefix("ns_"), entry["uuid"], entry.get("config") or {})
             for prefix, tables in (("auth/", _AUTH_TABLES), ("", _TABLES))
             for entry in _iter_table(storage, root, tables)
         ]

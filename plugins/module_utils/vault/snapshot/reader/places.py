@@ -12,6 +12,8 @@ from typing import NamedTuple
 
 from .mounts import KV_TYPES, Mount
 
+AUDIT = "sys/audit"
+
 
 class Kind(Enum):
     """What an entry holds. An entry that no rule knows is an OBJECT, so that no comparison can overlook it."""
@@ -48,14 +50,13 @@ _OUTSIDE_OF_MOUNTS: tuple[_Rule, ...] = (
     (r"sys/password_policy/(.+)", Kind.POLICY, r"sys/policies/password/\1"),
     (r"sys/login-mfa/(.+)", Kind.OBJECT, r"identity/mfa/\1"),
     (r"core/(local-)?(mounts|auth)(/.*)?", Kind.MOUNTS, "sys/mounts"),
-    (r"core/(local-)?audit", Kind.OBJECT, "sys/audit"),
+    (r"core/(local-)?audit", Kind.OBJECT, AUDIT),
     (r"core/namespaces/(.+)", Kind.OBJECT, r"sys/namespaces/\1"),
     (r"core/plugin-catalog/(.+)", Kind.OBJECT, r"sys/plugins/catalog/\1"),
     (r"sys/(token|expire|counters|billing|utilization|wal)/.*", Kind.BOOKKEEPING, ""),
     (r"(audit|auth|core|index|logical|namespaces|raftchunking|wal)/.*", Kind.BOOKKEEPING, ""),
 )
 _BY_TYPE: Mapping[str, tuple[_Rule, ...]] = {
-    **dict.fromkeys(KV_TYPES, ((r".*", Kind.KV, ""),)),
     "cubbyhole": ((r".*", Kind.BOOKKEEPING, ""),),
     "identity": (
         (r"packer/.*", Kind.IDENTITY, ""),
@@ -100,6 +101,8 @@ def locate(name: str, mounts: Mapping[str, Mount]) -> Place:
     mount = mounts.get(uuid)
     if mount is None:
         return Place(*_apply(_OUTSIDE_OF_MOUNTS, name), None, name)
+    if mount.type in KV_TYPES:
+        return Place(Kind.KV, mount.path, mount, below)
     kind, path = _apply((*_BY_TYPE.get(mount.type, ()), *_IN_ANY_MOUNT), below)
     return Place(kind, mount.path + path, mount, below)
 

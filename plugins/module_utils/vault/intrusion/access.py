@@ -1,0 +1,197 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The objects that were added or changed in the period, and that are neither gone nor put back."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator, Mapping
+from typing import Any, Optional
+
+from ..objects.engines.hidden import Leaf, is_bookkeeping, is_named_as_secret, iter_leaves, normalize
+from ..snapshot.reader.mounts import Mount
+from ..snapshot.reader.objects import ENTITY, ENTITY_ALIAS, GROUP, GROUP_ALIAS, Fields
+from ..snapshot.reader.places import AUDIT, Kind
+from .history import Changed, History
+from .power import ADMINISTRATOR, ROOT, Power
+from .rows import Part, Row, format_command
+
+PutBack = Callable[[str, bool], str]
+"""Function that takes a path and whether its old secret returns too, and returns the command that restores it."""
+
+_SET_BY_SERVER = re.compile(r"Modified|key_ring|(next_)?signing_key|namespace_id")
+_JUDGED_BOOKKEEPING = ("role_id", "issuer", "name")
+_TRANSIT_FLAGS = ("exportable", "allow_plaintext_backup")
+_GUARDS = re.compile(r"sys/(audit|policies/acl|quotas)/.*|identity/mfa/.*|auth/.*/crls/.*", re.DOTALL)
+"""The removal of these can grant access, or hide it."""
+_PUBLIC_AUDIT_OPTIONS = ("file_path", "address", "socket_type", "facility", "tag", "format", "mode", "prefix")
+
+
+class Access:
+    """Finds the rows. `changed_paths` has the objects of the period, also those that are closed."""
+
+    def __init__(self, history: History, power: Power, put_back: PutBack) -> None:
+        self._history, self._power, self._put_back = history, power, put_back
+        before = {mount.uuid for mount in history.states.before.mounts}
+        self._added_mounts = [mount for mount in history.states.end.mounts if mount.uuid not in before]
+        self._objects = {one.path: one for one in history.changed.values()}
+        self.changed_paths = [*self._objects, *(f"{mount.path}config" for mount in self._added_mounts)]
+
+    def iter_rows(self) -> Iterator[Row]:
+        """Yield the open rows."""
+        yield from self._iter_mounts()
+        # The row of a new mount stands for its content.
+        added = {mount.uuid for mount in self._added_mounts}
+        for one in self._history.changed.values():
+            if (one.place.mount is None or one.place.mount.uuid not in added) and (row := self._judge(one)):
+                yield row
+
+    def _iter_mounts(self) -> Iterator[Row]:
+        states = self._history.states
+        before, end = ({mount.uuid: mount for mount in state.mounts} for state in (states.before, states.end))
+        for mount in (one for one in states.now.mounts if one.uuid in end):
+            power = ADMINISTRATOR if mount.path.startswith("auth/") else 0
+            if mount.uuid not in before:
+                yield Row(
+                    Part.ACCESS, mount.key, f"{mount.type} enabled", (format_command("delete", mount.key),), power=power
+                )
+                continue
+            old = before[mount.uuid]
+            if old.path not in (end[mount.uuid].path, mount.path):
+                command = format_command("write", "sys/remount", f"from={mount.path}", f"to={old.path}")
+                yield Row(Part.ACCESS, mount.key, f"moved from {old.path}", (command,), power=power)
+            if leaves := _list_open(old.tuning, end[mount.uuid].tuning, mount.tuning):
+                yield Row(Part.ACCESS, mount.key, f"tuned: {_join(leaves)}", (_format_tuning(mount, old, leaves),))
+
+    def _judge(self, one: Changed) -> Optional[Row]:
+        if one.path.startswith(f"{AUDIT}/"):
+            return _judge_audit_device(one)
+        if one.end is None:
+            if one.now is not None or not _GUARDS.fullmatch(one.path):
+                return None
+            commands = (self._put_back(one.path, False),) if one.place.kind is Kind.POLICY else ()
+            return Row(Part.ACCESS, one.path, "deleted", commands)
+        if one.now is None:
+            return None
+        if one.before is None:
+            return self._describe(one, "added", self._list_deletion(one)) if self._grants_access(one) else None
+        if "latest_version" in one.end:
+            return self._judge_transit_key(one, one.before, one.end, one.now)
+        return self._judge_change(one, one.before, one.end, one.now)
+
+    def _grants_access(self, one: Changed) -> bool:
+        """An ordinary first login creates an entity and an alias, which have nothing of their own."""
+        now = one.now or {}
+        if one.path.startswith(ENTITY):
+            return bool(now["policies"] or now["metadata"])
+        if one.path.startswith(ENTITY_ALIAS):
+            owner = self._objects.get(now["owner"])
+            return owner is None or owner.before is not None or bool(now["custom_metadata"])
+        return not one.path.endswith("config/keys") or one.place.kind is not Kind.KEY
+
+    def _list_deletion(self, one: Changed) -> tuple[str, ...]:
+        deletion = format_command("delete", one.path)
+        if "latest_version" in (one.now or {}):
+            return format_command("write", f"{one.path}/config", "deletion_allowed=true"), deletion
+        if one.place.mount and one.place.mount.type != "database" and re.match(r"config|urls$", one.place.name):
+            # Few settings can be deleted.
+            return (deletion,) if one.place.kind is Kind.KEY else (self._put_back(one.path, False),)
+        return () if one.path.startswith(("identity/mfa/", "sys/namespaces/")) else (deletion,)
+
+    def _judge_transit_key(self, one: Changed, before: Fields, end: Fields, now: Fields) -> Optional[Row]:
+        """Nothing takes these flags back."""
+        flags = [flag for flag in _TRANSIT_FLAGS if end.get(flag) and not before.get(flag)]
+        if not flags or now["latest_version"] > end["latest_version"]:
+            return None
+        return self._describe(one, f"set: {', '.join(flags)}", (format_command("write", "-f", f"{one.path}/rotate"),))
+
+    def _judge_change(self, one: Changed, before: Fields, end: Fields, now: Fields) -> Optional[Row]:
+        if one.path.startswith(GROUP):
+            # A group keeps the ID of a deleted parent.
+            now = {**now, "parents": [path for path in now["parents"] if not self._is_gone(path)]}
+        leaves = _list_open(before, end, now)
+        if not leaves or (one.place.kind is Kind.KEY and one.path.endswith("config/keys")):
+            return None
+        values = dict(iter_leaves(end))
+        secrets = [leaf for leaf in leaves if is_named_as_secret(leaf, values.get(leaf))]
+        # Elsewhere, the old secret is dead if the intruder has let the server rotate it.
+        is_of_user = one.place.mount is not None and one.place.mount.type in ("userpass", "totp")
+        if secrets == leaves and not is_of_user:
+            return self._describe(one, f"changed: {_join(leaves)}; set a new one", ())
+        paths = [before["owner"]] if one.path.startswith((ENTITY_ALIAS, GROUP_ALIAS)) else [one.path]
+        if ("parents",) in leaves:
+            # Only a write to the parent changes that membership.
+            paths += [path for path in now["parents"] if path not in before["parents"] and not self._is_added(path)]
+        commands = tuple(self._put_back(path, bool(secrets) and is_of_user) for path in paths)
+        return self._describe(one, f"changed: {_join(leaves)}", commands)
+
+    def _is_gone(self, path: str) -> bool:
+        return path in self._objects and self._objects[path].now is None
+
+    def _is_added(self, path: str) -> bool:
+        return path in self._objects and self._objects[path].before is None
+
+    def _describe(self, one: Changed, text: str, commands: tuple[str, ...]) -> Row:
+        now = one.now or {}
+        if one.path.startswith(("identity/entity", "identity/group")):
+            text = f"{now['name']}, {text}"
+        is_policy = one.path.startswith("sys/policies/acl/")
+        policies = (one.path.removeprefix("sys/policies/acl/"),) if is_policy else list_policies(now)
+        power = self._power.rate(policies) or int(one.place.kind is Kind.KEY or one.path.startswith("auth/"))
+        return Row(Part.ACCESS, one.path, text, commands, policies=policies, power=power)
+
+
+def list_policies(fields: Mapping[str, Any]) -> tuple[str, ...]:
+    """Return the policies that a token, a role, a user or an identity gives."""
+    lists = (fields.get(name) for name in ("token_policies", "policies", "Policies", "allowed_policies"))
+    return tuple(sorted({policy for one in lists if isinstance(one, list) for policy in one}))
+
+
+def _judge_audit_device(one: Changed) -> Optional[Row]:
+    # A device that was enabled again has another UUID.
+    before, now = (fields and {**fields, "uuid": ""} for fields in (one.before, one.now))
+    if before == now:
+        return None
+    commands = [] if one.now is None else [format_command("delete", one.path)]
+    if one.before is not None:
+        options = [f"{name}={one.before[name]}" for name in _PUBLIC_AUDIT_OPTIONS if name in one.before]
+        path = one.path.removeprefix(f"{AUDIT}/")
+        commands.append(format_command("audit", "enable", f"-path={path}", one.before["type"], *options))
+    text = "audit device " + ("added" if one.before is None else "removed" if one.now is None else "replaced")
+    return Row(Part.ACCESS, one.path, text, tuple(commands), power=ROOT)
+
+
+def _list_open(before: Mapping[str, Any], end: Mapping[str, Any], now: Mapping[str, Any]) -> list[Leaf]:
+    """Return the fields that have changed in the period, and that are not put back. A secret may have any new value."""
+    old, planted, current = (dict(iter_leaves(fields)) for fields in (before, end, now))
+
+    def is_open(leaf: Leaf) -> bool:
+        was, became, stays = (normalize(fields.get(leaf)) for fields in (old, planted, current))
+        if was in (became, stays):
+            return False
+        # A write stores the default of a field that was not set.
+        was_unset = old.get(leaf, "") is None and not isinstance(became, list)
+        return stays == became or not (was_unset or is_named_as_secret(leaf, became))
+
+    def is_judged(leaf: Leaf) -> bool:
+        is_own = is_bookkeeping(leaf, end) and leaf[-1] not in _JUDGED_BOOKKEEPING
+        return not (is_own or _SET_BY_SERVER.fullmatch(leaf[0]))
+
+    return sorted(leaf for leaf in {*old, *planted} if is_judged(leaf) and is_open(leaf))
+
+
+def _join(leaves: list[Leaf]) -> str:
+    return ", ".join(
+        dict.fromkeys(leaf[-1] if leaf[0] in ("LDAP", "connection_details") else leaf[0] for leaf in leaves)
+    )
+
+
+def _format_tuning(mount: Mount, old: Mount, leaves: list[Leaf]) -> str:
+    options = []
+    for name in dict.fromkeys(leaf[0] for leaf in leaves):
+        value = old.tuning.get(name)
+        if name.endswith("_ttl"):
+            value = f"{value // 10**9}s" if value else "system"
+        options.append(f"{name}={','.join(value) if isinstance(value, list) else value or ''}")
+    return format_command("write", f"{mount.key}/tune", *options)

@@ -1,0 +1,159 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Read the states before the period, at its end and now, each in as few passes as possible."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import NamedTuple, Optional
+
+from ..snapshot.reader import kv
+from ..snapshot.reader.changes import Change, Entry, OpenState, compare_states
+from ..snapshot.reader.mounts import Mount, list_kv_mounts
+from ..snapshot.reader.objects import Fields, parse_objects
+from ..snapshot.reader.places import Kind, Place, locate
+from .values import Values
+
+_ISSUED = (Kind.TOKEN, Kind.SECRET_ID, Kind.LEASE, Kind.CERTIFICATE)
+_OUTSIDE_OF_MOUNTS = ("core/namespaces/", "sys/policy/", "sys/token/id/")
+
+
+class States(NamedTuple):
+    """The three states of one namespace."""
+
+    before: OpenState
+    end: OpenState
+    now: OpenState
+
+
+@dataclass
+class Changed:
+    """An object that has changed in the period. None means that a state lacks it."""
+
+    place: Place
+    path: str
+    before: Optional[Fields]
+    end: Optional[Fields]
+    now: Optional[Fields]
+
+
+class Issued(NamedTuple):
+    """A token, a secret ID, a lease or a certificate."""
+
+    place: Place
+    entry: Entry
+
+
+class History:
+    """The result of the passes. Raises SnapshotError and OSError.
+
+    Args:
+        has_keys: the intruder could read the storage itself.
+
+    Attributes:
+        changed: the objects, by their entry and their path.
+        issued: what was issued in the period and still exists, by its entry. With `has_keys`, it has each token.
+        had_issued: the same for what has ended since.
+        later: what was issued after the period.
+        later_changes: the number of the objects that were written after the period.
+        current: the objects of the newest state, by their paths. Of the identities, it has only those of OIDC.
+        revoked: the paths of the certificates that were revoked in the period or later.
+    """
+
+    def __init__(self, states: States, namespace: str, *, has_keys: bool) -> None:
+        self.states, self.has_keys = states, has_keys
+        self.values = Values(has_keys=has_keys)
+        self.changed: dict[tuple[str, str], Changed] = {}
+        self.issued: dict[str, Issued] = {}
+        self.had_issued: list[Issued] = []
+        self.later: list[Issued] = []
+        self.later_changes = 0
+        self.current: dict[str, tuple[Place, Fields]] = {}
+        self.revoked: set[str] = set()
+        self._written_later: set[str] = set()
+        # A command needs the path that a mount has now.
+        end = states.end._replace(mounts=[*states.end.mounts, *states.now.mounts])
+        for change in compare_states(states.before, end):
+            self._add_change_in_period(change)
+        if states.now is not states.end:
+            for change in compare_states(states.end, states.now):
+                self._add_later_change(change)
+        self._read_current(namespace)
+
+    def _add_change_in_period(self, change: Change) -> None:
+        place, old, new = change
+        self._add_old_values(change)
+        if place.kind in _ISSUED:
+            if new and not old:
+                self.issued[new.name] = Issued(place, new)
+        elif self._is_object(place):
+            before, end = (parse_objects(place, entry and entry.read()) for entry in (old, new))
+            name = _get_name(change)
+            for path in (one for one in {*before, *end} if before.get(one) != end.get(one)):
+                self.changed[name, path] = Changed(place, path, before.get(path), end.get(path), end.get(path))
+
+    def _add_later_change(self, change: Change) -> None:
+        place, old, new = change
+        name = _get_name(change)
+        self._add_old_values(change)
+        if new and (place.kind not in _ISSUED or not old):
+            self._written_later.add(name)
+        if place.kind in _ISSUED:
+            if new and not old:
+                self.later.append(Issued(place, new))
+            elif not new and name in self.issued:
+                self.had_issued.append(self.issued.pop(name))
+        elif self._is_object(place):
+            end, now = (parse_objects(place, entry and entry.read()) for entry in (old, new))
+            for path in {*end, *now}:
+                if (name, path) in self.changed:
+                    self.changed[name, path].now = now.get(path)
+                elif path in now and now[path] != end.get(path):
+                    self.later_changes += 1
+
+    def _is_object(self, place: Place) -> bool:
+        if place.mount and place.kind is Kind.KEY and place.name.startswith("revoked/"):
+            self.revoked.add(f"{place.mount.path}cert/{place.name.removeprefix('revoked/')}")
+            return False
+        return place.kind in (Kind.OBJECT, Kind.POLICY, Kind.IDENTITY, Kind.KEY)
+
+    def _add_old_values(self, change: Change) -> None:
+        place, old, _new = change
+        if old and place.kind is Kind.KV:
+            self.values.add_secret("", kv.parse_value(place.name, old.read()), is_old=True)
+        elif old and self.values.covers(place):
+            self.values.add_object(place, parse_objects(place, old.read())[place.path], is_current=False, is_old=True)
+
+    def _read_current(self, namespace: str) -> None:
+        now = self.states.now
+        kv_mounts = {mount.path: mount for mount in list_kv_mounts(now.storage, namespace)}
+        areas: dict[str, Optional[Mount]] = {mount.prefix: mount for mount in now.mounts}
+        # In the order of the names, all areas take one pass.
+        for prefix, mount in sorted({**areas, **dict.fromkeys(_OUTSIDE_OF_MOUNTS)}.items()):
+            if mount and mount.path in kv_mounts:
+                for entry, name, fields in kv.iter_values(now.storage, kv_mounts[mount.path]):
+                    self.values.add_secret(name and mount.path + name, fields, is_old=entry not in self._written_later)
+            elif self.has_keys or prefix != "sys/token/id/":
+                for place, stored in self._iter_below(prefix):
+                    self._add_current(place, stored)
+
+    def _iter_below(self, prefix: str) -> Iterator[tuple[Place, Entry]]:
+        now = self.states.now
+        mounts = {mount.uuid: mount for mount in now.mounts}
+        for name, ciphertext in now.storage.iter_below(now.root + prefix):
+            yield locate(name.removeprefix(now.root), mounts), Entry(now.storage, name, ciphertext)
+
+    def _add_current(self, place: Place, entry: Entry) -> None:
+        is_old = entry.name not in self._written_later
+        if place.kind is Kind.TOKEN and is_old:
+            self.issued[entry.name] = Issued(place, entry)
+        elif place.kind is Kind.POLICY or self.values.covers(place):
+            fields = parse_objects(place, entry.read())[place.path]
+            self.current[place.path] = (place, fields)
+            self.values.add_object(place, fields, is_current=True, is_old=is_old)
+
+
+def _get_name(change: Change) -> str:
+    return next(entry.name for entry in (change.old, change.new) if entry)

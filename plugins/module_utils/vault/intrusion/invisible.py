@@ -1,0 +1,45 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What no snapshot shows, each with the step that ends it anyway. Only the operator closes these rows."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from ...base.text import join_names
+from ..snapshot.reader.places import Kind
+from .history import History
+from .rows import Part, Row
+
+
+def iter_rows(history: History) -> Iterator[Row]:
+    """Yield the rows that this cluster can have."""
+    for name, text in _iter_steps(history):
+        yield Row(Part.INVISIBLE, name, text)
+
+
+def _iter_steps(history: History) -> Iterator[tuple[str, str]]:
+    types = {mount.type for state in history.states for mount in state.mounts}
+    yield "way-in", "Revoke the token or replace the login with which the intruder came in."
+    yield "batch-tokens", "Give powerful policies new names, or wait for the longest TTL."
+    if "ssh" in types:
+        yield "ssh-certificates", "Replace the SSH CA, and remove the old one from the hosts."
+    if roles := _list_unstored_roles(history):
+        yield "no-store", f"Replace the issuer of {join_names(roles, 1)}."
+    yield "undone-changes", "If an undone change could have issued a credential, replace its key."
+    if history.later_changes or any(
+        one.place.kind is not Kind.TOKEN and one.place.kind is not Kind.LEASE for one in history.later
+    ):
+        yield "later-changes", "If the intruder could still act after the period, extend it."
+    if any(path.startswith("sys/namespaces/") for path in history.current):
+        yield "namespaces", "Repeat this with VAULT_NAMESPACE set to each namespace."
+    if history.has_keys:
+        yield "key-shares", "Rekey, and run 'vault operator rotate'."
+        yield "kit", "Replace the kit's secret IDs, its log_key and the keys of its stores."
+
+
+def _list_unstored_roles(history: History) -> list[str]:
+    versions = [(path, fields) for path, (_place, fields) in history.current.items()]
+    versions += [(one.path, fields) for one in history.changed.values() for fields in (one.before, one.end) if fields]
+    return sorted({path for path, fields in versions if fields.get("no_store")})

@@ -1,0 +1,169 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The tokens, secret IDs, leases and certificates of the period that still work, in groups."""
+
+from __future__ import annotations
+
+import hmac
+import json
+import time
+from collections import defaultdict
+from collections.abc import Sequence
+from functools import cached_property
+from typing import Any, Optional
+
+from ...base.times import parse_time
+from ...vault_api.own_objects import AUTH_MOUNT
+from ..snapshot.reader.places import Kind
+from ..snapshot.reader.storage import naming_format
+from .access import list_policies
+from .history import History, Issued
+from .power import ADMINISTRATOR, Power
+from .rows import Part, Period, Row, format_command
+
+_TOKENS, _OWN = "auth/token/", f"auth/{AUTH_MOUNT}/"
+
+
+class Credentials:
+    """Finds the rows. Raises UnknownFormatError.
+
+    Args:
+        changed_paths: the objects that have changed in the period.
+    """
+
+    def __init__(self, history: History, power: Power, period: Period, changed_paths: Sequence[str]) -> None:
+        self._history, self._power, self._period = history, power, period
+        ended = [one for one in history.had_issued if one.place.kind is Kind.SECRET_ID]
+        self._rows = [row for one in history.issued.values() if (row := self._describe(one))]
+        secret_ids = [*self._rows, *filter(None, map(self._describe, ended))]
+        roles = [row.path.removesuffix("/secret-id") for row in secret_ids if row.path.endswith("/secret-id")]
+        self._doors = {path for path in (*changed_paths, *roles) if path.startswith("auth/")}
+
+    def list_rows(self) -> list[Row]:
+        """Return the rows of the period."""
+        # Our agents log in all the time. Only a change in their own method lets a stranger do that.
+        is_own_intact = not self._history.has_keys and not any(path.startswith(_OWN) for path in self._doors)
+        rows = [
+            row._replace(part=Part.AGENTS) if is_own_intact and row.path.startswith(_OWN) else row for row in self._rows
+        ]
+        return _group(rows)
+
+    def list_later_tokens(self, until: float) -> list[Row]:
+        """Return the tokens that the access of the period may have made afterward. They outlive that access."""
+        rows = []
+        for one in (one for one in self._history.later if one.place.kind is Kind.TOKEN):
+            token = _load(one)
+            if token["creation_time"] <= until and self._may_follow(token) and (row := self._describe_token(token)):
+                rows.append(row._replace(text=f"later {row.text}"))
+        return _group(rows)
+
+    def _may_follow(self, token: dict[str, Any]) -> bool:
+        path = token["path"]
+        if path.startswith(_TOKENS):
+            return bool(self._doors or self._rows or self._history.had_issued)
+        mount = path.rpartition("/login")[0] or path.rpartition("/oidc/")[0]
+        names = {str(name).lower() for name in (path.rpartition("/")[2], *(token.get("meta") or {}).values())}
+        doors = (door.removeprefix(f"{mount}/") for door in self._doors if door.startswith(f"{mount}/"))
+        return any(door.startswith(("config", "groups/")) or door.partition("/")[2] in names for door in doors)
+
+    def _describe(self, one: Issued) -> Optional[Row]:
+        if one.place.kind is Kind.CERTIFICATE:
+            return self._describe_certificate(one)
+        fields = _load(one)
+        if one.place.kind is Kind.TOKEN:
+            row = self._describe_token(fields)
+        elif one.place.kind is Kind.SECRET_ID:
+            row = self._describe_secret_id(one, fields)
+        else:
+            row = _describe_lease(one, fields)
+        is_stolen = self._history.has_keys and one.place.kind is Kind.TOKEN
+        # The state before the period can be much older than its start.
+        return row if row and (is_stolen or row.time >= int(self._period.start)) else None
+
+    def _describe_token(self, token: dict[str, Any]) -> Optional[Row]:
+        if token.get("num_uses", 0) < 0:
+            # Its revocation has begun.
+            return None
+        policies, path = list_policies(token), token["path"]
+        is_orphan = path.startswith(_TOKENS) and not token.get("parent")
+        role = (token.get("meta") or {}).get("role_name") or (token.get("meta") or {}).get("role")
+        words = ["orphan" * is_orphan, "periodic" * bool(token.get("period")), "token", f"of {role}" if role else ""]
+        command = format_command("token", "revoke", "-accessor", token["accessor"])
+        power = self._power.rate(policies) + is_orphan
+        return Row(
+            Part.ACCESS, path, " ".join(filter(None, words)), (command,), token["creation_time"], policies, power=power
+        )
+
+    def _describe_secret_id(self, one: Issued, fields: dict[str, Any]) -> Optional[Row]:
+        """Without its role, a secret ID cannot log in."""
+        role = self._roles.get(one.place.name.split("/")[1])
+        if role is None:
+            return None
+        accessor = f"secret_id_accessor={fields['secret_id_accessor']}"
+        command = format_command("write", f"{role}/secret-id-accessor/destroy", accessor)
+        policies = list_policies(self._history.current[role][1])
+        created = parse_time(fields["creation_time"])
+        return Row(
+            Part.ACCESS,
+            f"{role}/secret-id",
+            "secret ID",
+            (command,),
+            created,
+            policies,
+            power=self._power.rate(policies),
+        )
+
+    @cached_property
+    def _roles(self) -> dict[str, str]:
+        """The path of each AppRole, by the directory of its secret IDs. An old role hashes its name in any case."""
+        return {
+            hmac.digest(fields["hmac_key"].encode(), name.encode(), "sha256").hex(): path
+            for path, (place, fields) in self._history.current.items()
+            if place.mount and place.mount.type == "approle" and "hmac_key" in fields
+            for name in (place.name.removeprefix("role/"), fields.get("name", ""))
+        }
+
+    def _describe_certificate(self, one: Issued) -> Optional[Row]:
+        from cryptography import x509  # noqa: PLC0415 - backups do not need it
+
+        with naming_format(one.place.path):
+            certificate = x509.load_der_x509_certificate(one.entry.read())
+        is_over = one.place.path in self._history.revoked or certificate.not_valid_after_utc.timestamp() < time.time()
+        # A root has the row of its issuer.
+        if is_over or certificate.subject == certificate.issuer:
+            return None
+        is_ca = any(isinstance(part.value, x509.BasicConstraints) and part.value.ca for part in certificate.extensions)
+        mount, _directory, serial = one.place.path.rpartition("cert/")
+        command = format_command("write", f"{mount}revoke", f"serial_number={serial}")
+        text = f"{'CA ' * is_ca}certificate {certificate.subject.rfc4514_string()}"
+        start = certificate.not_valid_before_utc.timestamp()
+        return Row(Part.ACCESS, f"{mount}cert", text, (command,), start, power=ADMINISTRATOR if is_ca else 0)
+
+
+def _describe_lease(one: Issued, lease: dict[str, Any]) -> Optional[Row]:
+    if lease.get("auth"):
+        # This is the lease of a token.
+        return None
+    command = format_command("write", "sys/leases/revoke", f"lease_id={lease['lease_id']}")
+    return Row(Part.ACCESS, one.place.path, "lease", (command,), parse_time(lease["issue_time"]))
+
+
+def _load(one: Issued) -> dict[str, Any]:
+    with naming_format(one.place.path):
+        return dict(json.loads(one.entry.read()))
+
+
+def _group(rows: Sequence[Row]) -> list[Row]:
+    """Join the rows of one path with the same policies, so that ordinary logins take one line."""
+    groups = defaultdict(list)
+    for row in rows:
+        groups[row._replace(commands=(), time=0)].append(row)
+    return [
+        key._replace(
+            text=f"{key.text} ({len(group)})" if len(group) > 1 else key.text,
+            commands=tuple(command for row in group for command in row.commands),
+            time=min(row.time for row in group),
+        )
+        for key, group in groups.items()
+    ]

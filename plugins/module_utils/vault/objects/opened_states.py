@@ -1,0 +1,76 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Open downloaded states with key shares, and without a server."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack
+from dataclasses import dataclass, field
+
+from ...base.errors import SecretsError
+from ..catalog.fetch import FetchResult
+from ..recovery.restore.escrow_choice import list_candidates
+from ..snapshot.keys import Keys
+from ..snapshot.reader.changes import OpenState, open_state
+from ..stores import open_store
+from .confirmation import refuse_forged
+from .expected_shares import ExpectedShares, Stores
+
+
+@dataclass(repr=False)
+class KeyHolders:
+    """Opens states, also on both sides of a rekey.
+
+    Attributes:
+        shares: the shares of one key, followed by those of any other key.
+        ask: returns further shares, or none.
+    """
+
+    escrow_stores: Stores
+    shares: Sequence[str]
+    ask: Callable[[FetchResult, ExpectedShares], Sequence[str]]
+    namespace: str = ""
+    _root_keys: list[bytes] = field(default_factory=list)
+
+    def open(self, stack: ExitStack, snapshot: FetchResult) -> OpenState:
+        """Raises CustodesError and OSError."""
+        refuse_forged(snapshot)
+        return stack.enter_context(open_state(snapshot.path, self._find_root_key(snapshot), self.namespace))
+
+    def _find_root_key(self, snapshot: FetchResult) -> bytes:
+        keys = Keys.read_file(snapshot.path)
+        if known := next(filter(keys.is_opened_by, self._root_keys), None):
+            return known
+        sealed = self._list_sealed_root_keys(snapshot, keys)
+        found = next(filter(keys.is_opened_by, _iter_root_keys(sealed, self.shares)), None)
+        if found is None:
+            expected = ExpectedShares.find(snapshot.to_dict(), self.escrow_stores)
+            found = next(filter(keys.is_opened_by, _iter_root_keys(sealed, self.ask(snapshot, expected))), None)
+        if found is None:
+            raise SecretsError(
+                f"Cannot open {snapshot.title}: no key shares were given that were valid when it was taken. Nothing "
+                "was changed. After a rekey, list the earlier shares and then the new ones in vault_key_shares."
+            )
+        self._root_keys.append(found)
+        return found
+
+    def _list_sealed_root_keys(self, snapshot: FetchResult, keys: Keys) -> list[Keys]:
+        """Under auto-unseal, only an escrow snapshot has the root key under the key shares."""
+        if keys.passport["seal_type"] == "shamir":
+            return [keys]
+        escrows = list_candidates([*map(open_store, self.escrow_stores)], snapshot.to_dict(), lambda _skipped: None)
+        if not escrows:
+            raise SecretsError(
+                f"Cannot open {snapshot.title}: it has a {keys.passport['seal_type']} seal, and the stores have no "
+                "escrow snapshot. Nothing was changed. Run escrow_vault_snapshot once, which opens all snapshots."
+            )
+        return [escrow.keys for escrow in escrows]
+
+
+def _iter_root_keys(sealed: Sequence[Keys], shares: Sequence[str]) -> Iterator[bytes]:
+    for keys in sealed:
+        count = keys.passport["threshold"] or 1
+        candidates = (shares[start : start + count] for start in range(len(shares) - count + 1))
+        yield from filter(None, map(keys.find_root_key, candidates))
