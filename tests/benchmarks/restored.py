@@ -54,12 +54,12 @@ sys.exit(code)
 
 def send(cluster: VaultCluster, method: str, paths: list[str], threads: int = THREADS) -> None:
     """Send the requests with a bare HTTP client."""
-    body = json.dumps({"data": {"value": "x" * 40}}) if method == "POST" else None
     address, context = cluster.addresses[0].removeprefix("https://"), create_default_context(cafile=cluster.ca_file)
 
     def work(part: list[str]) -> None:
         with closing(HTTPSConnection(address, context=context)) as connection:
             for path in part:
+                body = json.dumps({"data": {"value": os.urandom(20).hex()}}) if method == "POST" else None
                 connection.request(method, f"/v1/{path}", body, {"X-Vault-Token": cluster.root_token})
                 if (response := connection.getresponse()).read() and response.status != 200:
                     raise BenchmarkError(f"{method} {path} returned {response.status}")
@@ -77,10 +77,15 @@ def run_module(directory: Path, name: str, options: dict[str, Any]) -> Run:
 
 def rescue(directory: Path, variables: dict[str, Any]) -> Run:
     """Run the playbook with vault_secrets_to."""
-    name, prefix = "playbooks/recover_vault_secrets.yml", [sys.executable, "-c", PRINT_PEAK]
+    return run_playbook(directory, "playbooks/recover_vault_secrets.yml", variables, 0)
+
+
+def run_playbook(directory: Path, name: str, variables: dict[str, Any], code: int) -> Run:
+    """Run a playbook that must end with an exit code."""
+    prefix = [sys.executable, "-c", PRINT_PEAK]
     playbook = Playbook(variables, directory / str(time.time_ns()), None, name, prefix=prefix)
     before = os.times()
-    if (result := playbook.run()).rc:
+    if (result := playbook.run()).rc != code:
         raise BenchmarkError(result.output)
     after = os.times()
     cpu = after.children_user + after.children_system - before.children_user - before.children_system

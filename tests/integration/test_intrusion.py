@@ -6,6 +6,7 @@
 import json
 import os
 import random
+import re
 import secrets
 import shlex
 import subprocess
@@ -140,7 +141,7 @@ def test_the_playbook_fails_on_one_screen_and_shows_no_value(world):
     playbook = Playbook(variables, world.directory / "run", None, "playbooks/diff_vault_snapshots.yml")
     run = playbook.run()
     assert run.rc == 2, run.output
-    screen = run.output[run.output.index("Still open:") : run.output.index("fatal:")]
+    screen = re.search(r"(?s)Still open:.*?(?=\[ERROR\]|fatal:)", run.output)[0]
     assert len(screen.splitlines()) <= 40
     (directory,) = playbook.cwd.glob("vault-intrusion-*")
     texts = "\n".join([run.output, *(file.read_text() for file in directory.iterdir())])

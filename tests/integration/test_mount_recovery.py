@@ -110,7 +110,15 @@ def fill_others(live):
     live.write("strict/data/app", {"data": {"a": "b"}})
     live.write("strict/metadata/app", {"custom_metadata": {"owner": "team"}})
     live.write("strict/config", {"metadata_cas_required": True})
-    live.write("sys/quotas/rate-limit/generous", {"rate": 100000, "path": "old/"})
+    live.write("sys/mounts/limited", {"type": "kv"})
+    live.write("limited/a", {"a": "b"})
+    for name, path in (("generous", "old/"), ("limited", "limited/")):
+        live.write(f"sys/quotas/rate-limit/{name}", {"rate": 100000, "path": path})
+    erin, _dave, twin = (live.write("identity/entity", {"name": name})["id"] for name in ("erin", "dave", "twin"))
+    admins = live.write("identity/group", {"name": "admins", "policies": ["admin"], "member_entity_ids": [erin]})["id"]
+    live.write("identity/group", {"name": "staff", "member_group_ids": [admins], "member_entity_ids": [twin]})
+    method = live.write("identity/mfa/method/totp", {"issuer": "lab"})["method_id"]
+    live.write("identity/mfa/login-enforcement/admins", {"mfa_method_ids": [method], "identity_group_ids": [admins]})
 
 
 def fill_aws(live):
@@ -299,6 +307,10 @@ def test_without_a_snapshot_of_the_live_cluster_a_password_is_unknown_and_its_wr
     assert [one["status"] for one in comparison["differences"]] == ["unknown"]
     assert comparison["unrestorable"] == 1
     assert "read on sys/storage/raft/snapshot" in " ".join(comparison["limits"])
+    chosen = single_secrets.run_comparison(
+        limited.job, NEWEST, Selection([ALICE], old_secrets=[ALICE]), allow_other_cluster=False
+    )
+    assert chosen["unknown_secrets"] == [ALICE]
     world.live.write(ALICE, {"token_ttl": 60})
     assert compare(limited, ALICE)["unknown_secrets"] == [ALICE]
     comparison = compare(world, ALICE)
@@ -334,6 +346,30 @@ def test_a_wildcard_names_what_cannot_return(world):
     details = list_details(comparison)
     assert "cannot return" in details["sys/quotas/rate-limit/generous"]
     assert "REVOKED CERTIFICATES CAN LOG IN" in details["auth/devices/crls/revoked"]
+
+
+def test_the_quota_of_a_deleted_mount_is_named(world):
+    disable(world, "limited")
+    assert "sys/quotas/rate-limit/limited" in list_details(compare(world, "limited/"))
+
+
+def test_a_group_that_was_created_again_joins_its_parent_and_its_lost_mfa_is_named(world):
+    connect(world.origin).request("DELETE", "identity/group/name/admins")
+    world.live.write("identity/group", {"name": "admins"})
+    comparison = compare(world, "identity/group/name/admins")
+    assert "identity/mfa/login-enforcement/admins" in comparison["questions"]["identity/group/name/admins"]
+    (point,) = restore(world, comparison)["open_points"]
+    assert "identity/mfa/login-enforcement/admins" in point
+    assert len(world.live.read("identity/entity/name/erin")["group_ids"]) == 2
+    assert compare(world, "identity/group/name/admins")["unrestorable"] == 1
+
+
+def test_the_restore_of_merged_entities_takes_the_memberships_apart(world):
+    paths = ["identity/entity/name/dave", "identity/entity/name/twin"]
+    dave, twin = (world.live.read(path)["id"] for path in paths)
+    world.live.write("identity/entity/merge", {"from_entity_ids": [twin], "to_entity_id": dave})
+    assert restore(world, compare(world, *paths))["open_points"] == []
+    assert [len(world.live.read(path)["group_ids"]) for path in paths] == [0, 1]
 
 
 @pytest.mark.parametrize("deleted", ["auth/aws/role/app", "sys/auth/aws"])

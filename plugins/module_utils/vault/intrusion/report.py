@@ -16,7 +16,7 @@ from ...base.disk.files import new_file
 from ...base.text import count, escape_line, join_names
 from ...base.times import format_utc
 from ...report.model import Fact, Fix, Level, Notice, OpenPoint, Remark, Report, Section, Verdict
-from ...vault_api.products import name_product
+from ...vault_api.products import OPENBAO
 from ..catalog.fetch import FetchResult
 from .reads import Reads
 from .rows import Part, Period, Row
@@ -56,7 +56,7 @@ class Result(NamedTuple):
     def list_commands(self, row: Row) -> list[str]:
         """Return the commands of a row for this product and this namespace."""
         prefix = f"VAULT_NAMESPACE={shlex.quote(self.namespace)} " if self.namespace else ""
-        program = name_product("vault write", self.product).partition(" ")[0]
+        program = "bao" if self.product == OPENBAO else "vault"
         return [
             prefix + (program + one.removeprefix("vault") if one.startswith("vault ") else one) for one in row.commands
         ]

@@ -14,6 +14,7 @@ from ...report.model import Fix
 from ...report.risks import Consent, Risk, Setting, confirm
 from ..catalog.fetch import FetchResult
 from .engines.described import describe_effect
+from .engines.identities import IDENTITY
 from .engines.plan import KEY_KINDS
 from .secrets_compare import CHANGED, MISSING, NEWER, SAME, UNKNOWN, UNREADABLE, Choice, Difference
 
@@ -97,6 +98,8 @@ def format_question(difference: Difference) -> str:
     """Return the risk of an object that may grant access."""
     if difference.kind in KEY_KINDS:
         doubt = f"({difference.detail}) may have been destroyed on purpose"
+    elif difference.kind == IDENTITY:
+        doubt = f"({difference.detail}) may grant access that was withdrawn on purpose"
     else:
         doubt = "may grant access that was withdrawn on purpose"
     if effect := describe_effect(difference):

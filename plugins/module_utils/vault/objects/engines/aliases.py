@@ -161,7 +161,7 @@ def find_old_accessor(snapshot: Cluster, source: Collection, live: Cluster) -> O
         naming = join_names(Pairing(snapshot, live).find_references(accessor), _MAX_NAMED)
     except ITEM_ERRORS as error:
         return OpenPoint(f"Search the policies and the MFA enforcements for its old accessor {accessor}. {error}")
-    text = f"These name its old accessor {accessor}, and do not apply until you put in the new one: {naming}."
+    text = f"These name its old accessor {accessor}, which a new login lacks, so put in the new one: {naming}."
     return OpenPoint(text) if naming else None
 
 

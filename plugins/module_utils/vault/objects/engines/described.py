@@ -104,7 +104,7 @@ class Described:
         if self._entry is not None:
             old = hidden.Side(self._entry, self._shown)
             present = hidden.Side(self._live_entry, self._live_shown) if self._live_entry and self._live_shown else None
-            self.intent = hidden.decide(old, present, self._fields, replaces=choice == Choice.OLD)
+            self.intent = hidden.decide(old, present, self._fields, replaces=choice in (Choice.OLD, Choice.UNKNOWN_OLD))
         is_known = self.intent is not None and (self._live_shown is None or self._live_entry is not None)
         may_hide = not is_known and not source.directory.startswith("static")
         self.unknown = hidden.list_secret_fields(self._fields, self._shown) if may_hide else []
@@ -122,10 +122,12 @@ class Described:
         """Return the result of the reads with what the entries show."""
         if self.unknown:
             names = ", ".join(self.unknown)
-            if result.status == SAME:
-                return result._replace(status=UNKNOWN, detail=f"the reads are equal, and {names} is unknown")
             choice = Choice.UNKNOWN_OLD if self._choice == Choice.OLD and self.intent else Choice.UNKNOWN
-            return result._replace(detail=f"{result.detail}; {names} is unknown", choice=choice)
+            if result.status != SAME:
+                return result._replace(detail=f"{result.detail}; {names} is unknown", choice=choice)
+            if choice == Choice.UNKNOWN_OLD:
+                return self._offer(result, f"{names} is unknown, and is REPLACED")._replace(choice=choice)
+            return result._replace(status=UNKNOWN, detail=f"the reads are equal, and {names} is unknown")
         if self.intent is None:
             return result
         if self._live_shown is None or self._live_entry is None:
@@ -139,20 +141,16 @@ class Described:
         wanted = self._state
         shown = sorted(name for name in {*wanted, *live} if wanted.get(name) != live.get(name))
         if fields := shown or intent.list_deviations(entry):
-            return result._replace(
-                status=CHANGED,
-                detail="; ".join([f"differs in {', '.join(fields)}", *intent.verdicts]),
-                action=WRITE,
-                grants_access=True,
-                seen=fingerprint(result.kind, live),
-                source=self._source,
-                target=self._target,
-                choice=self._choice,
-            )
+            return self._offer(result, "; ".join([f"differs in {', '.join(fields)}", *intent.verdicts]))
         if not intent.keeps_live:
             return Difference(result.path, result.kind, SAME)
         status = NEWER if self._choice == Choice.LIVE else CHANGED
         return Difference(result.path, result.kind, status, "; ".join(intent.verdicts), choice=self._choice)
+
+    def _offer(self, result: Difference, detail: str) -> Difference:
+        seen = fingerprint(result.kind, describe(result.kind, self._live_shown or {}))
+        offer = result._replace(status=CHANGED, detail=detail, action=WRITE, grants_access=True, seen=seen)
+        return offer._replace(source=self._source, target=self._target, choice=self._choice)
 
     def restore(self, live: Cluster, difference: Difference, keep_copy: KeepCopy) -> Outcome:
         """Write the object, and read it back. `judge` has the last word."""
@@ -162,7 +160,8 @@ class Described:
         if self.unknown and exists and difference.choice not in (Choice.UNKNOWN, Choice.UNKNOWN_OLD):
             raise SecretsError("Its live secret can no longer be read, so it was not written. Run this again.")
         body = self._build_body(sends_secrets=not (self.unknown and exists) or self._choice == Choice.UNKNOWN_OLD)
-        is_due = bool(self.intent and self._live_entry and self.intent.list_deviations(self._live_entry))
+        deviates = self.intent and self._live_entry and self.intent.list_deviations(self._live_entry)
+        is_due = bool(deviates) or self._choice == Choice.UNKNOWN_OLD
 
         def keep_with_entry(path: str, content: Mapping[str, Any]) -> str:
             return keep_copy(path, {**content, "stored_entry": self._live_entry} if self._live_entry else content)

@@ -59,6 +59,8 @@ _REFERENCES = {
     _PROVIDERS: {"allowed_client_ids": _CLIENTS},
 }
 """The fields that list IDs, and the directory of the objects with those IDs."""
+_BUILT_IN_POLICIES = (f"{POLICIES.path}default", f"{POLICIES.path}default-ceiling")
+"""They use the ID only to let an entity read itself."""
 _MAX_NAMED = 10
 
 
@@ -91,7 +93,7 @@ class Identities:
         self._holders: dict[str, list[tuple[_Object, Mapping[str, Any]]]] = {}
 
     def compare(self, selection: Selection) -> Iterator[Difference]:
-        """Yield a result for each selected object, and for each deleted member of one."""
+        """Yield a result for each selected object, for its deleted members, and for the groups it joined or left."""
         for directory in DIRECTORIES:
             if any(map(selection.may_contain, (directory, _get_api_path(directory, "")))):
                 try:
@@ -120,24 +122,47 @@ class Identities:
                 yield Difference(directory + name, _get_kind(directory), NEWER, "created after the snapshot")
 
     def _compare_object(self, one: _Object) -> tuple[Difference, list[_Object]]:
-        """Return the result, and the deleted objects that it refers to."""
+        """Return the result, and the objects without which its restore would be incomplete."""
         old, live = self._read_old(one), self._read_live(one)
-        deleted = [member for member in self._list_members(one, old) if not self._find_live_key(member)]
-        result = Difference(one.path, _get_kind(one.directory), SAME)
+        needed = [member for member in self._list_members(one, old) if not self._find_live_key(member)]
+        result, references = Difference(one.path, _get_kind(one.directory), SAME), self._describe_references(one)
         if live is None:
             has_id = one.directory in (*_OWNERS, _CLIENTS)
-            detail = "deleted" + "; it returns with a new ID, also in the objects that listed it" * has_id
-            result = result._replace(status=MISSING, detail=detail)
-        elif fields := self._list_differing(one, old, live):
-            result = result._replace(status=CHANGED, detail=f"differs in {', '.join(fields)}")
-        elif one.directory == _CLIENTS and live["client_id"] != old["client_id"]:
-            detail = "was created again, and its old client ID and secret cannot return"
-            return result._replace(status=CHANGED, detail=detail), deleted
+            status, detail = MISSING, "deleted" + "; it returns with a new ID, also in the lists that had it" * has_id
         else:
-            return result, deleted
+            needed += self._list_changed_groups(one, old, live)
+            fields = self._list_differing(one, old, live)
+            if one.directory == _CLIENTS and not fields and live["client_id"] != old["client_id"]:
+                references = "Its old client ID and its secret cannot return."
+            if not fields:
+                return result._replace(
+                    status=CHANGED, detail=f"was created again. {references}"
+                ) if references else result, needed
+            status, detail = CHANGED, f"differs in {', '.join(fields)}"
         collection = Collection(result.kind, one.directory)
-        offer = result._replace(action=WRITE, grants_access=True, seen=self._fingerprint(one, live))
-        return offer._replace(source=collection, target=collection), deleted
+        offer = result._replace(status=status, detail=". ".join(filter(None, [detail, references])), action=WRITE)
+        return offer._replace(
+            grants_access=True, seen=self._fingerprint(one, live), source=collection, target=collection
+        ), needed
+
+    def _list_changed_groups(self, one: _Object, old: Mapping[str, Any], live: Mapping[str, Any]) -> list[_Object]:
+        """A membership is stored in the group. It differs after a merge, and after the member was created again."""
+        if one.directory not in _OWNERS:
+            return []
+        field = "direct_group_ids" if one.directory == _ENTITIES else "parent_group_ids"
+        had, has = (set(side.get(field) or ()) for side in (old, live))
+        ids, names = self._pairing.pair_ids("group"), self._pairing.list_names("group")[0]
+        return [_Object(_GROUPS, key, name) for key, name in names.items() if (key in had) != (ids.get(key) in has)]
+
+    def _describe_references(self, one: _Object) -> str:
+        """Return a sentence about the live objects that name an ID which the entity or the group no longer has."""
+        if one.directory not in _OWNERS or self._find_live_key(one) == one.key:
+            return ""
+        try:
+            naming = join_names(self._pairing.find_references(one.key), _MAX_NAMED)
+        except ITEM_ERRORS as error:
+            return f"Search the policies and the MFA enforcements for its old ID {one.key}. {error}"
+        return naming and f"These name its old ID {one.key}, and DO NOT APPLY TO IT until you change them: {naming}."
 
     def restore(self, difference: Difference, directory: str, keep_copy: KeepCopy) -> Outcome:
         """Restore one result of `compare`, and read it back. Raises CustodesError."""
@@ -154,7 +179,8 @@ class Identities:
             self._pairing.connect(alias)
         if fields := self._list_differing(one, old, self._read_live(one) or {}):
             raise SecretsError(f"It was written, but reading it back shows a difference in {', '.join(fields)}.")
-        return self._adopt(one, old) if live is None else Outcome(RESTORED, copy=copy)
+        is_new = live is None or (one.directory in _OWNERS and self._find_live_key(one) != one.key)
+        return (self._adopt(one, old) if is_new else Outcome(RESTORED))._replace(copy=copy)
 
     def _write(self, one: _Object, body: Mapping[str, Any]) -> None:
         key = self._find_live_key(one)
@@ -177,14 +203,14 @@ class Identities:
             return Outcome(RESTORED)
         live_id = self._find_live_key(one)
         self._join(one.directory, one.key, live_id)
-        naming = self._pairing.find_references(one.key)
-        if one.directory == _ENTITIES:
-            # The default policy uses the ID only to let an entity read itself.
-            templated = self._pairing.find_references("identity.entity.id")
-            naming += [path for path in templated if path != f"{POLICIES.path}default"]
+        text = self._describe_references(one)
+        templated = [] if text or one.directory == _GROUPS else self._pairing.find_references("identity.entity.id")
+        if paths := [path for path in templated if path not in _BUILT_IN_POLICIES]:
+            text = (
+                f"These policies give it other paths than under its old ID {one.key}: {join_names(paths, _MAX_NAMED)}."
+            )
         todo = Fix("It has a new ID, so log in again. An enrollment for MFA does not return.")
-        text = f"Its ID was {one.key}, and is now {live_id}. These use the ID: {join_names(naming, _MAX_NAMED)}."
-        return Outcome(RESTORED, todo=todo, open_point=OpenPoint(text) if naming else None)
+        return Outcome(RESTORED, todo=todo, open_point=OpenPoint(f"Its ID is now {live_id}. {text}") if text else None)
 
     def _join(self, directory: str, old_id: str, live_id: str) -> None:
         for holders, fields in _REFERENCES.items():

@@ -135,16 +135,18 @@ class Plan:
         sources = {(target.path, target.type): source for source, target in self._pairs.items()}
         covers_mount = any(self._is_whole(source) and source.kind not in (KV1, KV2) for source in sources.values())
         covers_system = any(map(self._named.needs_listing, ("sys/", "identity/")))
-        if not (covers_mount or covers_system or "_stored" in vars(self)):
+        lost = {source.path for source, target in self._pairs.items() if target.uuid != source.uuid}
+        if not (covers_mount or covers_system or lost or "_stored" in vars(self)):
             return
         for values in self._stored.differing.values():
-            mount, source = values.place.mount, None
-            if mount and mount.type != "identity":
-                source = sources.get((mount.path, mount.type))
-                if source is None or self._is_covered(source, values.place.name):
-                    continue
-            is_lost = source is not None and self._pairs[source].uuid == PLANNED
-            if self._selection.matches(values.place.path) and (is_lost or not self._stored.problem):
+            mount = values.place.mount
+            source = sources.get((mount.path, mount.type)) if mount else None
+            if mount and mount.type != "identity" and (source is None or self._is_covered(source, values.place.name)):
+                continue
+            # The server deletes a quota together with its mount.
+            is_quota_of_lost = mount is None and (entries.parse(values.old) or {}).get("mount_path") in lost
+            is_known = not self._stored.problem or (source is not None and self._pairs[source].uuid == PLANNED)
+            if is_quota_of_lost or (is_known and self._selection.matches(values.place.path)):
                 yield leftovers.describe_entry(values)
 
     def _is_covered(self, source: Collection, entry: str) -> bool:
@@ -228,9 +230,10 @@ class Plan:
 
     def _compare_logins(self, source: Collection, target: Collection, name: str) -> Iterator[Difference]:
         """A read of an AppRole returns neither its role ID nor its secret IDs."""
-        if source.type != "approle" or source.kind != ROLE:
+        if source.type != "approle" or source.kind != ROLE or "/" in name:
             return
-        yield from described.compare_role_id(self._snapshot, self._live, source, target, name)
+        if f"{name}/role-id" not in self._selection.list_below(target.path):
+            yield from described.compare_role_id(self._snapshot, self._live, source, target, name)
         with suppress(*ITEM_ERRORS):
             path = target.path + name
             if loss := described.describe_lost_secret_ids(self._snapshot, source.path + name, self._live, path):
