@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 import hmac
-import json
 import time
 from collections import defaultdict
 from collections.abc import Sequence
@@ -16,7 +15,7 @@ from typing import Any, Optional
 from ...base.times import parse_time
 from ...vault_api.own_objects import AUTH_MOUNT
 from ..snapshot.reader.places import Kind
-from ..snapshot.reader.storage import naming_format
+from ..snapshot.reader.storage import naming_format, parse_fields
 from .access import list_policies
 from .history import History, Issued
 from .power import ADMINISTRATOR, Power
@@ -150,8 +149,7 @@ def _describe_lease(one: Issued, lease: dict[str, Any]) -> Optional[Row]:
 
 
 def _load(one: Issued) -> dict[str, Any]:
-    with naming_format(one.place.path):
-        return dict(json.loads(one.entry.read()))
+    return parse_fields(one.entry.read())
 
 
 def _group(rows: Sequence[Row]) -> list[Row]:

@@ -50,9 +50,7 @@ class Values:
     def add_secret(self, path: str, fields: Any, *, is_old: bool) -> None:
         """Add a version of a KV secret. Only a current one has a `path`. `is_old` if it existed in the period."""
         hashes = {
-            ".".join(leaf): hash(value if isinstance(value, str) else repr(value))
-            for leaf, value in iter_leaves(fields or {})
-            if value and value is not True
+            ".".join(leaf): hash(str(value)) for leaf, value in iter_leaves(fields or {}) if value and value is not True
         }
         if is_old:
             self._stolen.update(hashes.values())

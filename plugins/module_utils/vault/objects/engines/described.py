@@ -15,6 +15,8 @@ from typing import Any, Optional
 
 from ....base.errors import SecretsError
 from ....report.model import Fix, OpenPoint
+from ...snapshot.reader.objects import Fields
+from ...snapshot.reader.storage import parse_fields
 from ..secrets_compare import CHANGED, NEWER, SAME, UNKNOWN, WRITE, Choice, Difference, compare_object
 from ..secrets_objects import PKI_ROLE, Cluster, Collection, State, describe, fingerprint
 from ..secrets_write_back import KeepCopy, Outcome, replace_object
@@ -96,7 +98,7 @@ class Described:
         self._shown = snapshot.read(source.get_api_path(name)) or {}
         self._live_shown = live.read(target.get_api_path(name)) if live else None
         self._fields = snapshot.read_description(source).get_fields(source.directory)
-        self._entry: Optional[entries.Fields] = None
+        self._entry: Optional[Fields] = None
         if isinstance(snapshot, OpenStorage) and has_entry_to_judge(source):
             self._entry = entries.read_object(snapshot, source, name)
         self._live_entry = None if stored.problem or self._live_shown is None else self._find_live_entry(stored)
@@ -109,10 +111,10 @@ class Described:
         may_hide = not is_known and not source.directory.startswith("static")
         self.unknown = hidden.list_secret_fields(self._fields, self._shown) if may_hide else []
 
-    def _find_live_entry(self, stored: Stored) -> Optional[entries.Fields]:
+    def _find_live_entry(self, stored: Stored) -> Optional[Fields]:
         """A setting without an entry shows its defaults."""
         values = stored.find(self._target, self._name)
-        return entries.parse(values.live or b"{}") if values else self._entry
+        return parse_fields(values.live or b"{}") if values else self._entry
 
     @property
     def _state(self) -> State:
@@ -135,9 +137,7 @@ class Described:
             return result._replace(detail="; ".join(filter(None, [result.detail, *verdicts])))
         return self._compare_entries(result, self.intent, self._live_entry, describe(result.kind, self._live_shown))
 
-    def _compare_entries(
-        self, result: Difference, intent: hidden.Intent, entry: entries.Fields, live: State
-    ) -> Difference:
+    def _compare_entries(self, result: Difference, intent: hidden.Intent, entry: Fields, live: State) -> Difference:
         wanted = self._state
         shown = sorted(name for name in {*wanted, *live} if wanted.get(name) != live.get(name))
         if fields := shown or intent.list_deviations(entry):

@@ -10,22 +10,19 @@ from collections.abc import Iterable, Iterator
 from contextlib import ExitStack
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Any, NamedTuple, Optional
+from typing import NamedTuple, Optional
 
 from ....base.disk.files import new_file
 from ....base.disk.paths import remove_file
 from ....base.errors import CustodesError, VaultPermissionError
-from ....base.untrusted import load_object_at
 from ....vault_api.client import VaultClient
 from ...backup.download import SNAPSHOT_API, Source
 from ...snapshot.reader.changes import Change, Entry, OpenState, compare_states, open_state
+from ...snapshot.reader.objects import Fields
 from ...snapshot.reader.places import Kind, Place
 from ..description import Description
 from ..secrets_objects import Collection
 from .sides import OpenStorage
-
-Fields = dict[str, Any]
-"""The content of an entry. It may hold a secret."""
 
 
 class Values(NamedTuple):
@@ -110,11 +107,6 @@ def _collect(changes: Iterable[Change]) -> Stored:
 
 def _read(entry: Optional[Entry]) -> Optional[bytes]:
     return entry.read() if entry else None
-
-
-def parse(value: Optional[bytes]) -> Optional[Fields]:
-    """Return the content of an entry, or None if there is none, or if it is not a JSON object."""
-    return load_object_at(value.decode(errors="replace"), 0) if value else None
 
 
 def read_object(snapshot: OpenStorage, collection: Collection, name: str) -> Optional[Fields]:

@@ -12,6 +12,7 @@ from functools import cached_property
 from typing import Optional
 
 from ....base.errors import SecretsError
+from ...snapshot.reader.storage import parse_fields
 from .. import secrets_compare
 from ..description import Description
 from ..secrets_compare import CHANGED, ITEM_ERRORS, MISSING, SAME, UNREADABLE, WRITE, Difference, Selection
@@ -144,7 +145,7 @@ class Plan:
             if mount and mount.type != "identity" and (source is None or self._is_covered(source, values.place.name)):
                 continue
             # The server deletes a quota together with its mount.
-            is_quota_of_lost = mount is None and (entries.parse(values.old) or {}).get("mount_path") in lost
+            is_quota_of_lost = mount is None and parse_fields(values.old or b"").get("mount_path") in lost
             is_known = not self._stored.problem or (source is not None and self._pairs[source].uuid == PLANNED)
             if is_quota_of_lost or (is_known and self._selection.matches(values.place.path)):
                 yield leftovers.describe_entry(values)

@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 import hashlib
-import json
 import re
 import time
 from collections.abc import Callable, Iterator
@@ -16,7 +15,7 @@ from ....base.errors import UnknownFormatError
 from ....base.untrusted import load_json
 from ....formats.protobuf import Message, read_field
 from .mounts import KvMount
-from .storage import Storage, naming_format
+from .storage import Storage, naming_format, parse_fields
 
 _KEY, _VERSIONS, _CURRENT_VERSION = 1, 2, 3
 """The fields of KeyMetadata."""
@@ -27,8 +26,6 @@ _DATA = 1
 _UPGRADE_IS_DONE = 2
 """The field of UpgradeInfo."""
 _OF_VERSION_2 = re.compile(r"[0-9a-f-]{36}/(versions/|metadata/|archive/|policy/|salt$|upgrading$|config$)")
-_TEXTS = json.JSONDecoder(parse_int=str, parse_float=str)
-"""For values that are only compared. A PIN is the same as a number and as text."""
 
 Secrets = dict[str, Any]
 """The fields of each secret by its name in the mount. None stands for a secret that is listed, but has no value."""
@@ -63,7 +60,7 @@ def iter_values(storage: Storage, mount: KvMount) -> Iterator[tuple[str, str, An
     with naming_format(f"a secret in {mount.path}"):
         if not mount.is_versioned:
             for entry, value in storage.iter_below(mount.prefix):
-                yield entry, entry.removeprefix(mount.prefix), _TEXTS.decode(storage.decrypt(entry, value).decode())
+                yield entry, entry.removeprefix(mount.prefix), parse_fields(storage.decrypt(entry, value))
             return
         versions = [
             (metadata.get_text(_KEY), _find_live_version(metadata)) for metadata in _iter_metadata(storage, mount)
@@ -71,7 +68,7 @@ def iter_values(storage: Storage, mount: KvMount) -> Iterator[tuple[str, str, An
         salt = _read_salt(storage, mount)
         names = {_name_version(salt, name, number): name for name, number in versions if number}
         for entry, value in storage.iter_below(f"{mount.prefix}versions/"):
-            fields = _TEXTS.decode(read_field(storage.decrypt(entry, value), _DATA).decode())
+            fields = parse_fields(read_field(storage.decrypt(entry, value), _DATA))
             yield entry, names.get(entry.removeprefix(mount.prefix), ""), fields
 
 
@@ -80,8 +77,8 @@ def parse_value(name: str, value: bytes) -> Any:
     part = _OF_VERSION_2.match(name)
     with naming_format("a secret"):
         if part is None:
-            return _TEXTS.decode(value.decode())
-        return _TEXTS.decode(read_field(value, _DATA).decode()) if part[1] == "versions/" else None
+            return parse_fields(value)
+        return parse_fields(read_field(value, _DATA)) if part[1] == "versions/" else None
 
 
 def parse_version(name: str, value: bytes) -> tuple[str, object] | None:

@@ -5,25 +5,20 @@
 
 from __future__ import annotations
 
-import gzip
-import json
 from collections.abc import Iterator, Mapping
 from typing import Any
 
 from ....formats import snappy
 from ....formats.protobuf import Message, read_field
 from .places import AUDIT, Kind, Place
-from .storage import naming_format
+from .storage import naming_format, parse_fields, parse_json
 
 Fields = dict[str, Any]
 """The content of an object. It may hold a secret."""
-CONTENT = "content"
-"""The only field of an entry that is not JSON."""
 ENTITY, GROUP = "identity/entity/id/", "identity/group/id/"
 ENTITY_ALIAS, GROUP_ALIAS = "identity/entity-alias/id/", "identity/group-alias/id/"
 
-_UNPACK = {b"S": snappy.decompress, b"G": gzip.decompress}
-"""The first byte of a compressed entry names the format."""
+_SNAPPY_MARK = b"S"
 
 
 def parse_objects(place: Place, value: bytes | None) -> dict[str, Fields]:
@@ -32,15 +27,11 @@ def parse_objects(place: Place, value: bytes | None) -> dict[str, Fields]:
         return {}
     with naming_format(place.path):
         if place.kind is Kind.IDENTITY and place.name.startswith("packer/"):
-            return dict(_iter_identities(_unpack(value)))
+            return dict(_iter_identities(snappy.decompress(value[1:]) if value.startswith(_SNAPPY_MARK) else value))
         if place.path == AUDIT:
-            devices = json.loads(_unpack(value))["entries"] or ()
+            devices = parse_json(value)["entries"] or ()
             return {f"{AUDIT}/{one['path'].rstrip('/')}": _describe_device(one) for one in devices}
-        return {place.path: json.loads(value) if value.startswith(b"{") else {CONTENT: value}}
-
-
-def _unpack(value: bytes) -> bytes:
-    return _UNPACK[value[:1]](value[1:]) if value[:1] in _UNPACK else value
+        return {place.path: parse_fields(value)}
 
 
 def _describe_device(device: Mapping[str, Any]) -> Fields:

@@ -13,9 +13,11 @@ from pathlib import Path
 from typing import Any
 
 from ....base.errors import UnknownFormatError
-from ....base.untrusted import load_json
+from ....base.untrusted import load_json, load_object_at
 from ..compression import GZIP_ERRORS
 from ..rewrite import open_snapshot
+
+CONTENT = "content"
 
 _KEYRING = "core/keyring"
 _TERM_END, _VERSION_END, _NONCE_END = 4, 5, 17
@@ -106,6 +108,12 @@ def open_storage(path: Path, root_key: bytes) -> Iterator[Storage]:
 def parse_json(value: bytes) -> Any:
     """Return the content of an entry that may be compressed. Use it within `naming_format`."""
     return load_json(gzip.decompress(value[1:]) if value.startswith(_GZIP_MARK) else value)
+
+
+def parse_fields(value: bytes) -> dict[str, Any]:
+    """Return the fields of any value that a server has accepted. One that is not a JSON object is the field CONTENT."""
+    fields = load_object_at(value.decode(errors="replace"), 0)
+    return {CONTENT: value} if fields is None else fields
 
 
 @contextmanager
