@@ -112,6 +112,7 @@ def fill_others(live):
     live.write("strict/config", {"metadata_cas_required": True})
     live.write("sys/mounts/limited", {"type": "kv"})
     live.write("limited/a", {"a": "b"})
+    live.write("auth/token/roles/old", {"period": "48h", "explicit_max_ttl": "100h"})
     for name, path in (("generous", "old/"), ("limited", "limited/")):
         live.write(f"sys/quotas/rate-limit/{name}", {"rate": 100000, "path": path})
     erin, _dave, twin = (live.write("identity/entity", {"name": name})["id"] for name in ("erin", "dave", "twin"))
@@ -370,6 +371,21 @@ def test_the_restore_of_merged_entities_takes_the_memberships_apart(world):
     world.live.write("identity/entity/merge", {"from_entity_ids": [twin], "to_entity_id": dave})
     assert restore(world, compare(world, *paths))["open_points"] == []
     assert [len(world.live.read(path)["group_ids"]) for path in paths] == [0, 1]
+
+
+def test_an_added_alias_is_named_and_a_role_returns_with_what_it_needs(world):
+    erin, accessor = (
+        world.live.read("identity/entity/name/erin")["id"],
+        world.live.read("sys/auth")["fixed/"]["accessor"],
+    )
+    alias = world.live.write(
+        "identity/entity-alias", {"name": "evil", "canonical_id": erin, "mount_accessor": accessor}
+    )
+    connect(world.origin).request("DELETE", "r-ssh/roles/random")
+    world.live.write("auth/token/roles/old", {"token_period": "1m"})
+    result = restore(world, compare(world, "identity/entity/name/erin", "r-ssh/roles/random", "auth/token/roles/old"))
+    assert result["unrestorable"] == [f"identity/entity-alias/id/{alias['id']}"]
+    assert world.live.read("r-ssh/config/zeroaddress")["roles"] == ["random"]
 
 
 @pytest.mark.parametrize("deleted", ["auth/aws/role/app", "sys/auth/aws"])

@@ -77,9 +77,8 @@ class History:
         end = states.end._replace(mounts=[*states.end.mounts, *states.now.mounts])
         for change in compare_states(states.before, end):
             self._add_change_in_period(change)
-        if states.now is not states.end:
-            for change in compare_states(states.end, states.now):
-                self._add_later_change(change)
+        for change in compare_states(states.end, states.now):
+            self._add_later_change(change)
         self._read_current(namespace)
 
     def _add_change_in_period(self, change: Change) -> None:

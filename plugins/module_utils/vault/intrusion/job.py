@@ -62,8 +62,8 @@ def run(review: Review, holders: KeyHolders, work: Path, *, check_mode: bool) ->
     snapshots = _download_states(review, work)
     before, _end, now = snapshots
     with ExitStack() as stack:
-        opened = {one.path: holders.open(stack, one) for one in {one.path: one for one in snapshots}.values()}
-        history = History(States(*(opened[one.path] for one in snapshots)), holders.namespace, has_keys=review.has_keys)
+        states = States(*(holders.open(stack, one) for one in snapshots))
+        history = History(states, holders.namespace, has_keys=review.has_keys)
     decisions = Decisions(record)
     rows = _list_access(review, history, before, now, record, decisions)
     rows += _keep_open(decisions, [*invisible.iter_rows(history)])
@@ -73,14 +73,7 @@ def run(review: Review, holders: KeyHolders, work: Path, *, check_mode: bool) ->
         row._replace(readers=tuple(sorted(reads.readers[row.path]))) if row.path in reads.readers else row
         for row in rows
     ]
-    rows.sort(
-        key=lambda row: (
-            not row.readers,
-            -row.power,
-            len(row.commands),
-            row.path if row.part is not Part.INVISIBLE else "",
-        )
-    )
+    rows.sort(key=_rank)
     product = known_product(now.manifest or {}) or (now.info.passport["product"] if now.info else "")
     result = report.Result(
         review.period, snapshots, rows, history.values.count_changed(), reads, product, holders.namespace
@@ -117,6 +110,11 @@ def _list_access(
         # Without this bound, each new login of an ordinary client would open the list again.
         record.access_ended_at = int(now.moment.timestamp())
     return rows + _keep_open(decisions, credentials.list_later_tokens(record.access_ended_at or float("inf")))
+
+
+def _rank(row: Row) -> tuple[bool, int, int, str]:
+    """A single powerful token comes before the many logins of a client. The invisible rows keep their order."""
+    return not row.readers, -row.power, len(row.commands), "" if row.part is Part.INVISIBLE else row.path
 
 
 def _keep_open(decisions: Decisions, rows: Iterable[Row]) -> list[Row]:

@@ -35,7 +35,7 @@ PLANNED = "planned"
 
 _BUILT_IN = ("system", "identity", "cubbyhole", "agent_registry")
 _MOUNT_FIELDS = ("type", "description", "config", "options", "local", "seal_wrap")
-_OLD_NAMES = ("policies", "ttl", "max_ttl", "period", "num_uses", "bound_cidrs", "bound_cidr_list")
+_OLD_NAMES = ("policies", "ttl", "max_ttl", "explicit_max_ttl", "period", "num_uses", "bound_cidrs", "bound_cidr_list")
 """Deprecated role parameters of an auth method, which repeat those that start with ``token_``."""
 _NOT_A_SETTING = re.compile(r"status|verify_connection|(last|next)_\w*rotation\w*|password_last_set")
 """Fields that show the state of an outside system, or only apply to a write."""

@@ -65,3 +65,10 @@ def test_the_operator_can_choose_the_old_key():
 def test_a_url_returns_only_if_its_password_is_the_same(password, written):
     intent = decide(database("old", "a"), database(password, "b"), frozenset(), replaces=False)
     assert list_sent(intent) == {"connection_details/connection_url": written}
+
+
+def test_a_totp_key_stays_with_its_algorithm():
+    old, live = (
+        Side({"key": name, "algorithm": number}, {"algorithm": name}) for number, name in enumerate(["SHA1", "SHA256"])
+    )
+    assert decide(old, live, frozenset(old.entry), replaces=False).shown == live.shown

@@ -77,7 +77,13 @@ class Pairing:
                 (info["mount_accessor"], info[key]): one for one, info in listed for key in ("name", "canonical_id")
             }
         known = self._aliases[alias.owner]
-        live_id = known.get((alias.accessor, alias.name)) or known.get((alias.accessor, alias.owner_id))
+        of_name, of_owner = known.get((alias.accessor, alias.name)), known.get((alias.accessor, alias.owner_id))
+        if of_name and of_owner and of_name != of_owner:
+            raise SecretsError(
+                f"Its alias has another name now, and a login has created {alias.name} again. Delete "
+                f"identity/{alias.owner}-alias/id/{of_owner}, which has the other name."
+            )
+        live_id = of_name or of_owner
         body = {"name": alias.name, "canonical_id": alias.owner_id, "mount_accessor": alias.accessor}
         extra = {"custom_metadata": alias.custom_metadata} if alias.owner == "entity" else {}
         self.live.write(f"identity/{alias.owner}-alias{f'/id/{live_id}' if live_id else ''}", {**body, **extra})

@@ -18,11 +18,11 @@ Leaf = tuple[str, ...]
 
 _SECRET = re.compile(r".*(pass|password|secret|jwt|key|token|credentials|hash)")
 _PUBLIC = re.compile(r"public|accesskey|hmackey|^last")
-_ACCOUNT = re.compile(r"binddn|user(name)?|accesskey|.*(client|tenant|role)id|tlscertificate")
-"""The fields that say whose secret it is. An old name with a new secret would not log in."""
+_ACCOUNT = re.compile(r"binddn|user(name)?|accesskey|.*(client|tenant|role)id|tlscertificate|algorithm|digits|period")
+"""The fields that say whose secret it is, or how a TOTP key makes codes. Old ones with a new secret would not work."""
 _BOOKKEEPING = re.compile(r"(last|next).*|.*version|hmackey|roleid|rotationid|name|issuer|verifyconnection")
 """The server sets these itself. A read-back judges those of them that a read returns."""
-_DEPRECATED = re.compile(r"policies|(max)?ttl|period|numuses|boundcidr(s|list.*)")
+_DEPRECATED = re.compile(r"policies|((explicit)?max)?ttl|period|numuses|boundcidr(s|list.*)")
 """A write of a field that starts with ``token_`` empties its deprecated twin."""
 _SUFFIX = re.compile(r"raw$")
 _PASSWORD_IN_URL = re.compile(r"[^@]*://[^:/@]*:(.*)@[^@]*")

@@ -112,8 +112,8 @@ class Identities:
         with ThreadPoolExecutor(THREADS) as pool:
             while pending:
                 results = list(pool.map(self._compare_object, pending))
-                yield from (result for result, _members in results)
-                members = {one for _result, deleted in results for one in deleted if not is_selected(one)}
+                yield from (result for found, _needed in results for result in found)
+                members = {one for _found, needed in results for one in needed if not is_selected(one)}
                 pending = sorted(members - seen)
                 seen |= members
         paired = {self._find_live_key(one) for one in old.values()}
@@ -121,29 +121,46 @@ class Identities:
             if key not in paired and is_selected(_Object(directory, key, name)):
                 yield Difference(directory + name, _get_kind(directory), NEWER, "created after the snapshot")
 
-    def _compare_object(self, one: _Object) -> tuple[Difference, list[_Object]]:
-        """Return the result, and the objects without which its restore would be incomplete."""
+    def _compare_object(self, one: _Object) -> tuple[list[Difference], list[_Object]]:
+        """Return the results, and the objects without which its restore would be incomplete."""
         old, live = self._read_old(one), self._read_live(one)
-        needed = [member for member in self._list_members(one, old) if not self._find_live_key(member)]
+        deleted = [member for member in self._list_members(one, old) if not self._find_live_key(member)]
+        if live is None:
+            return [self._compare_fields(one, old, None)], deleted
+        results = [self._compare_fields(one, old, live), *self._report_added_aliases(one, old, live)]
+        return results, deleted + self._list_changed_groups(one, old, live)
+
+    def _report_added_aliases(
+        self, one: _Object, old: Mapping[str, Any], live: Mapping[str, Any]
+    ) -> Iterator[Difference]:
+        """No restore deletes one, because it may be a working login."""
+        owner = _OWNERS.get(one.directory, "")
+        known = {alias["mount_accessor"] for alias in _list_aliases(old)}
+        known |= {self._pairing.translate(owner, alias).accessor for alias in _list_aliases(old)}
+        for alias in (alias for alias in _list_aliases(live) if alias["mount_accessor"] not in known):
+            login = f"{alias['name']} of {alias.get('mount_path')}"
+            detail = f"added; it gives {login} the access of {one.path}. Delete it if that is wrong"
+            yield Difference(f"identity/{owner}-alias/id/{alias['id']}", IDENTITY, CHANGED, detail)
+
+    def _compare_fields(self, one: _Object, old: Mapping[str, Any], live: Optional[Mapping[str, Any]]) -> Difference:
         result, references = Difference(one.path, _get_kind(one.directory), SAME), self._describe_references(one)
         if live is None:
             has_id = one.directory in (*_OWNERS, _CLIENTS)
             status, detail = MISSING, "deleted" + "; it returns with a new ID, also in the lists that had it" * has_id
         else:
-            needed += self._list_changed_groups(one, old, live)
             fields = self._list_differing(one, old, live)
             if one.directory == _CLIENTS and not fields and live["client_id"] != old["client_id"]:
                 references = "Its old client ID and its secret cannot return."
             if not fields:
-                return result._replace(
-                    status=CHANGED, detail=f"was created again. {references}"
-                ) if references else result, needed
+                return (
+                    result._replace(status=CHANGED, detail=f"was created again. {references}") if references else result
+                )
             status, detail = CHANGED, f"differs in {', '.join(fields)}"
         collection = Collection(result.kind, one.directory)
         offer = result._replace(status=status, detail=". ".join(filter(None, [detail, references])), action=WRITE)
         return offer._replace(
             grants_access=True, seen=self._fingerprint(one, live), source=collection, target=collection
-        ), needed
+        )
 
     def _list_changed_groups(self, one: _Object, old: Mapping[str, Any], live: Mapping[str, Any]) -> list[_Object]:
         """A membership is stored in the group. It differs after a merge, and after the member was created again."""

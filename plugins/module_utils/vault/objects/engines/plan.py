@@ -127,8 +127,9 @@ class Plan:
     def _compare_default_issuers(self) -> Iterator[Difference]:
         old, live = list_mounts(self._old_mounts), list_mounts(self._live_mounts)
         for source, target in secrets_compare.pair(old, live, self._named):
-            is_pair = source is not None and target is not None and source.kind in ("pki", "ssh")
-            if source and target and is_pair and self._named.matches(target.path + default_issuer.SETTING):
+            if source is None or target is None or source.kind not in ("pki", "ssh"):
+                continue
+            if self._named.matches(target.path + default_issuer.SETTING):
                 yield from default_issuer.compare(self._snapshot, source, self._live, target)
 
     def _compare_leftovers(self) -> Iterator[Difference]:
@@ -166,6 +167,10 @@ class Plan:
                 yield source.path
             elif target.uuid != source.uuid and not mounts.has_own_code(source):
                 yield f"{source.path}config*"
+        for mount in list_mounts(self._old_mounts):
+            if mount.kind == "ssh" and self._named.list_below(f"{mount.path}roles/"):
+                # The server removes a deleted role from this list.
+                yield f"{mount.path}config/zeroaddress"
 
     def _has_settings_in_mount_row(self, source: Collection, target: Collection) -> bool:
         """Return whether `mounts.restore` writes the settings, instead of a result for each of them."""
@@ -183,7 +188,7 @@ class Plan:
                 results = self._compare_keys(Mounts(self._snapshot, source, self._live, target, target.uuid != PLANNED))
                 is_named = self._named.may_contain(source.path)
                 yield from (one._replace(is_described=one.is_described or not is_named) for one in results)
-            elif source.is_auth and (target.uuid != source.uuid or self._is_whole(source) or source.type == "aws"):
+            elif source.is_auth and self._needs_aliases(source, target):
                 results = aliases.compare(self._snapshot, source, self._live, target)
                 yield from (one._replace(is_described=True) for one in results)
         # A mount that was enabled again has another UUID, and its content has its own results.
@@ -196,6 +201,11 @@ class Plan:
         yield from (failure._replace(is_described=True) for failure in failures)
         for pair in self._redirect(pairs):
             yield from self._compare_pair(live, pair)
+
+    def _needs_aliases(self, source: Collection, target: Collection) -> bool:
+        """The name of an alias of the AWS method changes with its role."""
+        is_named = self._is_whole(source) or self._named.matches(target.path + aliases.ALIASES)
+        return is_named or target.uuid != source.uuid or source.type == "aws"
 
     def _compare_pair(self, live: _WithPlanned, pair: secrets_compare.Pair) -> Iterator[Difference]:
         source, target = pair
