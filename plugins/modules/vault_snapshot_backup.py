@@ -90,6 +90,7 @@ options:
       - Whether to accept a snapshot that would otherwise be flagged. Set this option for a single run only, when the
         lower Raft index or key count is expected.
       - The option also confirms that this cluster has replaced a cluster with the same ID and another name.
+      - It also confirms that an audit device was disabled on purpose.
     type: bool
     default: false
   recovery_role:

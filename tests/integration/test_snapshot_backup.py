@@ -32,12 +32,14 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapsho
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store, s3_upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.base import Store, StoredSnapshot
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.approle import SNAPSHOT_POLICY
 from integration.run_ansible import Ansible, task
 from lab import Lab
+from lab.canary import enable_audit
 from lab.cloud import SMALL_PART_BYTES
 from lab.faulty import FaultyS3
 from lab.pki import write_private
-from lab.seed import AppRole, fill, seed
+from lab.seed import AppRole, create_approle, fill, seed
 from lab.vault import VaultCluster
 
 LARGE_SNAPSHOT_MIB = 12
@@ -573,3 +575,59 @@ def test_flags_the_snapshot_of_a_reinitialized_vault(run: BackupJob, disposable:
     accepted = run.run(vault=_as_root(disposable), accept_flagged=True)
     assert accepted.result == "success"
     assert run.run(vault=_as_root(disposable)).remarks == []
+
+
+# ---- audit devices
+
+
+def _restart(cluster: VaultCluster) -> None:
+    cluster.stop()
+    cluster.start()
+    cluster.unseal_all()
+    cluster.wait_ready_all()
+
+
+@pytest.mark.both_products
+def test_reports_a_disabled_audit_device(disposable: VaultCluster, tmp_path: Path) -> None:
+    login = create_approle(disposable.client(), "backup", "backup", SNAPSHOT_POLICY)
+    vault = {"url": disposable.nodes[0].address, "ca_cert": str(disposable.ca_file), "auth_method": "approle"}
+    vault.update(role_id=login.role_id, secret_id=login.secret_id)
+    metrics = tmp_path / "vault_snapshot.prom"
+    destinations = [{"type": "filesystem", "path": str(tmp_path / "backups")}]
+    job = BackupJob({"vault": vault, "destinations": destinations, "metrics_file": str(metrics)}, metrics)
+
+    def count_disabled(**options: Any) -> float | None:
+        """Each run has an empty state, as on a new leader."""
+        report = job.run(state_directory=str(tmp_path / f"state-{next(_numbers)}"), **options)
+        assert report.result == "success", report.problem
+        return job.metric("audit_devices_disabled")
+
+    def disable() -> None:
+        if disposable.server.product == "Vault":
+            disposable.client().sys.disable_audit_device("file")
+        else:
+            disposable.configure(audit=None)
+            _restart(disposable)
+
+    assert count_disabled() == 0
+    enable_audit(disposable, tmp_path)
+    assert count_disabled() == 0
+
+    only_snapshots = 'path "sys/storage/raft/snapshot" { capabilities = ["read"] }'
+    disposable.client().sys.create_or_update_policy("backup", only_snapshots)
+    disposable.client().sys.rotate_encryption_key()
+    _restart(disposable)
+    assert count_disabled() == 0, "a lost permission, a new encryption key and an election change no device"
+    disable()
+    assert count_disabled() == 1, "the snapshot shows the change"
+    disposable.client().sys.create_or_update_policy("backup", SNAPSHOT_POLICY)
+    assert count_disabled() == 1
+    enable_audit(disposable, tmp_path)
+    assert count_disabled() == 0
+
+    disable()
+    enable_audit(disposable, tmp_path)
+    assert count_disabled() == 1, "the new salt shows the gap"
+    assert count_disabled() == 0
+    disable()
+    assert [count_disabled(), count_disabled(accept_flagged=True), count_disabled()] == [1, 0, 0]

@@ -551,6 +551,16 @@ situations:
       'vault_snapshot_destination_success{destination="s3"}': [1, 0, 0]
       'vault_snapshot_last_run_result{result="failed"}': [0, 0, 1]
 
+  - alert: VaultAuditDeviceDisabled
+    fault: A backup finds that an audit device was disabled
+    near_miss: Only a former leader still reports it
+    job: node
+    series:
+      vault_snapshot_taken_timestamp_seconds: now-5
+      vault_snapshot_audit_devices_disabled: [0, 1, 0]
+      'vault_snapshot_taken_timestamp_seconds{instance="host-2"}': now-300
+      'vault_snapshot_audit_devices_disabled{instance="host-2"}': 1
+
   - alert: VaultSnapshotShrinking
     fault: A snapshot is flagged
     near_miss: No snapshot is flagged

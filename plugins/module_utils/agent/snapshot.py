@@ -61,7 +61,7 @@ class Snapshot:
         parser.add_argument(
             "--accept-flagged",
             action="store_true",
-            help="accept a snapshot with fewer keys or a lower Raft index than the last one, if the drop is expected",
+            help="accept an intended change: fewer keys, a lower Raft index, or a disabled audit device",
         )
 
     @staticmethod

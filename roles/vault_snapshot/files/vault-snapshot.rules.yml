@@ -44,6 +44,15 @@ groups:
       summary: The last Vault snapshot on {{ $labels.instance }} has much less data than the previous one.
       description: The snapshot was stored, but its Raft index is lower than before or too many keys are missing. Check whether this Vault was initialized again, or restored from an old snapshot. No old snapshot is deleted until an operator accepts the new one.
       runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-snapshot-shrinking.md
+  - alert: VaultAuditDeviceDisabled
+    expr: max by (cluster, vault) (last_over_time(vault_snapshot_audit_devices_disabled[26h]) and on (cluster, vault, instance) last_over_time(vault_snapshot_taken_timestamp_seconds[26h]) == on (cluster, vault) group_left () max by (cluster, vault) (last_over_time(vault_snapshot_taken_timestamp_seconds[26h]) < time() + 300)) > 0
+    keep_firing_for: 5m
+    labels:
+      severity: critical
+    annotations:
+      summary: An audit device of Vault{{ with or $labels.vault $labels.cluster }} cluster {{ . }}{{ end }} was disabled.
+      description: A device is missing or was enabled again, or the devices have changed and the backup cannot check them. If no one can explain the change, assume an intruder. The details are in the journal of custodes-snapshot.service on the leader.
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-audit-device-disabled.md
   - alert: VaultSnapshotMetricsMissing
     expr: absent(security:vault_snapshot_success:timestamp_seconds) and on () time() - max(timestamp(up)) < 70 or count by (cluster) (up{job=~"vault|vault-health"}) and on () count(count by (cluster) (up{job=~"vault|vault-health"})) > 1 unless on (cluster) security:vault_snapshot_success:timestamp_seconds or time() - vault_snapshot_last_run_timestamp_seconds > (26 * 3600)
     for: 1h

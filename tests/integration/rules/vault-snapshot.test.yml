@@ -330,3 +330,28 @@ tests:
       - eval_time: 48h
         expr: count by (lease_path) (ALERTS{alertname="VaultLeasesGrowing"})
         exp_samples: []
+
+  - name: The leader finds a disabled audit device at 1 h, and is lost at 2 h. The next one reports it at 4 h, and sees it back at 5 h
+    interval: 5m
+    input_series:
+      - {series: 'vault_snapshot_taken_timestamp_seconds{instance="a", vault="prod"}', values: 0x11 3600x11 stale}
+      - {series: 'vault_snapshot_audit_devices_disabled{instance="a", vault="prod"}', values: 0x11 1x11 stale}
+      - {series: 'vault_snapshot_taken_timestamp_seconds{instance="b", vault="prod"}', values: -3600x47 14400x11 18000x12}
+      - {series: 'vault_snapshot_audit_devices_disabled{instance="b", vault="prod"}', values: 0x47 1x11 0x12}
+      - {series: 'vault_snapshot_taken_timestamp_seconds{instance="a", vault="test"}', values: 0+300x72}
+      - {series: 'vault_snapshot_audit_devices_disabled{instance="a", vault="test"}', values: 0x72}
+    alert_rule_test:
+      - {eval_time: 55m, alertname: VaultAuditDeviceDisabled}
+      - eval_time: 1h
+        alertname: VaultAuditDeviceDisabled
+        exp_alerts: &audit_device_disabled
+          - exp_labels: {severity: critical, vault: prod}
+            exp_annotations:
+              summary: An audit device of Vault cluster prod was disabled.
+              description: >-
+                A device is missing or was enabled again, or the devices have changed and the backup cannot check them. If no one
+                can explain the change, assume an intruder. The details are in the journal of custodes-snapshot.service on the leader.
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-audit-device-disabled.md
+      - {eval_time: 3h, alertname: VaultAuditDeviceDisabled, exp_alerts: *audit_device_disabled}
+      - {eval_time: 4h30m, alertname: VaultAuditDeviceDisabled, exp_alerts: *audit_device_disabled}
+      - {eval_time: 5h15m, alertname: VaultAuditDeviceDisabled}

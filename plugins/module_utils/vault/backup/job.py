@@ -46,7 +46,7 @@ from ..catalog.kit_record import check_kit, read_kit_record
 from ..catalog.lineage import Identity, Line, Relation, identify, identify_cluster, list_replaced_names, relate
 from ..snapshot.archive import SnapshotInfo
 from ..snapshot.manifest import Manifest, Origin, build_manifest
-from . import locks, metrics, pki_metrics, readiness, take
+from . import audit_loss, locks, metrics, pki_metrics, readiness, take
 from .capacity import read_free_bytes
 from .dependencies import read_dependencies
 from .download import Source
@@ -396,6 +396,26 @@ class _Run:
             abandoned += iter_abandoned(manifest, self.line, sample, upload.entries)
         record_kept(manifest, abandoned, now.timestamp())
 
+    def _record_audit_devices(self, manifest: Manifest) -> None:
+        """Add to the manifest the audit devices that are disabled. They neither flag the snapshot nor fail the run."""
+        record = audit_loss.continue_record(manifest, self._find_last_audit_record(manifest.get("cluster_id")))
+        if record.disabled:
+            text = audit_loss.describe_disabled(record)
+            if self.settings.accept_flagged:
+                self.report.remarks.append(Note(f"{text} Accepted because the accept_flagged option is set."))
+                record = audit_loss.start_record(manifest)
+            else:
+                self.report.remarks.append(Note(f"{text} See docs/runbooks/alerts/vault-audit-device-disabled.md."))
+        manifest["audit_record"] = asdict(record)
+
+    def _find_last_audit_record(self, cluster_id: str | None) -> Manifest:
+        """Return this cluster's newest manifest with a record of the audit devices, or an empty manifest."""
+        stored = [one for upload in self.uploads for one in upload.sample]
+        candidates = [one.manifest for one in stored if self.line.relate(one.identity) is not Relation.COPY]
+        past = [one for one in candidates if _parse_taken_at(one) <= self.started + MAX_CLOCK_SKEW]
+        own = [one for one in (self.state.last_snapshot or {}, *past) if one.get("cluster_id") == cluster_id]
+        return max(filter(audit_loss.read_record, own), key=_parse_taken_at, default=Manifest())
+
     def _read_pki(self, leader: VaultClient, manifest: Manifest) -> None:
         if not self.settings.metrics_file:
             return
@@ -497,6 +517,7 @@ class _Run:
         self._record_line(manifest)
         manifest["flagged"] = self._get_flag_reason(info, origin)
         self._record_abandoned(manifest, taken_at)
+        self._record_audit_devices(manifest)
         misdated = {entry.name for upload in self.uploads for entry in upload.entries if entry.taken_at > taken_at}
         if misdated and not manifest["flagged"]:
             manifest["follows"] = sorted(misdated)[-MAX_ITEMS:]

@@ -11,6 +11,7 @@ from typing import Any
 
 from ...base.host.textfile import Family, render_gauges
 from ...base.times import parse_time
+from .audit_loss import read_record
 from .capacity import limit_paths, read_leases, read_state_size
 from .state import State
 from .take import Upload
@@ -31,6 +32,7 @@ _RUN_METRICS = {
     "keys": "Number of storage keys in the last verified snapshot.",
     "escrow_outdated": "Whether the root key or the recovery keys have changed since the last escrow snapshot.",
     "kit_outdated": "Whether the recovery kit has another version or other nodes, or has lost a saved program.",
+    "audit_devices_disabled": "Number of audit devices that were disabled, as of this host's last snapshot.",
 }
 _DESTINATION_METRICS = {
     "verified": "Whether the copy of the last snapshot in a destination was verified.",
@@ -46,6 +48,7 @@ def describe_run(
     """Return the content of the metrics file after a run. `of_run` has the values that `state` lacks. See `render`."""
     last_manifest = state.last_snapshot or {}
     counts = last_manifest.get("key_counts")
+    audit = read_record(last_manifest)
     values = {
         "last_success_timestamp_seconds": state.last_success,
         "last_run_timestamp_seconds": ended.timestamp(),
@@ -58,6 +61,7 @@ def describe_run(
         "product": last_manifest.get("product"),
         "version": last_manifest.get("vault_version"),
         "keys": None if counts is None else sum(counts.values()),
+        "audit_devices_disabled": len(audit.disabled) if audit else None,
     }
     by_destination: list[tuple[str, Mapping[str, Any]]] = []
     for upload in uploads:

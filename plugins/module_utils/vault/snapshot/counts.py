@@ -15,7 +15,7 @@ from ...base.errors import SnapshotCorruptError
 from ...base.untrusted import DataError
 from ...formats.protobuf import read_varint
 from .expiring import LastingKeys
-from .passport import KEY_ENTRIES, LEADERS, MAX_KEY_ENTRY_BYTES, PREFIXES, PassportCollector
+from .passport import AUDIT_TABLES, KEY_ENTRIES, LEADERS, MAX_KEY_ENTRY_BYTES, PREFIXES, PassportCollector
 
 # physical/raft/snapshot.go reads with NewDelimitedReader(file, math.MaxInt32); bolt's MaxKeySize bounds the key.
 MAX_ENTRY = 2**31 - 1
@@ -160,7 +160,7 @@ class EntryCounter:
 
     def _add_to_passport(self, key: bytes, data: bytes, start: int, stop: int) -> None:
         """Raise IndexError if the passport needs a value that is not complete yet."""
-        if key not in KEY_ENTRIES and not key.startswith(LEADERS):
+        if key not in KEY_ENTRIES and key not in AUDIT_TABLES and not key.startswith(LEADERS):
             self.passport.add_name(key)
         elif stop - start <= MAX_KEY_ENTRY_BYTES:
             if stop > len(data):

@@ -108,6 +108,8 @@ class Manifest(TypedDict, total=False):
     """Metadata from inside the snapshot. See docs/reference/snapshot-manifest.md#passport."""
     dependencies: object
     """Facts that the backup has read from the leader. See docs/reference/snapshot-manifest.md#dependencies."""
+    audit_record: object
+    """(Internal) Hashes of the audit devices, and of those that were disabled. See vault/backup/audit_loss.py."""
     flagged: str | None
     """Reason why the snapshot was flagged. See docs/guides/backups.md#a-flagged-snapshot."""
     escrow_of: dict[str, object] | None

@@ -32,6 +32,7 @@ SCHEMA = {
     "root_key_mark": str,
     "cluster_mark": str,
     "leader_mark": str,
+    "audit_mark": str,
     "product": str,
     "nodes": [str],
     "versions": [str],
@@ -52,6 +53,9 @@ KEY_ENTRIES = frozenset({SEAL, RECOVERY, STORED_KEYS, KEYRING, _SHAMIR_KEY, _REC
 
 LEADERS = b"core/leader/"
 """A leader writes an entry in this folder after its election, and again after a restore."""
+
+AUDIT_TABLES = frozenset({b"core/audit", b"core/local-audit"})
+"""The server writes these entries when an audit device is enabled or disabled."""
 
 MAX_KEY_ENTRY_BYTES = 2**20
 """Larger entries are ignored. This is Vault's default limit."""
@@ -100,6 +104,8 @@ class Passport(TypedDict):
     """(Internal) Hash of an encrypted entry that is the same in all snapshots of a cluster."""
     leader_mark: str
     """(Internal) Hash of the leader's encrypted record, which changes after an election and after a restore."""
+    audit_mark: str
+    """(Internal) Hash of the encrypted tables of audit devices."""
     product: str
     """``Vault`` or ``OpenBao``, by the layout of the mount table. A snapshot of OpenBao 2.0 has Vault's layout, and
     needs a manifest.
@@ -135,6 +141,7 @@ class PassportCollector:
         self._sealed_namespaces = 0
         self._present_key_id = ""
         self._leader_mark = ""
+        self._audit_mark = ""
         self._products: set[str] = set()
 
     @property
@@ -143,9 +150,11 @@ class PassportCollector:
         return _WRAPPING_KEY in self.entries
 
     def add_entry(self, key: bytes, value_field: bytes) -> None:
-        """Take one of KEY_ENTRIES or LEADERS. `value_field` is the part of the protobuf message after the key."""
+        """Take one of KEY_ENTRIES, AUDIT_TABLES or LEADERS. `value_field` is the protobuf message after the key."""
         if key.startswith(LEADERS):
             self._leader_mark = _mark(self._leader_mark.encode() + value_field)
+        elif key in AUDIT_TABLES:
+            self._audit_mark = _mark(self._audit_mark.encode() + value_field)
         else:
             self.entries[key] = value_field
 
@@ -220,6 +229,7 @@ class PassportCollector:
         passport["root_key_mark"] = _mark(entries.get(STORED_KEYS, b""))
         passport["cluster_mark"] = _mark(entries.get(_WRAPPING_KEY, b""))
         passport["leader_mark"] = self._leader_mark
+        passport["audit_mark"] = self._audit_mark
         if len(self._products) == 1:
             [passport["product"]] = self._products
         return get_passport({"passport": passport})

@@ -86,6 +86,22 @@ rules:
         this Vault was initialized again, or restored from an old snapshot. No old snapshot is deleted until an
         operator accepts the new one.
 
+  # Only the host with the newest snapshot counts. Its last values stay, so that the loss of that host does not resolve the alert.
+  # A device that is already enabled again is reported by one run only.
+  - alert: VaultAuditDeviceDisabled
+    expr: >-
+      max by (cluster, vault) (last_over_time(vault_snapshot_audit_devices_disabled[26h])
+      and on (cluster, vault, instance) last_over_time(vault_snapshot_taken_timestamp_seconds[26h]) == on (cluster, vault) group_left ()
+      max by (cluster, vault) (last_over_time(vault_snapshot_taken_timestamp_seconds[26h]) < time() + 300)) > 0
+    keep_firing_for: 5m
+    labels: {severity: critical}
+    annotations:
+      summary: An audit device of Vault{{ with or $labels.vault $labels.cluster }} cluster {{ . }}{{ end }} was disabled.
+      description: >-
+        A device is missing or was enabled again, or the devices have changed and the backup cannot check them. If no one
+        can explain the change, assume an intruder. The details are in the journal of custodes-snapshot.service on the leader.
+    per: [vault]
+
   # One cluster's snapshots must not hide that another cluster has none. A Prometheus that stores no samples must not fire the alert.
   - alert: VaultSnapshotMetricsMissing
     runbook: vault-snapshot-failed
