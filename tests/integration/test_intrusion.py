@@ -62,6 +62,7 @@ def world(lab, tmp_path_factory):
     for _login in range(20):
         assert all(victim.use())
     intruder.plant_known_doors()
+    intruder.hide_traces()
     intruder.call_at_random(200)
     assert intruder.accepted > 60
     intruder.log_in()
@@ -70,6 +71,7 @@ def world(lab, tmp_path_factory):
     pass_second()
     # The intruder comes back after the period, and the team changes some secrets without changing their values.
     intruder.log_in()
+    victim.write("auth/people/users/afterward", password="x")
     victim.write("secret/data/app/copy", data=victim.read("kv1/web"))
     victim.write("kv1/web", password=secrets.token_hex(8))
     victim.write("secret/data/app/old", data=victim.read("secret/data/app/old?version=1")["data"])
@@ -124,6 +126,9 @@ def put_back(world, calls):
 
 
 def change_secret(victim, row):
+    if row["fields"] == ["role_id"]:
+        victim.write(f"{row['path']}/role-id", role_id=secrets.token_hex(8))
+        return
     is_versioned = row["path"].startswith("secret/")
     path = row["path"].replace("secret/", "secret/data/", 1) if is_versioned else row["path"]
     fields = victim.read(path)["data"] if is_versioned else victim.read(path)
@@ -157,6 +162,17 @@ def test_the_playbook_fails_on_one_screen_and_shows_no_value(world):
         first = next(row for row in rows if row["list"] == "secrets")
         assert (first["path"], first["read_by"]) == ("kv1/old", ["token from 127.0.0.1"])
         assert f"trail disabled at {format_utc(world.period.start)[:13]}" in " ".join(screen.split())
+
+
+def test_hidden_and_later_changes_are_named_and_a_read_is_no_change(world):
+    rows = {(row["list"], row["path"]) for row in review(world, "hidden")[1]}
+    assert ("secrets", "transit/keys/hidden") in rows
+    assert {
+        (INVISIBLE, "later/auth/people/users/afterward"),
+        (INVISIBLE, "rewritten/sys/policies/acl/administrator"),
+    } <= rows
+    assert ("secrets", "auth/approle/role/open") in rows
+    assert ("access", "auth/approle/role/open") not in rows
 
 
 def test_stolen_keys_add_each_key_token_and_stored_password(world):
@@ -221,3 +237,9 @@ def test_the_shares_of_both_sides_of_a_rekey_open_the_states(world):
     with pytest.raises(SecretsError, match="After a rekey"):
         review(world, "rekey")
     assert review(world, "rekey", shares=[*old, *new])[1]
+    node = NodeOptions.from_options({**world.node, "key_shares": [*old, *new]})
+    restore = single_secrets.Job(
+        lambda: nullcontext(connect(world.origin)), [open_store(world.store)], node, world.directory / "out", 0, {}
+    )
+    selection, state = Selection(["auth/people/users/alice"]), Request.parse(format_utc(world.period.start))
+    assert single_secrets.run_comparison(restore, state, selection, allow_other_cluster=False)["counts"]["same"] == 1

@@ -6,21 +6,21 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import Any, Optional
 
 from ..objects.engines.hidden import Leaf, is_bookkeeping, is_named_as_secret, iter_leaves, normalize
 from ..snapshot.reader.mounts import Mount
 from ..snapshot.reader.objects import ENTITY, ENTITY_ALIAS, GROUP, GROUP_ALIAS, Fields
 from ..snapshot.reader.places import AUDIT, Kind
-from .history import Changed, History
+from .history import Changed, States
 from .power import ADMINISTRATOR, ROOT, Power
 from .rows import Part, Row, format_command
 
 PutBack = Callable[[str, bool], str]
 """Function that takes a path and whether its old secret returns too, and returns the command that restores it."""
 
-_SET_BY_SERVER = re.compile(r"Modified|key_ring|(next_)?signing_key|namespace_id")
+_SET_BY_SERVER = re.compile(r"Modified|key_ring|(next_)?signing_key|namespace_id|secret_id_prefix")
 _JUDGED_BOOKKEEPING = ("role_id", "issuer", "name")
 _TRANSIT_FLAGS = ("exportable", "allow_plaintext_backup")
 _GUARDS = re.compile(r"sys/(audit|policies/acl|quotas)/.*|identity/mfa/.*|auth/.*/crls/.*", re.DOTALL)
@@ -31,24 +31,31 @@ _PUBLIC_AUDIT_OPTIONS = ("file_path", "address", "socket_type", "facility", "tag
 class Access:
     """Finds the rows. `changed_paths` has the objects of the period, also those that are closed."""
 
-    def __init__(self, history: History, power: Power, put_back: PutBack) -> None:
-        self._history, self._power, self._put_back = history, power, put_back
-        before = {mount.uuid for mount in history.states.before.mounts}
-        self._added_mounts = [mount for mount in history.states.end.mounts if mount.uuid not in before]
-        self._objects = {one.path: one for one in history.changed.values()}
+    def __init__(self, states: States, changed: Collection[Changed], power: Power, put_back: PutBack) -> None:
+        self._states, self._changed, self._power, self._put_back = states, changed, power, put_back
+        before = {mount.uuid for mount in states.before.mounts}
+        self._added_mounts = [mount for mount in states.end.mounts if mount.uuid not in before]
+        self._objects = {one.path: one for one in changed}
         self.changed_paths = [*self._objects, *(f"{mount.path}config" for mount in self._added_mounts)]
+
+    def list_rewritten(self) -> list[str]:
+        """Return the roles, settings and policies that were written, but end as they began."""
+        written = (one for one in self._changed if one.place.kind in (Kind.OBJECT, Kind.POLICY))
+        return sorted(
+            one.path for one in written if one.before and one.end and not _list_open(one.before, one.end, one.end)
+        )
 
     def iter_rows(self) -> Iterator[Row]:
         """Yield the open rows."""
         yield from self._iter_mounts()
         # The row of a new mount stands for its content.
         added = {mount.uuid for mount in self._added_mounts}
-        for one in self._history.changed.values():
+        for one in self._changed:
             if (one.place.mount is None or one.place.mount.uuid not in added) and (row := self._judge(one)):
                 yield row
 
     def _iter_mounts(self) -> Iterator[Row]:
-        states = self._history.states
+        states = self._states
         before, end = ({mount.uuid: mount for mount in state.mounts} for state in (states.before, states.end))
         for mount in (one for one in states.now.mounts if one.uuid in end):
             power = ADMINISTRATOR if mount.path.startswith("auth/") else 0
@@ -175,7 +182,8 @@ def _list_open(before: Mapping[str, Any], end: Mapping[str, Any], now: Mapping[s
         return stays == became or not (was_unset or is_named_as_secret(leaf, became))
 
     def is_judged(leaf: Leaf) -> bool:
-        is_own = is_bookkeeping(leaf, end) and leaf[-1] not in _JUDGED_BOOKKEEPING
+        # An engine can add the name to an entry when it writes that again.
+        is_own = is_bookkeeping(leaf, end) and not (leaf[-1] in _JUDGED_BOOKKEEPING and old.get(leaf))
         return not (is_own or _SET_BY_SERVER.fullmatch(leaf[0]))
 
     return sorted(leaf for leaf in {*old, *planted} if is_judged(leaf) and is_open(leaf))

@@ -17,6 +17,8 @@ from ..snapshot.reader.places import Kind, Place, locate
 from .values import Values
 
 _ISSUED = (Kind.TOKEN, Kind.SECRET_ID, Kind.LEASE, Kind.CERTIFICATE)
+_TRACES_OF_BACKUP = ("backup_info", "restore_info")
+"""The restore of an edited backup makes a transit key look as if it had never been exportable."""
 _OUTSIDE_OF_MOUNTS = ("core/namespaces/", "sys/policy/", "sys/token/id/")
 
 
@@ -57,7 +59,7 @@ class History:
         issued: what was issued in the period and still exists, by its entry. With `has_keys`, it has each token.
         had_issued: the same for what has ended since.
         later: what was issued after the period.
-        later_changes: the number of the objects that were written after the period.
+        later_changed: the same as `changed` for the time from the end of the period until now.
         current: the objects of the newest state, by their paths. Of the identities, it has only those of OIDC.
         revoked: the paths of the certificates that were revoked in the period or later.
     """
@@ -69,7 +71,7 @@ class History:
         self.issued: dict[str, Issued] = {}
         self.had_issued: list[Issued] = []
         self.later: list[Issued] = []
-        self.later_changes = 0
+        self.later_changed: dict[tuple[str, str], Changed] = {}
         self.current: dict[str, tuple[Place, Fields]] = {}
         self.revoked: set[str] = set()
         self._written_later: set[str] = set()
@@ -90,8 +92,12 @@ class History:
         elif self._is_object(place):
             before, end = (parse_objects(place, entry and entry.read()) for entry in (old, new))
             name = _get_name(change)
-            for path in (one for one in {*before, *end} if before.get(one) != end.get(one)):
+            # An entry with one object shows its write even if the content is the same.
+            for path in (one for one in {*before, *end} if before.get(one) != end.get(one) or one == place.path):
                 self.changed[name, path] = Changed(place, path, before.get(path), end.get(path), end.get(path))
+            key, earlier = end.get(place.path, {}), before.get(place.path, {})
+            if key and any(key.get(field) != earlier.get(field) for field in _TRACES_OF_BACKUP):
+                self.values.add_object(place, {**key, "exportable": True}, is_current=False, is_old=True)
 
     def _add_later_change(self, change: Change) -> None:
         place, old, new = change
@@ -109,8 +115,8 @@ class History:
             for path in {*end, *now}:
                 if (name, path) in self.changed:
                     self.changed[name, path].now = now.get(path)
-                elif path in now and now[path] != end.get(path):
-                    self.later_changes += 1
+                elif now.get(path) != end.get(path):
+                    self.later_changed[name, path] = Changed(place, path, end.get(path), now.get(path), now.get(path))
 
     def _is_object(self, place: Place) -> bool:
         if place.mount and place.kind is Kind.KEY and place.name.startswith("revoked/"):

@@ -5,18 +5,32 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from itertools import groupby
 
 from ...base.text import join_names
-from ..snapshot.reader.places import Kind
 from .history import History
 from .rows import Part, Row
 
 
-def iter_rows(history: History) -> Iterator[Row]:
-    """Yield the rows that this cluster can have."""
+def iter_rows(history: History, rewritten: Sequence[str], later: Sequence[Row]) -> Iterator[Row]:
+    """Yield the rows that this cluster can have.
+
+    Args:
+        rewritten: the objects that were written in the period, and look as before.
+        later: the access from after the period. It can be a repair, or the work of access that was still open.
+    """
     for name, text in _iter_steps(history):
         yield Row(Part.INVISIBLE, name, text)
+    for path, group in groupby(sorted(later, key=lambda row: row.path), lambda row: row.path):
+        texts = join_names([row.text for row in group])
+        yield Row(
+            Part.INVISIBLE,
+            f"later/{path}",
+            f"{texts} after the period. If your team has not done that, extend the period.",
+        )
+    for path in rewritten:
+        yield Row(Part.INVISIBLE, f"rewritten/{path}", "Check what it has issued, and what it has failed to revoke.")
 
 
 def _iter_steps(history: History) -> Iterator[tuple[str, str]]:
@@ -28,10 +42,6 @@ def _iter_steps(history: History) -> Iterator[tuple[str, str]]:
     if roles := _list_unstored_roles(history):
         yield "no-store", f"Replace the issuer of {join_names(roles, 1)}."
     yield "undone-changes", "If an undone change could have issued a credential, replace its key."
-    if history.later_changes or any(
-        one.place.kind is not Kind.TOKEN and one.place.kind is not Kind.LEASE for one in history.later
-    ):
-        yield "later-changes", "If the intruder could still act after the period, extend it."
     if any(path.startswith("sys/namespaces/") for path in history.current):
         yield "namespaces", "Repeat this with VAULT_NAMESPACE set to each namespace."
     if history.has_keys:

@@ -57,6 +57,11 @@ class Credentials:
                 rows.append(row._replace(text=f"later {row.text}"))
         return _group(rows)
 
+    def list_later_others(self) -> list[Row]:
+        """Return the secret IDs and the certificates from after the period."""
+        issued = (one for one in self._history.later if one.place.kind in (Kind.SECRET_ID, Kind.CERTIFICATE))
+        return _group(list(filter(None, map(self._describe, issued))))
+
     def _may_follow(self, token: dict[str, Any]) -> bool:
         path = token["path"]
         if path.startswith(_TOKENS):

@@ -58,15 +58,13 @@ class Review:
 def run(review: Review, holders: KeyHolders, work: Path, *, check_mode: bool) -> Report:
     """Write the record and the lists, unless in check mode. Raises CustodesError and OSError."""
     record = Record.load(review.directory)
-    record.decide(review.close, review.reason)
+    decisions = Decisions(record, review.close, review.reason)
     snapshots = _download_states(review, work)
     before, _end, now = snapshots
     with ExitStack() as stack:
         states = States(*(holders.open(stack, one) for one in snapshots))
         history = History(states, holders.namespace, has_keys=review.has_keys)
-    decisions = Decisions(record)
     rows = _list_access(review, history, before, now, record, decisions)
-    rows += _keep_open(decisions, [*invisible.iter_rows(history)])
     rows += _keep_open(decisions, history.values.iter_rows())
     reads = Reads(review.audit_sources, review.period, now.moment.timestamp())
     rows = [
@@ -79,11 +77,7 @@ def run(review: Review, holders: KeyHolders, work: Path, *, check_mode: bool) ->
         review.period, snapshots, rows, history.values.count_changed(), reads, product, holders.namespace
     )
     remarks: list[Remark] = [remark for one in snapshots for remark in one.list_remarks()]
-    remarks += [
-        Note(f"{pattern} in vault_diff_close matches no open row.")
-        for pattern in review.close
-        if pattern not in decisions.used
-    ]
+    remarks += [Note(f"{pattern} matches no open row, and was not recorded.") for pattern in decisions.record()]
     if not check_mode:
         record.runs.append({"time": format_now(), "states": [one.title for one in snapshots], **result.count_rows()})
         make_directory(review.directory)
@@ -101,7 +95,9 @@ def _list_access(
         return format_playbooks("recover_vault_secrets", **variables, vault_secrets_snapshot=state)
 
     power = Power(history)
-    access = Access(history, power, put_back)
+    _before, end, newest = history.states
+    access = Access(history.states, history.changed.values(), power, put_back)
+    later = Access(States(end, newest, newest), history.later_changed.values(), power, put_back)
     credentials = Credentials(history, power, review.period, access.changed_paths)
     rows = _keep_open(decisions, [*access.iter_rows(), *credentials.list_rows()])
     if any(row.part is Part.ACCESS for row in rows):
@@ -109,7 +105,11 @@ def _list_access(
     elif not record.access_ended_at:
         # Without this bound, each new login of an ordinary client would open the list again.
         record.access_ended_at = int(now.moment.timestamp())
-    return rows + _keep_open(decisions, credentials.list_later_tokens(record.access_ended_at or float("inf")))
+    tokens = credentials.list_later_tokens(record.access_ended_at or float("inf"))
+    unseen = invisible.iter_rows(
+        history, access.list_rewritten(), [*later.iter_rows(), *credentials.list_later_others()]
+    )
+    return rows + _keep_open(decisions, [*tokens, *unseen])
 
 
 def _rank(row: Row) -> tuple[bool, int, int, str]:
@@ -139,7 +139,7 @@ def _download_states(review: Review, work: Path) -> tuple[FetchResult, FetchResu
     if now.moment.timestamp() < end:
         raise SecretsError(
             f"Cannot review {review.period}: the newest state is {now.title}, from before its end. "
-            "Nothing was changed. Run snapshot_vault, and then this again."
+            "Nothing was changed. Take a snapshot, and run this again."
         )
     before = fetch(_at(review.period.start))
     candidates = (fetch(_at(time)) for time in _iter_times(review, now.moment.timestamp()))

@@ -22,7 +22,7 @@ from .rows import Part, Row
 
 FORMAT = 1
 FILE = "record.json"
-_SCHEMA = {"decisions": [{"pattern": str, "reason": str}], "runs": [dict], "access_ended_at": int}
+_SCHEMA = {"decisions": [{"pattern": str, "list": str, "reason": str}], "runs": [dict], "access_ended_at": int}
 
 
 @dataclass
@@ -30,7 +30,7 @@ class Record:
     """The content of FILE.
 
     Attributes:
-        decisions: each has a ``pattern``, which is PATH or PATH#FIELD, and a ``reason``.
+        decisions: each has a ``pattern``, which is PATH or PATH#FIELD, the ``list`` that it is for, and a ``reason``.
         access_ended_at: the Unix time of the first state without access from the period, or 0.
     """
 
@@ -55,35 +55,46 @@ class Record:
         """Raises FileError."""
         write_json(directory / FILE, {"format": FORMAT, **asdict(self)})
 
-    def decide(self, patterns: Sequence[str], reason: str) -> None:
-        """Add the patterns that are new. Raises ConfigError."""
-        if patterns and not reason.strip():
-            raise ConfigError("Cannot close rows without a reason. Nothing was recorded. Set vault_diff_reason.")
-        known = {decision["pattern"] for decision in self.decisions}
-        facts = {"reason": reason, "time": format_now(), "operator": taken_by()}
-        self.decisions += [{"pattern": pattern, **facts} for pattern in patterns if pattern not in known]
-
 
 class Decisions:
-    """Applies the decisions of a record to rows. `used` has the patterns that have closed something."""
+    """Applies the decisions of a record, and new `patterns`, to rows. Raises ConfigError.
 
-    def __init__(self, record: Record) -> None:
-        self.used: set[str] = set()
-        self._rules = []
-        for pattern in (decision["pattern"] for decision in record.decisions):
-            path, _mark, name = pattern.partition("#")
-            self._rules.append((pattern, Selection([path or "*"]), Selection([name]) if name else None))
+    A decision holds only for the lists in which it has closed a row. A role that is harmless as access may still get a
+    stolen secret back.
+    """
+
+    def __init__(self, record: Record, patterns: Sequence[str] = (), reason: str = "") -> None:
+        if patterns and not reason.strip():
+            raise ConfigError("Cannot close rows without a reason. Nothing was recorded. Set vault_diff_reason.")
+        self._record, self._patterns, self._reason = record, patterns, reason
+        self._known = [(decision["pattern"], decision["list"]) for decision in record.decisions]
+        new = [(pattern, part.value) for pattern in patterns for part in Part if part is not Part.AGENTS]
+        self._rules = [(key, *_parse(key[0])) for key in dict.fromkeys([*self._known, *new])]
+        self._used: set[tuple[str, str]] = set()
 
     def apply(self, row: Row) -> Optional[Row]:
         """Return the part of a row that stays open."""
-        for pattern, paths, names in self._rules:
-            if not paths.matches(row.path) or row.part is Part.AGENTS:
+        for key, paths, names in self._rules:
+            if key[1] != row.part or not paths.matches(row.path):
                 continue
             fields = tuple(name for name in row.fields if not names.matches(name)) if names else ()
             if names and fields == row.fields:
                 continue
-            self.used.add(pattern)
+            self._used.add(key)
             if not fields:
                 return None
             row = row._replace(fields=fields)
         return row
+
+    def record(self) -> list[str]:
+        """Add the new decisions to the record. Return the patterns that have closed nothing."""
+        facts = {"reason": self._reason, "time": format_now(), "operator": taken_by()}
+        for pattern, part in sorted(self._used.difference(self._known)):
+            self._record.decisions.append({"pattern": pattern, "list": part, **facts})
+        effective = dict([*self._known, *self._used])
+        return [pattern for pattern in self._patterns if pattern not in effective]
+
+
+def _parse(pattern: str) -> tuple[Selection, Optional[Selection]]:
+    path, _mark, name = pattern.partition("#")
+    return Selection([path or "*"]), Selection([name]) if name else None

@@ -81,7 +81,7 @@ def build(
     if directory:
         facts.append(Fact("Rows", f"{directory / TEXT} has all rows and commands."))
     advice = (
-        "End them, run snapshot_vault, and repeat this. To close some with a reason, add "
+        "End them, take a snapshot, and repeat this. To close some with a reason, add "
         "-e vault_diff_close=PATH,#FIELD and vault_diff_reason."
     )
     points = [OpenPoint(f"{count(total, 'row')} may still serve the intruder.", Fix(advice))] if total else []

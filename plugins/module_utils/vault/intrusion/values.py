@@ -9,15 +9,22 @@ Only their hashes stay in memory. Python keys those anew for each process, and n
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from typing import Any, NamedTuple
+from urllib.parse import unquote
 
+from ...base.untrusted import load_object_at
 from ...vault_api.own_objects import CANARY
 from ..objects.engines.hidden import is_named_as_secret, iter_leaves
 from ..snapshot.reader.objects import Fields
 from ..snapshot.reader.places import AUDIT, Kind, Place
 from .rows import Part, Row, format_command
 
+_MAX_DEPTH = 32
+_IN_URL = r"://[^:/@\s]{0,200}:([^\s/]{1,500})@"
+_ASSIGNED = r"""(?:pass(?:word)?|pwd|secret|token|key) ?[=:] ?["']?([^\s;&"']+)"""
+_EMBEDDED = re.compile(f"(?i){_IN_URL}|{_ASSIGNED}")
 _KEY_PARTS = ("key", "ec_d", "rsa_key", "hmac_key")
 
 
@@ -49,28 +56,25 @@ class Values:
 
     def add_secret(self, path: str, fields: Any, *, is_old: bool) -> None:
         """Add a version of a KV secret. Only a current one has a `path`. `is_old` if it existed in the period."""
-        hashes = {
-            ".".join(leaf): hash(str(value)) for leaf, value in iter_leaves(fields or {}) if value and value is not True
-        }
+        hashes = [(name, hash(part)) for key, value in (fields or {}).items() for name, part in _split(key, value)]
         if is_old:
-            self._stolen.update(hashes.values())
-        if path and path != CANARY:
+            self._stolen.update(one for _name, one in hashes)
+        if hashes and path and path != CANARY:
             self._add_current(path, hashes, ())
 
     def add_object(self, place: Place, fields: Fields, *, is_current: bool, is_old: bool) -> None:
         """Add an entry that `covers` accepts. Its hidden password can also be the value of a KV secret."""
         values = list(_iter_values(place, fields))
+        hashes = [(one.field, hash(part), one.is_readable) for one in values for part in _list_parts(str(one.value))]
         if is_old:
-            self._stolen.update(hash(one.value) for one in values if one.is_readable or self._has_keys)
-        if is_current and values:
-            self._add_current(
-                _get_path(place), {one.field: hash(one.value) for one in values}, _list_commands(place, fields)
-            )
+            self._stolen.update(one for _name, one, is_readable in hashes if is_readable or self._has_keys)
+        if is_current and hashes:
+            self._add_current(_get_path(place), [one[:2] for one in hashes], _list_commands(place, fields))
 
-    def _add_current(self, path: str, hashes: dict[str, int], commands: tuple[str, ...]) -> None:
+    def _add_current(self, path: str, hashes: list[tuple[str, int]], commands: tuple[str, ...]) -> None:
+        names, values = zip(*hashes)
         # Most secrets have the same names of fields.
-        names = self._names.setdefault(tuple(hashes), tuple(hashes))
-        self._current.append((path, names, tuple(hashes.values()), commands))
+        self._current.append((path, self._names.setdefault(names, names), values, commands))
 
     def count_changed(self) -> int:
         """Return the number of the values of the period that no current secret has."""
@@ -79,8 +83,25 @@ class Values:
     def iter_rows(self) -> Iterator[Row]:
         """Yield a row for each current secret with a value of the period."""
         for path, names, hashes, commands in self._current:
-            if fields := tuple(name for name, one in zip(names, hashes) if one in self._stolen):
+            if fields := tuple(dict.fromkeys(name for name, one in zip(names, hashes) if one in self._stolen)):
                 yield Row(Part.SECRETS, path, "unchanged", commands, fields=self._names.setdefault(fields, fields))
+
+
+def _split(name: str, value: object, depth: int = 0) -> Iterator[tuple[str, str]]:
+    """Yield each text in a value with the name of its field, also from lists, and from JSON in a text."""
+    if isinstance(value, str) and value.lstrip().startswith("{"):
+        value = load_object_at(value.lstrip(), 0) or value
+    if depth < _MAX_DEPTH and isinstance(value, (dict, list)):
+        for key, item in value.items() if isinstance(value, dict) else (("", one) for one in value):
+            yield from _split(f"{name}.{key}" if key else name, item, depth + 1)
+    elif value and value is not True:
+        yield from ((name, part) for part in _list_parts(str(value)))
+
+
+def _list_parts(text: str) -> list[str]:
+    """Return a text, and the passwords in it if it is a URL, a connection string or a file of settings."""
+    embedded = _EMBEDDED.findall(text) if ":" in text or "=" in text else ()
+    return [text.strip(), *(unquote(in_url) or assigned for in_url, assigned in embedded)]
 
 
 def _get_path(place: Place) -> str:

@@ -64,9 +64,7 @@ def _describe_unknown_secret(path: str) -> Risk:
     text = (
         f"{path} may hold a secret that was not compared. The write may erase or replace it, and no copy would have it."
     )
-    return Risk(
-        f"unknown_secret:{path}", text, Fix("Run this with the key shares, and with a token that may take a snapshot.")
-    )
+    return Risk(f"unknown_secret:{path}", text, Fix("The notes of the comparison say what it needs."))
 
 
 def has_unknown_secret(difference: Difference) -> bool:

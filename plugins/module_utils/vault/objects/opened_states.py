@@ -70,7 +70,4 @@ class KeyHolders:
 
 
 def _iter_root_keys(sealed: Sequence[Keys], shares: Sequence[str]) -> Iterator[bytes]:
-    for keys in sealed:
-        count = keys.passport["threshold"] or 1
-        candidates = (shares[start : start + count] for start in range(len(shares) - count + 1))
-        yield from filter(None, map(keys.find_root_key, candidates))
+    return (root_key for keys in sealed for root_key in keys.iter_root_keys(shares))

@@ -158,7 +158,10 @@ class Job:
                 try:
                     storage = self._open_storage(node.client, client, taken_at)
                     sides = Sides(
-                        storage, live, "", States(storage, snapshot.path, leader, options.restore_timeout).compare
+                        storage,
+                        live,
+                        "",
+                        States(storage, snapshot.path, leader, options.restore_timeout, options.key_shares).compare,
                     )
                 except (SecretsError, VaultConfigError) as error:
                     unopened = partial(Stored, str(error))

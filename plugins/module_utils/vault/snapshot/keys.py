@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
@@ -45,6 +45,12 @@ class Keys:
     def find_root_key(self, key_shares: Sequence[str]) -> bytes | None:
         """Return the root key of a snapshot with a Shamir seal, or None if these are not its key shares."""
         return decrypt_root_key(key_shares, self._read(STORED_KEYS, 1))
+
+    def iter_root_keys(self, key_shares: Sequence[str]) -> Iterator[bytes]:
+        """Yield the result of `find_root_key` if a run of the shares has one. The others may be from another rekey."""
+        count = self.passport["threshold"] or 1
+        runs = (key_shares[start : start + count] for start in range(len(key_shares) - count + 1))
+        return filter(None, map(self.find_root_key, runs))
 
     def is_opened_by(self, root_key: bytes) -> bool:
         """Return whether the root key decrypts the keyring, which has the keys of all other entries."""

@@ -33,15 +33,26 @@ def test_a_period_has_zones_and_begins_before_its_end():
 )
 def test_a_stored_decision_closes_only_what_it_names(tmp_path, pattern, fields, has_token):
     record = Record()
-    record.decide([pattern], "known")
+    decisions = Decisions(record, [pattern], "known")
+    first = list(map(decisions.apply, (SECRET, TOKEN)))
+    decisions.record()
     record.save(tmp_path)
     secret, token = map(Decisions(Record.load(tmp_path)).apply, (SECRET, TOKEN))
     assert (secret and secret.fields, bool(token)) == (fields, has_token)
+    assert [secret, token] == first
+
+
+def test_a_decision_on_access_hides_no_later_secret_of_that_path():
+    record = Record()
+    decisions = Decisions(record, [SECRET.path, "typo"], "known")
+    assert decisions.apply(TOKEN._replace(path=SECRET.path)) is None
+    assert decisions.record() == ["typo"]
+    assert Decisions(record).apply(SECRET) == SECRET
 
 
 def test_a_decision_needs_a_reason():
     with pytest.raises(ConfigError, match="vault_diff_reason"):
-        Record().decide(["*"], " ")
+        Decisions(Record(), ["*"], " ")
 
 
 def test_a_newer_record_is_not_taken_for_an_empty_one(tmp_path):

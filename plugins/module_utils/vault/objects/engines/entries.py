@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -14,9 +14,10 @@ from typing import NamedTuple, Optional
 
 from ....base.disk.files import new_file
 from ....base.disk.paths import remove_file
-from ....base.errors import CustodesError, VaultPermissionError
+from ....base.errors import CustodesError, SecretsError, VaultPermissionError
 from ....vault_api.client import VaultClient
 from ...backup.download import SNAPSHOT_API, Source
+from ...snapshot.keys import Keys
 from ...snapshot.reader.changes import Change, Entry, OpenState, compare_states, open_state
 from ...snapshot.reader.objects import Fields
 from ...snapshot.reader.places import Kind, Place
@@ -61,6 +62,7 @@ class States:
     path: Path
     live: VaultClient
     timeout: float
+    key_shares: Sequence[str] = field(repr=False)
 
     def compare(self) -> Stored:
         """Take a snapshot of the live cluster, and compare it."""
@@ -73,7 +75,7 @@ class States:
                 except VaultPermissionError:
                     problem = f"The token cannot take a snapshot. Give it the capability read on {SNAPSHOT_API}."
                 except (CustodesError, OSError) as error:
-                    problem = f"A snapshot of the live cluster cannot be opened, for example after a rekey: {error}"
+                    problem = f"A snapshot of the live cluster cannot be opened. {error}"
                 return replace(_collect(compare_states(old, None)), problem=problem, others=0)
         except (CustodesError, OSError) as error:
             return Stored(f"The stored entries of the snapshot cannot be opened: {error}")
@@ -88,7 +90,11 @@ class States:
         with Source(leader).download(self.timeout) as download, new_file(path, sync=False) as file:
             download.verify(file.write)
         stack.callback(remove_file, path)
-        return stack.enter_context(open_state(path, root_key, self._namespace))
+        keys = Keys.read_file(path)
+        live_key = next(filter(keys.is_opened_by, [root_key, *keys.iter_root_keys(self.key_shares)]), None)
+        if live_key is None:
+            raise SecretsError("It has another root key. After a rekey, add the new shares to vault_key_shares.")
+        return stack.enter_context(open_state(path, live_key, self._namespace))
 
 
 def _collect(changes: Iterable[Change]) -> Stored:

@@ -53,18 +53,16 @@ def iter_names(storage: Storage, mount: KvMount) -> Iterator[str]:
 
 
 def iter_values(storage: Storage, mount: KvMount) -> Iterator[tuple[str, str, Any]]:
-    """Yield the entry, the name and the fields of each stored value. Only a current value has a name.
+    """Yield the entry, the name and the fields of each stored value. Only the newest version has a name.
 
-    Raises SnapshotError and OSError.
+    A deleted one counts, because it can be undeleted. Raises SnapshotError and OSError.
     """
     with naming_format(f"a secret in {mount.path}"):
         if not mount.is_versioned:
             for entry, value in storage.iter_below(mount.prefix):
                 yield entry, entry.removeprefix(mount.prefix), parse_fields(storage.decrypt(entry, value))
             return
-        versions = [
-            (metadata.get_text(_KEY), _find_live_version(metadata)) for metadata in _iter_metadata(storage, mount)
-        ]
+        versions = [(one.get_text(_KEY), one.get_number(_CURRENT_VERSION)) for one in _iter_metadata(storage, mount)]
         salt = _read_salt(storage, mount)
         names = {_name_version(salt, name, number): name for name, number in versions if number}
         for entry, value in storage.iter_below(f"{mount.prefix}versions/"):
