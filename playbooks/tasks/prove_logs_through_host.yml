@@ -17,14 +17,14 @@
     on_controller: logs.proof.count
   register: __log_proof
 
-- name: Count the lines of the period in every backend
+- name: Read the lines of the period in every backend
   custodes.security_dr._call:
     on_controller: logs.proof.search
   delegate_to: "{{ __log_pipeline_query_host }}"
   become: false
   register: __log_proof
 
-- name: Compare the lines where the counts differ
+- name: Compare the lines with the local copy
   custodes.security_dr._call:
     on_controller: logs.proof.compare
   register: __log_proof

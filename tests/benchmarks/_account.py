@@ -10,7 +10,6 @@ import json
 import sys
 import time
 import urllib.request
-from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -19,7 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.logs.account.
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.account.keys import Key, make_key
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.account.period import SECOND, Period, Span
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.account.search import (
-    compare_counts,
+    read_lines,
     search_backend,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.search import Backend
@@ -29,7 +28,7 @@ MINUTES = 240
 GAPS = 4
 LINES_PER_FILE = 450_000
 """A file of the local copy has about 100 MB."""
-CASES = {"complete": "nothing missing", "gaps": f"1 % missing in {GAPS} gaps", "scattered": "a loss in every interval"}
+CASES = {"complete": "nothing missing", "gaps": f"1 % missing in {GAPS} gaps", "scattered": "a loss in every minute"}
 
 
 class Lines(NamedTuple):
@@ -54,7 +53,7 @@ class Lines(NamedTuple):
     def list_missing(self, case: str) -> set[int]:
         """Return the numbers of the lines that the backend lacks."""
         if case == "scattered":
-            return {self.find_number(self.period.get_span(interval)[0]) for interval in range(MINUTES)}
+            return {self.find_number(self.period.start + minute * 60 * SECOND) for minute in range(MINUTES)}
         missing: set[int] = set()
         if case == "gaps":
             for gap in range(1, GAPS + 1):
@@ -102,9 +101,7 @@ class GeneratedBackend:
 
     def __init__(self, lines: Lines, case: str) -> None:
         self._lines, self._missing = lines, lines.list_missing(case)
-
-    def count(self, period: Period) -> Counter[int]:
-        return Counter(period.find_interval(self._lines.get_time(number)) for number in self._select(period))
+        self.notes: list[str] = []
 
     def read_keys(self, span: Span) -> Iterator[Key]:
         for number in self._select(span):
@@ -123,15 +120,15 @@ def account(directory: Path, lines: Lines, case: str, url: str) -> dict[str, Any
     """Return the account of the index `case` at `url`, or of a generated backend if `url` is empty."""
     outputs = {"local": {"path": str(directory / "local"), "file": "all.log"}}
     installed = Installed("", [], outputs, service={"storage.path": str(directory)})
-    local = HostAccount(installed, lines.period, "run").count()
+    local = HostAccount(installed, lines.period, "run").count(time.time())
     keys = directory / "keys"
     with keys.open("wb") as file:
         if url:
             request = {**local, "period": lines.period, "host_label": "", "retention": 0}
             search = search_backend(Backend("primary", "opensearch", url, case), request, file)
         else:
-            search = compare_counts(GeneratedBackend(lines, case), lines.period, dict(local["counts"]), 0, file)
-    search.update(keys=str(keys), may_wait=False, refills=False)
+            search = read_lines(GeneratedBackend(lines, case), lines.period, 0, file)
+    search.update(keys=str(keys), may_wait=False, refills=False, is_index=True, hidden_before=0)
     return HostAccount(installed, lines.period, "run").compare({"primary": search})["primary"]
 
 

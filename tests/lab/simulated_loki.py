@@ -6,11 +6,10 @@
     python3 simulated_loki.py --address 127.0.0.1 --port 3100 --data DIR [--cert FILE --key FILE]
 
 It serves push (JSON, also with gzip), query_range, /ready, and a request counter in /metrics. A query is a stream
-selector with line filters, or `sum(count_over_time(QUERY [60s]))` with a `step` in seconds. A request that needs more
-than this gets the status 400.
+selector with line filters. A request that needs more than this gets the status 400.
 
-Not simulated: tenants, protobuf, OTLP, structured metadata, the rate limit of a single stream, a busy query queue, the
-delay before old lines become visible, and a query frontend that moves the points of a metric to multiples of its step.
+Not simulated: tenants, protobuf, OTLP, structured metadata, the rate limit of a single stream, a busy query queue,
+metric queries, and the delay before old lines become visible.
 
 Source: Loki's documentation of its HTTP API, log queries, metric queries and default limits. The script needs only
 the standard library, so that it also runs on the test hosts.
@@ -46,7 +45,6 @@ MAX_AGE, MAX_AHEAD, MAX_BEHIND = 168 * HOUR, 600 * SECOND, HOUR
 MAX_STREAMS, STREAM_IDLE = 5000, 1800 * SECOND
 BYTES_PER_SECOND, BURST_BYTES = 4 * MIB, 6 * MIB
 MAX_ENTRIES, MAX_QUERY_RANGE, MAX_RESPONSE_BYTES = 5000, 721 * HOUR, 4 * MIB
-MAX_POINTS = 11_000
 
 SERVICE_LABELS = ("service", "app", "application", "name", "container", "component", "workload", "job")
 """The first of these labels that a stream has becomes its label service_name."""
@@ -56,7 +54,6 @@ STRING = r'`[^`]*`|"(?:[^"\\]|\\["\\nt])*"'
 MATCHER = rf"\s*({NAME})\s*(=~|!~|!=|=)\s*({STRING})\s*"
 FILTER = rf"\s*(\|=|\|~|!=|!~)\s*({STRING})"
 QUERY = re.compile(rf"\s*\{{(?P<selector>{MATCHER}(?:,{MATCHER})*)\}}(?P<filters>(?:{FILTER})*)\s*")
-COUNT_QUERY = re.compile(r"sum\(count_over_time\((?P<query>.+)\[(?P<seconds>[1-9][0-9]*)s\]\)\)")
 NOT_PORTABLE = re.compile(r"\(\?(?!:|i\))|\\[^dswDSWbnt\W]|\[:|[*+?}]\+|\{,")
 """Syntax that Python's regular expressions and Loki's (RE2) may not share."""
 
@@ -108,10 +105,10 @@ def parse_query(query: str) -> tuple[list[tuple[str, Test]], list[Test]]:
 
 
 def parse_number(parameters: dict[str, str], name: str, default: int) -> int:
-    """Return a parameter that is a whole number. A time is in nanoseconds, and a step in seconds."""
+    """Return a parameter that is a whole number. A time is in nanoseconds."""
     if name not in parameters:
         return default
-    if not re.fullmatch(r"[1-9][0-9]{0,9}" if name in ("limit", "step") else r"[0-9]{11,19}", parameters[name]):
+    if not re.fullmatch(r"[1-9][0-9]{0,9}" if name == "limit" else r"[0-9]{11,19}", parameters[name]):
         raise RefusedError(f"the simulation does not support {name}={parameters[name]}")
     return int(parameters[name])
 
@@ -251,8 +248,6 @@ class Store:
 
     def query(self, parameters: dict[str, str]) -> dict[str, Any]:
         """Return the response of query_range."""
-        if metric := COUNT_QUERY.fullmatch(parameters.get("query", "")):
-            return self._count(metric["query"], int(metric["seconds"]) * SECOND, parameters)
         check_parameters(parameters, "limit", "direction")
         matchers, filters = parse_query(parameters.get("query", ""))
         start, end = parse_range(parameters)
@@ -277,30 +272,6 @@ class Store:
             values.setdefault(labels, []).append([str(stamp), re.sub("[\ud800-\udfff]", "\ufffd", line)])
         result = [{"stream": dict(labels), "values": entries} for labels, entries in values.items()]
         return {"status": "success", "data": {"resultType": "streams", "result": result}}
-
-    def _count(self, query: str, window: int, parameters: dict[str, str]) -> dict[str, Any]:
-        """Count the lines in the window that ends at each point. A point without lines is left out."""
-        check_parameters(parameters, "step")
-        matchers, filters = parse_query(query)
-        start, end = parse_range(parameters)
-        step = parse_number(parameters, "step", 0) * SECOND
-        if not step:
-            raise RefusedError("the simulation needs a step for a metric query")
-        if (end - start) // step > MAX_POINTS:
-            raise RefusedError(f"exceeded maximum resolution of {MAX_POINTS} points per time series")
-        stamps = []
-        for labels in self._select(matchers):
-            entries = self._streams[labels].entries
-            stamps += [stamp for stamp, line in entries if all(test(line) for test in filters)]
-        stamps.sort()
-        values = []
-        for point in range(start, end + 1, step):
-            # A window includes its end, and not its start.
-            count = bisect.bisect_right(stamps, point) - bisect.bisect_right(stamps, point - window)
-            if count:
-                values.append([point / SECOND, str(count)])
-        result = [{"metric": {}, "values": values}] if values else []
-        return {"status": "success", "data": {"resultType": "matrix", "result": result}}
 
     def _select(self, matchers: list[tuple[str, Test]]) -> list[Labels]:
         return [one for one in self._streams if all(test(dict(one).get(name, "")) for name, test in matchers)]

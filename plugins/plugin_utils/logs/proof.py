@@ -70,13 +70,13 @@ def count(task: Task) -> Json:
 
 @on_controller
 def search(task: Task) -> Json:
-    """Count the lines of the period in each backend, from the task's host."""
+    """Read the lines of the period in each backend, from the task's host."""
     return _prove(task, ["search"])
 
 
 @on_controller
 def compare(task: Task) -> Json:
-    """Compare the lines where the counts differ."""
+    """Compare the lines of each backend with the local copy."""
     return _prove(task, ["compare"])
 
 
@@ -122,12 +122,18 @@ def _prove(task: Task, steps: Sequence[str]) -> Json:
         access.read_retentions() if start else {},
         refills=stage == "refill",
         run=secrets.token_hex(8) if is_first else previous["run"],
+        refilled=_list_refilled(previous) if is_first else previous["refilled"],
     )
     prover = Prover(proof, request, hosts)
     for step in steps:
         prover.run(step)
     has_sent = any(account.get("refill", {}).get("sent") for account in proof.accounts.values())
-    return {"changed": has_sent, "proof": asdict(proof), "run": request.run}
+    return {"changed": has_sent, "proof": asdict(proof), "run": request.run, "refilled": request.refilled}
+
+
+def _list_refilled(previous: Json) -> list[str]:
+    refills = {alias: account.get("refill") for alias, account in previous.get("proof", {}).get("accounts", {}).items()}
+    return [alias for alias, refill in refills.items() if refill and not refill["problem"]]
 
 
 def _collect(task: Task, variable: str) -> dict[str, Json]:

@@ -20,7 +20,7 @@ from ..config.queues import parse_size
 from ..dead_letters import chunks
 from ..dead_letters import queue as dead_letters
 from ..host.installed import Installed
-from .keys import Key, make_key
+from .keys import make_key
 from .period import Period
 
 _CHUNK_NAME = re.compile(r"\d+-(\d+)\.\d+\.flb")
@@ -61,13 +61,13 @@ class Backlog:
         }
         return {"waiting": sum(map(self._count_lines, old)), "outputs": outputs, "is_running": bool(metrics)}
 
-    def read_keys(self, period: Period) -> Iterator[Key]:
-        """Yield the lines of a period."""
+    def read_keys(self, period: Period, now: float) -> Iterator[tuple[int, int, bool]]:
+        """Yield the key of each line of a period, and whether it is still in transit at a Unix time."""
         for chunk in self._list_chunks():
             try:
                 for time, record in chunks.decode(self._read_records(chunk)):
                     if period.start <= time < period.end:
-                        yield make_key(time, record)
+                        yield (*make_key(time, record), chunk.created_at >= now - _IN_TRANSIT_SECONDS)
             except (ValueError, RecursionError):
                 self.damaged.add(chunk.path)
 

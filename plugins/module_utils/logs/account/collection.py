@@ -20,12 +20,10 @@ from ...base.disk.files import check_unused, new_file
 from ...base.errors import LogsError
 from .keys import make_key
 from .local_copy import parse_line
-from .period import SECOND
+from .period import MILLISECOND, SECOND
 
 _MAX_LINE_BYTES = 4 * 2**20
 """Fluent Bit truncates a record long before that."""
-
-_MILLISECOND = SECOND // 1000
 
 _Row = tuple[int, str, Optional[int], bytes]
 
@@ -86,5 +84,5 @@ def _convert(host: str, raw: bytes) -> _Row:
     text = json.dumps(entry, allow_nan=False).replace("\x7f", "\\u007f")
     digest = make_key(line.time, record)[1]
     # Equal lines with a coarse time from their text may all be real. Without a digest, none counts as a repetition.
-    is_coarse = line.time % _MILLISECOND == 0
+    is_coarse = line.time % MILLISECOND == 0
     return line.time, host, None if is_coarse else digest, f"{text}\n".encode()

@@ -26,20 +26,19 @@ from ..host import archives
 from ..host.installed import Installed
 from . import local_copy
 from .backlog import Backlog
-from .keys import Key, find_text, make_key, read_keys
+from .keys import STAMP, find_host, make_key, parse_stamp, read_keys
 from .ledger import Ledger
 from .local_copy import Line, LocalCopy
-from .period import Period
+from .period import MILLISECOND, Period
 from .refill import Refill, refill
 
 Json = dict[str, Any]
 
-MAX_NAMES = 200
+MAX_NAMES = MAX_FIELDS = 200
 
 _DIRECTORY = ".account"
 """At its start, Fluent Bit loads each directory of its storage that is not hidden."""
 _STALE_SECONDS = 12 * 3600
-_HOST_FIELDS = ("hostname", "HOSTNAME")
 _OWN_TAGS = (b"files", b"containers", b"journal")
 
 
@@ -52,20 +51,19 @@ class HostAccount:
         self._ledger_name = f"{run}.db"
         self._unparsed = 0
 
-    def count(self) -> Json:
+    def count(self, logged_at: float) -> Json:
         """Note the lines of the period, and return what the search of a backend needs. `compare` deletes the notes."""
-        senders = _Senders()
+        senders = _Senders(self._period)
         backlog = Backlog(self._installed)
         with self._open() as (directory, ledger):
             _remove_stale(directory)
-            ledger.add_local(senders.note(line, record) for line, record in self._read())
+            lines = ledger.add_local(senders.note(line, record) for line, record in self._read())
             # A line that has left the queue by now is in the backend before the search begins.
-            ledger.add_queued(backlog.read_keys(self._period))
-            counts = ledger.count_by_interval(self._period)
+            ledger.add_queued(backlog.read_keys(self._period, logged_at))
         unparsed = [f"{self._unparsed} lines of the local copy are not JSON."] if self._unparsed else []
         return {
             **self._describe_copy(),
-            "counts": sorted(counts.items()),
+            "lines": lines,
             "damaged": [*self._copy.damaged, *unparsed, *(f"{path} is damaged." for path in sorted(backlog.damaged))],
             "senders": senders.describe(),
         }
@@ -74,7 +72,8 @@ class HostAccount:
         """Return the account of each backend, and refill those that have ``refills``.
 
         Args:
-            searches: by output, the result of `search.search_backend`, with the path of its ``keys``, and ``may_wait``.
+            searches: by output, the result of `search.search_backend`, with the path of its ``keys``, ``may_wait``,
+                ``is_index``, and ``hidden_before``, a time before which it may not show the lines that it has accepted.
         """
         with self._open() as (directory, ledger):
             try:
@@ -98,11 +97,11 @@ class HostAccount:
 
     def _compare(self, alias: str, search: Json, directory: Directory, ledger: Ledger) -> Json:
         with open(search["keys"], "rb") as file:
-            waiting = ledger.compare(search["spans"], read_keys(file), may_wait=search["may_wait"])
-        expired = ledger.forget_before(search["expired_before"])
-        account = {"waiting": waiting, "expired": expired, **ledger.describe_missing()}
-        lines = ledger.count_local((self._period.start, self._period.end))
-        account.update(lines=lines, arrived=lines - waiting - expired - account["missing"])
+            counts = ledger.compare(read_keys(file), is_index=search["is_index"], may_wait=search["may_wait"])
+        counts["expired"] = ledger.forget_before(search["expired_before"])
+        counts["hidden"] = ledger.forget_before(search["hidden_before"])
+        account = {**counts, **ledger.describe_missing(), "lines": ledger.count_local(self._period)}
+        account["arrived"] = account["lines"] - sum(counts.values()) - account["missing"]
         if search["refills"] and account["missing"]:
             account["refill"] = asdict(self._refill(alias, directory, ledger))
         return account
@@ -151,30 +150,38 @@ class HostAccount:
 class _Senders:
     """The names by which a backend knows the lines of this host. A relay also has the lines of other hosts."""
 
-    def __init__(self) -> None:
+    def __init__(self, period: Period) -> None:
         self._own = {socket.gethostname()}
         self._relayed: set[str] = set()
-        self._has_unnamed = self._has_parsed = False
+        self._fields: set[str] = set()
+        self._has_unnamed = False
+        self._first, self._end = period
 
-    def note(self, line: Line, record: Json) -> Key:
-        """Return the key of a line."""
-        name = record.get(_HOST_FIELDS[0]) or record.get(_HOST_FIELDS[1])
+    def note(self, line: Line, record: Json) -> tuple[int, int, int]:
+        """Return the key of a line, and the time that an index keeps of it."""
+        name = find_host(record)
         names = self._own if line.tag in _OWN_TAGS else self._relayed
         if not isinstance(name, str):
             self._has_unnamed = True
         elif len(names) <= MAX_NAMES:
             names.add(name)
-        self._has_parsed = self._has_parsed or find_text(record) is None
-        return make_key(line.time, record)
+        if len(self._fields) <= MAX_FIELDS:
+            self._fields.update(record)
+        stamp = line.time
+        if STAMP in record and (stamp := parse_stamp(record[STAMP])):
+            self._first, self._end = min(self._first, stamp - MILLISECOND), max(self._end, stamp + MILLISECOND)
+        return (*make_key(line.time, record), stamp)
 
     def describe(self) -> Json:
         """Return the fields of `stored.Senders`."""
         names = self._own | self._relayed
+        fields = sorted(name.replace(".", "_") for name in self._fields)
         return {
             "own_names": sorted(self._own),
             "names": sorted(names) if len(names) <= MAX_NAMES else [],
             "has_unnamed": self._has_unnamed,
-            "has_parsed": self._has_parsed,
+            "fields": fields if len(fields) <= MAX_FIELDS else [],
+            "stamps": [self._first, self._end],
         }
 
 

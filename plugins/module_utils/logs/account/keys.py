@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Identify a line in the same way in the local copy, in the queue and in a backend.
 
-A line is its time and its text. A restart repeats both. Two real lines with equal text differ in their nanoseconds.
+A line is its time and its whole record, which names its host. A restart repeats both. Backends merge equal lines too.
 """
 
 from __future__ import annotations
@@ -12,41 +12,62 @@ import json
 import re
 import struct
 from collections.abc import Iterable, Iterator, Mapping
-from hashlib import blake2b
+from functools import lru_cache
+from hashlib import sha256
 from typing import IO, Any
 
-Key = tuple[int, int]
-"""The time in nanoseconds since the epoch, and a digest of the text."""
+from ...base.times import parse_exact_time
+from .period import MILLISECOND, SECOND
 
-TEXT_FIELDS = ("log", "MESSAGE")
+Key = tuple[int, int]
+"""The time in nanoseconds since the epoch, and a digest of the record."""
+
+STAMP = "@timestamp"
+HOST_FIELDS = ("hostname", "HOSTNAME")
 
 _KEY = struct.Struct(">qq")
 _KEYS_PER_READ = 4096
-_NOT_EVERYWHERE = ("@timestamp", "loki_hour")
+_NOT_EVERYWHERE = (STAMP, "loki_hour")
 """An output adds or removes these fields."""
 _INVALID_BYTES = re.compile("[\ue080-\ue0ff\ufffd]")
 """The queue has invalid UTF-8 as it was written. Fluent Bit's JSON drops such a byte, or maps it to the private use
 area (flb_utils_write_str in its source). Other readers replace it with U+FFFD."""
-
-
-def find_text(record: Mapping[str, Any]) -> str | None:
-    """Return the line of a record, or None if a filter has turned it into fields."""
-    for name in TEXT_FIELDS:
-        text = record.get(name)
-        if isinstance(text, str):
-            return text
-    return None
+_EXACT_TIME = re.compile(r"(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)\.(\d{9})Z")
 
 
 def make_key(time: int, record: Mapping[str, Any]) -> Key:
     """Return the key of a record. Raises RecursionError."""
-    text = find_text(record)
-    if text is None:
-        fields = {name: value for name, value in record.items() if name not in _NOT_EVERYWHERE}
-        text = json.dumps(_normalize(fields), sort_keys=True, ensure_ascii=False, default=str)
+    fields = [
+        f"{name.replace('.', '_')}\0{value if isinstance(value, str) else _format(value)}"
+        for name, value in record.items()
+        if name not in _NOT_EVERYWHERE
+    ]
+    text = "\0".join(sorted(fields))
     if not text.isascii():
         text = _INVALID_BYTES.sub("", text)
-    return time, int.from_bytes(blake2b(text.encode(errors="ignore"), digest_size=7).digest(), "big")
+    return time, int.from_bytes(sha256(text.encode(errors="ignore")).digest()[:7], "big")
+
+
+def find_host(record: Mapping[str, Any]) -> object:
+    """Return the name by which a backend knows the host of a record, or None."""
+    return record.get(HOST_FIELDS[0]) or record.get(HOST_FIELDS[1])
+
+
+def parse_stamp(value: object) -> int:
+    """Return the nanoseconds of the field STAMP as an index reads it by default, or 0."""
+    if match := _EXACT_TIME.fullmatch(str(value)):
+        return _parse_second(match[1]) * SECOND + int(match[2])
+    seconds = value / 1000 if isinstance(value, int) else parse_exact_time(value) or parse_exact_time(f"{value}Z")
+    return round(seconds * 1000) * MILLISECOND if 0 < seconds < 2**33 else 0
+
+
+@lru_cache(maxsize=1024)
+def _parse_second(text: str) -> int:
+    return min(int(parse_exact_time(f"{text}Z")), 2**33)
+
+
+def _format(value: object) -> str:
+    return "\1" + json.dumps(_normalize(value), sort_keys=True, ensure_ascii=False, default=str)
 
 
 def _normalize(value: Any) -> Any:

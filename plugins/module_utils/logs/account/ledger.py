@@ -8,20 +8,27 @@ from __future__ import annotations
 import os
 import shutil
 import sqlite3
-from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 from .keys import Key
-from .period import SECOND, Period, Span
+from .period import MILLISECOND, SECOND, Span
 
 MAX_GAPS = 100
 
 _CACHE_KIB = 4 * 1024
 _JOINED = 5 * SECOND
 """Each input loses its own chunks, so the lines of another input can have arrived in the middle of a gap."""
-_TABLES = ("local", "queued", "absent")
-_IS_QUEUED = "EXISTS (SELECT 1 FROM queued WHERE queued.time = absent.time AND queued.digest = absent.digest)"
+_TABLES = {"local": "stamp INTEGER,", "queued": "is_young INTEGER,", "stored": "", "absent": "kept INTEGER,"}
+"""`stamp` is the time that an index keeps of a line, or 0. `kept` is that time for the backend that is compared."""
+_ABSENT = """INSERT INTO absent SELECT time, digest, {kept} FROM local
+    WHERE NOT EXISTS (SELECT 1 FROM stored WHERE stored.time = local.{kept} AND stored.digest = local.digest)"""
+_WAITING = """DELETE FROM absent WHERE EXISTS
+    (SELECT 1 FROM queued WHERE queued.time = absent.time AND queued.digest = absent.digest AND (is_young OR ?))"""
+_MATCHED = """DELETE FROM stored WHERE (time, digest) IN (SELECT {kept}, digest FROM local
+    WHERE {kept} IN (SELECT kept FROM absent UNION SELECT kept - kept % :millisecond FROM absent))"""
+_CHANGED = """DELETE FROM absent
+    WHERE kept = 0 OR EXISTS (SELECT 1 FROM stored WHERE stored.time IN (kept, kept - kept % :millisecond))"""
 
 
 class Ledger:
@@ -37,10 +44,10 @@ class Ledger:
         page_size = self._database.execute("PRAGMA page_size").fetchone()[0]
         max_bytes = os.path.getsize(path) + shutil.disk_usage(os.path.dirname(path)).free // 2
         self._database.execute(f"PRAGMA max_page_count={max(1, max_bytes // page_size)}")
-        for table in _TABLES:
+        for table, column in _TABLES.items():
             self._database.execute(
-                f"CREATE TABLE IF NOT EXISTS {table} (time INTEGER, digest INTEGER, PRIMARY KEY (time, digest)) "
-                "WITHOUT ROWID"
+                f"CREATE TABLE IF NOT EXISTS {table} (time INTEGER, digest INTEGER, {column} "
+                "PRIMARY KEY (time, digest)) WITHOUT ROWID"
             )
 
     def close(self) -> None:
@@ -48,20 +55,13 @@ class Ledger:
         self._database.commit()
         self._database.close()
 
-    def add_local(self, keys: Iterable[Key]) -> None:
-        """Add lines of the local copy. A repeated line counts once."""
-        self._database.executemany("INSERT OR IGNORE INTO local VALUES (?, ?)", keys)
+    def add_local(self, lines: Iterable[tuple[int, int, int]]) -> int:
+        """Add the key and the stamp of each line of the local copy, and return their number. A repeat counts once."""
+        return max(0, self._database.executemany("INSERT OR IGNORE INTO local VALUES (?, ?, ?)", lines).rowcount)
 
-    def add_queued(self, keys: Iterable[Key]) -> None:
-        """Add lines that wait in the queue."""
-        self._database.executemany("INSERT OR IGNORE INTO queued VALUES (?, ?)", keys)
-
-    def count_by_interval(self, period: Period) -> Counter[int]:
-        """Return the number of local lines in each interval that has any."""
-        counts: Counter[int] = Counter()
-        for interval in range(period.find_interval(period.start) + 1):
-            counts[interval] = self.count_local(period.get_span(interval))
-        return +counts
+    def add_queued(self, lines: Iterable[tuple[int, int, bool]]) -> None:
+        """Add the key of each line in the queue, and whether its chunk is so young that it waits for every output."""
+        self._database.executemany("INSERT OR IGNORE INTO queued VALUES (?, ?, ?)", lines)
 
     def count_local(self, span: Span) -> int:
         """Return the number of local lines in a span."""
@@ -69,12 +69,20 @@ class Ledger:
             self._database.execute("SELECT count(*) FROM local WHERE time >= ? AND time < ?", span).fetchone()[0]
         )
 
-    def compare(self, spans: Sequence[Span], present: Iterable[Key], *, may_wait: bool) -> int:
-        """Keep the local lines in these spans that are neither `present` nor queued. Return how many are queued."""
-        self._database.execute("DELETE FROM absent")
-        self._database.executemany("INSERT INTO absent SELECT * FROM local WHERE time >= ? AND time < ?", spans)
-        self._database.executemany("DELETE FROM absent WHERE time = ? AND digest = ?", present)
-        return self._database.execute(f"DELETE FROM absent WHERE {_IS_QUEUED}").rowcount if may_wait else 0  # noqa: S608
+    def compare(self, present: Iterable[Key], *, is_index: bool, may_wait: bool) -> dict[str, int]:
+        """Keep the missing lines. Return how many others are ``waiting``, or ``changed`` by the backend.
+
+        A line counts as changed if the backend has an unknown record with its time, or with only its milliseconds.
+        """
+        database, kept = self._database, "stamp" if is_index else "time"
+        database.executescript("DELETE FROM absent; DELETE FROM stored")
+        database.executemany("INSERT OR IGNORE INTO stored VALUES (?, ?)", present)
+        if not database.execute(_ABSENT.format(kept=kept)).rowcount:
+            return {"waiting": 0, "changed": 0}
+        waiting = database.execute(_WAITING, (may_wait,)).rowcount
+        unit = {"millisecond": MILLISECOND}
+        database.execute(_MATCHED.format(kept=kept), unit)
+        return {"waiting": waiting, "changed": database.execute(_CHANGED, unit).rowcount}
 
     def forget_before(self, time: int) -> int:
         """Stop counting older lines as missing, and return their number."""

@@ -6,10 +6,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from typing import NamedTuple, Optional, Protocol
+from typing import Any, NamedTuple, Optional, Protocol
 
-from .keys import Key
-from .period import Period, Span
+from .keys import Key, find_host
+from .period import Span
 
 
 class Senders(NamedTuple):
@@ -19,26 +19,32 @@ class Senders(NamedTuple):
         own_names: the names that the host has had.
         names: the values of the fields hostname and HOSTNAME. Empty if there are too many.
         has_unnamed: whether a line has neither field.
-        has_parsed: whether a filter has turned the text of a line into fields.
+        fields: the names of all their fields. Empty if there are too many.
+        stamps: the time that they cover in an index, which keeps a record's own @timestamp.
     """
 
     own_names: Sequence[str]
     names: Sequence[str]
     has_unnamed: bool
-    has_parsed: bool
+    fields: Sequence[str]
+    stamps: Span
+
+    def may_have(self, record: Mapping[str, Any]) -> bool:
+        """Return whether a backend's record can be one of these lines."""
+        name = find_host(record)
+        return not self.names or (name in self.names if isinstance(name, str) else self.has_unnamed)
 
 
 class Stored(Protocol):
-    """`read_keys` may also return lines of other hosts. That costs time, and changes no account.
+    """A backend. `notes` has what its operator should know about the searches.
 
     Each method raises LogsError, and DataError, LookupError, TypeError or ValueError for an invalid response.
     """
 
-    def count(self, period: Period) -> Optional[Mapping[int, int]]:
-        """Return the number of lines in each interval, or None if the backend cannot count this host's lines."""
+    notes: list[str]
 
     def read_keys(self, span: Span) -> Iterator[Key]:
-        """Yield the lines of a span."""
+        """Yield the lines that the host has logged in a span, each with the time that the backend has kept."""
 
     def find_oldest(self, span: Span) -> Optional[int]:
         """Return the time of the oldest line of any host in a span, or None."""

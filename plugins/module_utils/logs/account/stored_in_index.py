@@ -1,31 +1,29 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Count and read the lines of a host in OpenSearch or Elasticsearch, with any mapping."""
+"""Read the lines of a host in OpenSearch or Elasticsearch, with any mapping."""
 
 from __future__ import annotations
 
-import re
+import time
 from collections.abc import Iterator, Mapping
-from functools import cached_property, lru_cache
+from contextlib import suppress
+from functools import cached_property
 from typing import Any, Optional
 
+from ...base.durations import parse_duration
 from ...base.errors import HttpError, LogsError, ResponseTooLargeError
-from ...base.times import parse_datetime
 from ..backends.export import PAUSES, is_complete, read_documents
 from ..backends.search import Backend, call_api, format_index_path
-from .keys import TEXT_FIELDS, Key, make_key
-from .period import SECOND, Period, Span
+from .keys import HOST_FIELDS, STAMP, Key, make_key, parse_stamp
+from .period import MILLISECOND, Span
 from .stored import Senders
 
 Json = dict[str, Any]
 
-_TIME = "@timestamp"
-_MILLISECOND = 10**6
-_HOST_FIELDS = ("hostname", "HOSTNAME")
 _PAGES = (5000, 500, 50)
 """The size of a scroll is fixed, so long lines need a new scroll."""
-_EXACT_TIME = re.compile(r"(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)\.(\d{9})Z")
+_MAX_REFRESH_SECONDS = 300
 
 
 class StoredInIndex:
@@ -34,29 +32,23 @@ class StoredInIndex:
     def __init__(self, backend: Backend, senders: Senders) -> None:
         self._backend, self._senders = backend, senders
         self._path = format_index_path(backend)
+        self.notes: list[str] = []
 
-    def count(self, period: Period) -> Optional[Mapping[int, int]]:
-        """See `stored.Stored`."""
-        step = period.step // SECOND
-        offset = period.end // SECOND % step
-        histogram = {"field": _TIME, "fixed_interval": f"{step}s", "offset": f"+{offset}s", "min_doc_count": 1}
-        query = self._select((period.start, period.end), self._host_filters)
-        buckets = self._aggregate(query, {"date_histogram": histogram}).get("buckets", ())
-        # The lines of another host could make up for the missing ones. In a text field, web also matches web-2.
-        has_text_field = any("text" in types for types in self._host_fields.values())
-        if buckets and (has_text_field or not self._host_filters):
-            return None
-        return {period.find_interval(int(one["key"]) * _MILLISECOND): int(one["doc_count"]) for one in buckets}
-
-    def read_keys(self, span: Span) -> Iterator[Key]:
-        """Documents without Fluent Bit's time are those of another shipper."""
-        fields = True if self._senders.has_parsed else [_TIME, *TEXT_FIELDS]
+    def read_keys(self, _span: Span) -> Iterator[Key]:
+        """Ask only for the host's own fields, because an ingest pipeline may add others."""
+        self._await_refresh()
+        fields = [STAMP, *self._senders.fields] if self._senders.fields else True
         for size in _PAGES:
-            body = {"size": size, "_source": fields, "query": self._select(span, self._host_filters)}
+            body = {"size": size, "_source": fields, "query": self._select(self._senders.stamps, self._host_filters)}
             try:
-                for document in read_documents(self._backend, self._path, body, _refuse):
-                    if match := _EXACT_TIME.fullmatch(str(document.get(_TIME))):
-                        yield make_key(_parse_second(match[1]) * SECOND + int(match[2]), document)
+                documents = read_documents(self._backend, self._path, body, _refuse, self.notes.append)
+                yield from (
+                    make_key(parse_stamp(one.get(STAMP)), one) for one in documents if self._senders.may_have(one)
+                )
+            except HttpError as error:
+                if not _is_missing_index(error):
+                    raise
+                return
             except ResponseTooLargeError:
                 if size == _PAGES[-1]:
                     raise
@@ -65,15 +57,24 @@ class StoredInIndex:
 
     def find_oldest(self, span: Span) -> Optional[int]:
         """See `stored.Stored`."""
-        oldest = self._aggregate(self._select(span, []), {"min": {"field": _TIME}}).get("value")
-        return None if oldest is None else int(oldest) * _MILLISECOND
+        oldest = self._aggregate(self._select(span, []), {"min": {"field": STAMP}}).get("value")
+        return None if oldest is None else int(oldest) * MILLISECOND
+
+    def _await_refresh(self) -> None:
+        """Each shard shows its newest lines at its own refresh. Most logins cannot read that setting."""
+        with suppress(LogsError, ValueError):
+            indices = call_api(
+                self._backend, "GET", f"{self._path}/_settings/index.refresh_interval?flat_settings=true"
+            )
+            intervals = {one["settings"].get("index.refresh_interval") for one in indices.values()} - {None, "-1"}
+            time.sleep(min(max(map(parse_duration, intervals), default=0), _MAX_REFRESH_SECONDS))
 
     @cached_property
     def _host_fields(self) -> dict[str, Json]:
         """The types of each field that names the host. The default mapping has the whole name in a subfield."""
-        patterns = ",".join(f"{name},{name}.keyword" for name in _HOST_FIELDS)
+        patterns = ",".join(f"{name},{name}.keyword" for name in HOST_FIELDS)
         fields = self._call("GET", f"_field_caps?include_unmapped=true&fields={patterns}").get("fields", {})
-        names = [_choose_field(name, fields) for name in _HOST_FIELDS]
+        names = [_choose_field(name, fields) for name in HOST_FIELDS]
         return {name: fields.get(name, {}) for name in names}
 
     @cached_property
@@ -92,8 +93,8 @@ class StoredInIndex:
         return [{"bool": {"should": [*named, *([unnamed] if needs_unnamed else [])]}}]
 
     def _select(self, span: Span, filters: list[Json]) -> Json:
-        start, end = (one // _MILLISECOND for one in span)
-        return {"bool": {"filter": [{"range": {_TIME: {"gte": start, "lt": end, "format": "epoch_millis"}}}, *filters]}}
+        start, end = (one // MILLISECOND for one in span)
+        return {"bool": {"filter": [{"range": {STAMP: {"gte": start, "lt": end, "format": "epoch_millis"}}}, *filters]}}
 
     def _aggregate(self, query: Json, aggregation: Json) -> Json:
         response = self._call("POST", "_search", {"size": 0, "query": query, "aggs": {"lines": aggregation}})
@@ -107,7 +108,7 @@ class StoredInIndex:
         try:
             return dict(call_api(self._backend, method, f"{self._path}/{path}", body, PAUSES))
         except HttpError as error:
-            if error.status == 404 and "no such index" in error.reason:
+            if _is_missing_index(error):
                 return {"_shards": {}}
             raise
 
@@ -130,6 +131,5 @@ def _refuse(problem: str) -> None:
     raise LogsError(problem)
 
 
-@lru_cache(maxsize=1024)
-def _parse_second(text: str) -> int:
-    return int(parse_datetime(f"{text}Z").timestamp())
+def _is_missing_index(error: HttpError) -> bool:
+    return error.status == 404 and "no such index" in error.reason

@@ -1,21 +1,20 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Count and read the lines of a host in Loki."""
+"""Read the lines of a host in Loki."""
 
 from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from typing import Optional
 
-from ...base.errors import HttpError
 from ...base.untrusted import load_object_at
 from ..backends.export import LOKI_SELECTOR, query_loki, read_loki
 from ..backends.search import Backend
 from .keys import Key, make_key
-from .period import SECOND, Period, Span
+from .period import Span
 from .stored import Senders
 
 _PAGE = 5000
@@ -26,37 +25,17 @@ class StoredInLoki:
 
     def __init__(self, backend: Backend, senders: Senders, host_label: str) -> None:
         self._backend = backend
+        self.notes: list[str] = []
+        self._is_own = senders.may_have
         self._all_hosts = backend.query or LOKI_SELECTOR
         self._selector = _narrow(self._all_hosts, senders, host_label)
-
-    def count(self, period: Period) -> Optional[Mapping[int, int]]:
-        """Loki counts the time up to each point, so the oldest interval can include earlier lines."""
-        # The lines of another host could make up for the missing ones.
-        if self._selector == self._all_hosts:
-            return None
-        seconds = period.step // SECOND
-        first_point = period.get_span(period.find_interval(period.start))[1]
-        query = f"sum(count_over_time({self._selector} [{seconds}s]))"
-        try:
-            response = query_loki(self._backend, query=query, start=first_point, end=period.end, step=seconds)
-        except HttpError as error:
-            # A limit can refuse this query, and still allow pages of lines.
-            if error.status in (400, 422, 500, 504):
-                return None
-            raise
-        points = [point for series in response["data"]["result"] for point in series["values"]]
-        counts = {round(float(time)) * SECOND: int(float(count)) for time, count in points}
-        # A query frontend can move the points to multiples of the step.
-        if any((period.end - time) % period.step for time in counts):
-            return None
-        return {period.find_interval(time - 1): count for time, count in counts.items()}
 
     def read_keys(self, span: Span) -> Iterator[Key]:
         """Lines that are not Fluent Bit's JSON are those of another shipper."""
         for time, text in read_loki(self._backend, self._selector, *span, _PAGE):
             record = load_object_at(text, 0)
             try:
-                if record is not None:
+                if record is not None and self._is_own(record):
                     yield make_key(time, record)
             except (OverflowError, RecursionError):
                 continue

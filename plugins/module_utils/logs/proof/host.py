@@ -38,7 +38,7 @@ def count(task: HostTask, period: Sequence[int], run: str, logged_at: float) -> 
     installed = _find_pipeline(task)
     if installed is None:
         return {"pipeline": {}}
-    answer = {"local": _open_account(installed, period, run).count()} if period else {}
+    answer = {"local": _open_account(installed, period, run).count(logged_at)} if period else {}
     backends = {alias: _describe_backend(alias, one, installed) for alias, one in installed.describe_backends().items()}
     pipeline = {
         "backends": backends,
@@ -49,10 +49,8 @@ def count(task: HostTask, period: Sequence[int], run: str, logged_at: float) -> 
 
 
 @on_host
-def compare(task: HostTask, period: Sequence[int], run: str, searches: Private[Json], files: Mapping[str, str]) -> Json:
+def compare(task: HostTask, period: Sequence[int], run: str, searches: Json, files: Mapping[str, str]) -> Json:
     """Return the ``accounts`` of the backends. `files` has the keys of each one's lines."""
-    # The searches are private only because Ansible would log the counts of the whole period.
-    task.mask_only(())
     with_keys = {alias: {**search, "keys": files[alias]} for alias, search in searches.items()}
     return {"accounts": _open_account(_find_pipeline(task), period, run).compare(with_keys)}
 

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
@@ -15,7 +16,7 @@ from ...report.charts import duration
 from ...report.model import Fix, Note, OpenPoint, Remark
 from ..account.period import SECOND
 from ..backends.access import describe_declined
-from .result import HostProof
+from .result import LOKI_HIDES_AFTER, LOKI_HIDES_FOR, HostProof
 
 Json = dict[str, Any]
 
@@ -81,6 +82,24 @@ def _iter_of_accounts(proof: HostProof) -> Iterator[Remark]:
     for alias, account in proof.accounts.items():
         if account["waiting"]:
             yield OpenPoint(f"The queue still has {count(account['waiting'], 'line')} of the period for {alias}.")
+        if account["changed"]:
+            text = (
+                f"{count(account['changed'], 'line')} in {alias} are not checked: it has changed their time or fields."
+            )
+            yield OpenPoint(text, Fix("Look for an ingest pipeline, a mapping without _source, or the mode logsdb."))
+        later = format_utc(time.time() + LOKI_HIDES_FOR)
+        if account["hidden"]:
+            text = f"{alias} has accepted {count(account['hidden'], 'old line')}, but does not show them yet."
+            yield OpenPoint(text, Fix(f"Do not refill again. Run this after {later}."))
+        if (
+            not account["is_index"]
+            and account["gaps"]
+            and account["gaps"][0][0] < (time.time() - LOKI_HIDES_AFTER) * SECOND
+        ):
+            yield Note(
+                f"If {alias} has just got old lines from a backlog or a refill, it shows them only after {later}."
+            )
+        yield from map(Note, account["notes"])
         if account["expired"] and not account["knows_retention"]:
             advice = f"To tell a loss from the retention, set it, as in log_pipeline_retention: {{{alias}: 30d}}."
             yield OpenPoint(f"{alias} has no line of any host from the start of the period.", Fix(advice))

@@ -91,9 +91,9 @@ def _judge(proofs: Proofs, run: Run) -> Verdict:
 def _has_complete_account(proof: HostProof) -> bool:
     accounts = proof.accounts.values()
     has_unknown_expiry = any(account["expired"] and not account["knows_retention"] for account in accounts)
-    has_waiting_lines = any(account["waiting"] for account in accounts)
+    has_open_lines = any(account[name] for account in accounts for name in ("waiting", "changed", "hidden"))
     has_unread_lines = bool(proof.local.get("strays") or proof.local.get("damaged"))
-    return not (proof.unchecked or has_unknown_expiry or has_waiting_lines or has_unread_lines)
+    return not (proof.unchecked or has_unknown_expiry or has_open_lines or has_unread_lines)
 
 
 def _wait(lines: int) -> str:
@@ -135,7 +135,8 @@ def _iter_account_rows(proofs: Proofs) -> Iterator[Sequence[Cell]]:
     for name, proof in proofs.items():
         for alias, account in proof.accounts.items():
             counts = "{lines} lines: {arrived} arrived, {waiting} wait, {missing} missing".format(**account)
-            yield name, alias, counts, _describe_expiry(account)
+            unchecked = account["changed"] + account["hidden"]
+            yield name, alias, counts, f"{unchecked} not checked" if unchecked else "", _describe_expiry(account)
             for first, last, lines in account["gaps"][:_MAX_SHOWN_GAPS]:
                 yield name, alias, f"gap from {format_moment(first)} to {format_moment(last)}: {count(lines, 'line')}"
             if (rest := account["gap_count"] - _MAX_SHOWN_GAPS) > 0:

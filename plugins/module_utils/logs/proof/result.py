@@ -11,6 +11,9 @@ from typing import Any
 
 Json = dict[str, Any]
 
+LOKI_HIDES_AFTER, LOKI_HIDES_FOR = 3 * 3600, 35 * 60
+"""Loki shows a line of over three hours ago only after a flush, 30 minutes after its stream's last write."""
+
 
 @dataclass
 class HostProof:

@@ -14,7 +14,7 @@ from typing import Any, Optional, Protocol
 from ...base.errors import CustodesError, LogsError
 from ...net.addresses import split_host_port
 from ..account.period import CLOCK_TOLERANCE, SECOND
-from .result import HostProof
+from .result import LOKI_HIDES_AFTER, HostProof
 
 Json = dict[str, Any]
 
@@ -58,6 +58,7 @@ class Request:
         retentions: by backend, the seconds for which it keeps lines.
         refills: whether the comparison sends the missing lines.
         run: an ID for the temporary files of this account.
+        refilled: the outputs that have just accepted all lines of a refill.
     """
 
     read_searches: Callable[[], tuple[Sequence[Json], Mapping[str, str]]]
@@ -67,6 +68,7 @@ class Request:
     retentions: Mapping[str, float]
     refills: bool
     run: str
+    refilled: Sequence[str] = ()
 
 
 class Prover:
@@ -152,14 +154,17 @@ class Prover:
         proof, retentions = self._proof, self._request.retentions
         request = {
             "period": proof.period,
-            "counts": proof.local["counts"],
             "senders": proof.local["senders"],
             "host_label": proof.pipeline["backends"][alias]["host_label"],
             "retention": retentions.get(backend["name"]) or retentions.get(alias, 0),
         }
         # Fluent Bit updates the size of an output's queue only when a request ends.
         may_wait = proof.outputs[alias]["may_wait"] or backend["name"] not in proof.arrivals
-        return {**self._hosts.search(backend, request), "may_wait": may_wait, "refills": self._request.refills}
+        is_index = backend["type"] != "loki"
+        may_hide = not is_index and alias in self._request.refilled
+        options = {"may_wait": may_wait, "refills": self._request.refills, "is_index": is_index}
+        hidden_before = int(time.time() - LOKI_HIDES_AFTER) * SECOND if may_hide else 0
+        return {**self._hosts.search(backend, request), **options, "hidden_before": hidden_before}
 
     def _compare(self) -> None:
         proof = self._proof
@@ -169,17 +174,12 @@ class Prover:
         files = {alias: search["keys"] for alias, search in searches.items()}
         accounts = self._hosts.compare({**self._identify(), "searches": searches}, files)
         for alias, search in searches.items():
-            retention = {name: search[name] for name in ("expired_before", "knows_retention")}
+            retention = {name: search[name] for name in ("expired_before", "knows_retention", "notes", "is_index")}
             proof.accounts[alias] = {**accounts[alias], **retention}
-        kept = {name: proof.local[name] for name in ("begins_at", "is_full", "damaged", "strays")}
-        proof.local = {**kept, "lines": _sum(proof.local)}
+        del proof.local["senders"]
 
     def _identify(self) -> Json:
         return {"period": self._proof.period, "run": self._request.run}
-
-
-def _sum(local: Json) -> int:
-    return sum(count for _interval, count in local["counts"])
 
 
 def _find_output(backend: Json, outputs: Mapping[str, Json]) -> str:

@@ -9,7 +9,7 @@ An entry of a device with ``log_raw`` contains live tokens and secrets. A value 
 
 from __future__ import annotations
 
-import hashlib
+import hmac
 import os
 import re
 from collections.abc import Iterator, Mapping
@@ -107,7 +107,7 @@ def get_digest(parent: Mapping[str, Any], name: str) -> str:
 
 def digest(value: str) -> str:
     """Return a keyed hash that replaces a value in clear text. It can be compared only within this process."""
-    return "clear:" + hashlib.blake2b(value.encode(errors="replace"), key=_DIGEST_KEY, digest_size=16).hexdigest()
+    return "clear:" + hmac.digest(_DIGEST_KEY, value.encode(errors="replace"), "sha256")[:16].hex()
 
 
 def is_raw(entry: Entry) -> bool:

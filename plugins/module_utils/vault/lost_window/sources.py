@@ -122,4 +122,4 @@ def _read_search(backend: Backend, start: float, end: float, report: Report, wor
     times = {"range": {"@timestamp": {"gte": int(start * 1000), "lte": int(end * 1000), "format": "epoch_millis"}}}
     query = {"bool": {"filter": [times, {"bool": {"should": alternatives}}]}}
     body = {"size": export.PAGE // 2, "query": query}
-    return export.read_documents(backend, format_index_path(backend), body, report)
+    return export.read_documents(backend, format_index_path(backend), body, report, report)

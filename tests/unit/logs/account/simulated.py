@@ -7,13 +7,12 @@ from __future__ import annotations
 
 import json
 import time
-from collections import Counter
 from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.account.host import HostAccount
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.account.keys import make_key
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.account.period import SECOND, Period
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.account.search import compare_counts
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.account.search import read_lines
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.dead_letters import chunks
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host.installed import Installed
 from unit.closed_port import CLOSED
@@ -38,21 +37,13 @@ def format_copy(lines) -> bytes:
 
 
 class MemoryBackend:
-    """A simulated `Stored`, with a simulated `Send`. `read_spans` has the spans whose lines were requested."""
+    """A simulated `Stored`, with a simulated `Send`."""
 
-    def __init__(self, lines=(), *, can_count=True):
-        self.lines = list(lines)
-        self.can_count = can_count
-        self.read_spans = []
+    def __init__(self, lines=()):
+        self.lines, self.notes = list(lines), []
 
-    def count(self, period):
-        if not self.can_count:
-            return None
-        return Counter(period.find_interval(stamp) for stamp, _record in self._select(period))
-
-    def read_keys(self, span):
-        self.read_spans.append(span)
-        return (make_key(*line) for line in self._select(span))
+    def read_keys(self, _span):
+        return (make_key(*line) for line in self.lines)
 
     def find_oldest(self, span):
         return min((stamp for stamp, _record in self._select(span)), default=None)
@@ -98,12 +89,19 @@ class Host:
         path.write_bytes(chunks.pack("files", records))
         return path
 
-    def account(self, backend, period=PERIOD, *, retention=0, may_wait=True, refills=False):
+    def account(self, backend, period=PERIOD, *, retention=0, **options):
         """Return the results of the count and of the comparison, as one dictionary."""
-        local = HostAccount(self.installed, period, "run").count()
+        local = HostAccount(self.installed, period, "run").count(END // SECOND)
         keys = self.directory / "keys"
         with keys.open("wb") as file:
-            search = compare_counts(backend, period, dict(local["counts"]), retention, file)
-        search.update(keys=str(keys), may_wait=may_wait, refills=refills)
+            search = read_lines(backend, period, retention, file)
+        search |= {
+            "keys": str(keys),
+            "may_wait": True,
+            "refills": False,
+            "is_index": False,
+            "hidden_before": 0,
+            **options,
+        }
         accounts = HostAccount(self.installed, period, "run").compare({"primary": search})
         return {**local, **accounts["primary"]}

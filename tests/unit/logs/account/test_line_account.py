@@ -17,7 +17,6 @@ from unit.logs.account.simulated import (
     END,
     HOUR,
     MINUTE,
-    PERIOD,
     START,
     Host,
     MemoryBackend,
@@ -52,12 +51,11 @@ def test_different_texts_with_one_time_count_twice(host):
     assert get_counts(host.account(MemoryBackend(lines[:1]))) == (2, 1, 0, 1)
 
 
-@pytest.mark.parametrize("can_count", [True, False])
-def test_each_line_has_arrived_waits_or_is_missing(host, can_count):
+def test_each_line_has_arrived_waits_or_is_missing(host):
     lines = make_lines(600)
     host.write(lines)
     host.enqueue(lines[540:])
-    backend = MemoryBackend([*lines[:100], *lines[130:400], *lines[401:550]], can_count=can_count)
+    backend = MemoryBackend([*lines[:100], *lines[130:400], *lines[401:550]])
     account = host.account(backend)
     assert get_counts(account) == (600, 519, 50, 31)
     assert account["gaps"] == [[lines[100][0], lines[129][0], 30], [lines[400][0], lines[400][0], 1]]
@@ -83,12 +81,53 @@ def test_all_gaps_are_counted_but_only_the_first_are_listed(host):
     assert (account["gap_count"], len(account["gaps"])) == (180, MAX_GAPS)
 
 
-def test_lines_are_read_only_where_the_counts_differ(host):
-    lines = make_lines(600)
+def test_as_many_duplicates_as_losses_hide_nothing(host):
+    lines = make_lines(200, step=SECOND // 10)
     host.write(lines)
-    backend = MemoryBackend([*lines[:70], *lines[71:300], *lines[360:]])
-    assert host.account(backend)["missing"] == 61
-    assert backend.read_spans == [(START + MINUTE, START + 2 * MINUTE)]
+    assert get_counts(host.account(MemoryBackend(lines[:100] * 2))) == (200, 100, 0, 100)
+
+
+def test_lines_that_differ_only_in_a_field_are_different_lines(host):
+    lines = [(START + number // 10 * 10**6, {"log": "login failed", "user": number}) for number in range(100)]
+    host.write(lines)
+    assert get_counts(host.account(MemoryBackend(lines[::10]))) == (100, 10, 0, 90)
+
+
+def test_a_young_backlog_waits_although_the_output_seems_idle(host):
+    lines = make_lines(10)
+    host.write(lines)
+    host.enqueue(lines, created_at=END // SECOND - 2)
+    assert get_counts(host.account(MemoryBackend(), may_wait=False)) == (10, 0, 10, 0)
+
+
+@pytest.mark.parametrize("stamp", ["2020-09-13T12:26:40Z", "2020-09-13T14:26:40.000+02:00", 1_600_000_000_000])
+def test_an_index_keeps_the_own_timestamp_of_a_record(host, stamp):
+    lines = [(time, {**record, "@timestamp": stamp}) for time, record in make_lines(3)]
+    host.write(lines)
+    account = host.account(
+        MemoryBackend((1_600_000_000 * SECOND, record) for _time, record in lines[:2]), is_index=True
+    )
+    assert get_counts(account) == (3, 2, 0, 1)
+    assert account["senders"]["stamps"][0] <= 1_600_000_000 * SECOND
+
+
+@pytest.mark.parametrize(
+    "change",
+    [lambda time, record: (time - time % 10**6, record), lambda time, record: (time, {**record, "log": "masked"})],
+    ids=["milliseconds", "field"],
+)
+def test_a_line_that_the_backend_has_changed_is_not_checked(host, change):
+    lines = make_lines(10, START + 123)
+    host.write(lines)
+    account = host.account(MemoryBackend(change(*line) for line in lines[:8]), is_index=True)
+    assert (account["arrived"], account["changed"], account["missing"]) == (0, 8, 2)
+
+
+def test_old_lines_of_a_refill_may_not_be_visible_yet(host):
+    lines = make_lines(10)
+    host.write(lines)
+    account = host.account(MemoryBackend(), hidden_before=lines[7][0])
+    assert (account["hidden"], account["missing"]) == (7, 3)
 
 
 def test_more_lines_in_the_backend_do_not_hide_a_missing_line(host):
@@ -98,32 +137,13 @@ def test_more_lines_in_the_backend_do_not_hide_a_missing_line(host):
 
 
 @pytest.mark.parametrize("stamp", [START, START + MINUTE - 1, START + MINUTE, END - 1])
-def test_a_line_at_a_border_belongs_to_one_interval(host, stamp):
+def test_a_line_at_a_border_belongs_to_one_period(host, stamp):
     stamps = [START - 1, START, START + MINUTE - 1, START + MINUTE, END - 1, END]
     lines = [(one, {"log": "text"}) for one in stamps]
     host.write(lines)
     account = host.account(MemoryBackend(line for line in lines if line[0] != stamp))
     assert get_counts(account) == (4, 3, 0, 1)
     assert account["gaps"] == [[stamp, stamp, 1]]
-
-
-@pytest.mark.parametrize("length", [SECOND, 90 * SECOND, HOUR, 30 * DAY + SECOND])
-def test_the_intervals_cover_the_period_exactly(length):
-    period = Period(END - length, END)
-    intervals = range(period.find_interval(period.start) + 1)
-    assert period.join_spans(intervals) == [tuple(period)]
-    assert len(intervals) <= 2000
-
-
-def test_an_earlier_line_does_not_hide_a_loss_in_an_interval_that_is_cut_short(host):
-    class CountsWholeIntervals(MemoryBackend):
-        def count(self, _period):
-            return super().count(PERIOD)
-
-    earlier, lost = make_lines(2, step=40 * SECOND)
-    host.write([earlier, lost])
-    account = host.account(CountsWholeIntervals([earlier]), Period(START + 30 * SECOND, END))
-    assert get_counts(account) == (1, 0, 0, 1)
 
 
 def test_plain_and_compressed_archives_are_read_and_other_files_are_not(host):

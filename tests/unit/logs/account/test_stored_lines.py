@@ -21,11 +21,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.dead_letters import chunks
 from ansible_collections.custodes.security_dr.plugins.module_utils.net import http_api
 from unit.closed_port import CLOSED
-from unit.logs.account.simulated import END, MINUTE, PERIOD
+from unit.logs.account.simulated import DAY, END, PERIOD
 
 STAMP = END - SECOND + 123
-LAST_MINUTE = (END - MINUTE, END)
-SENDERS = {"own_names": ["web"], "names": ["web"], "has_unnamed": False, "has_parsed": False}
+SENDERS = {"own_names": ["web"], "names": ["web"], "has_unnamed": False, "fields": ["log"], "stamps": PERIOD}
+RECORD = {"log": "text", "hostname": "web"}
 SEARCHABLE = {"searchable": True}
 KEYWORDS = {"hostname": {"keyword": SEARCHABLE}, "HOSTNAME": {"keyword": SEARCHABLE}}
 ALL_SHARDS = {"total": 2, "successful": 2}
@@ -47,34 +47,30 @@ class SimulatedServer:
         status, content = self.error or self.respond(address.path, parameters)
         return SimpleNamespace(status=status, body=json.dumps(content).encode(), retry_after=None)
 
-    def search(self, local_lines=2, host_label="${HOSTNAME}", **senders):
-        """Return the spans that differ, and the keys that were read."""
-        request = {
-            "period": PERIOD,
-            "counts": [(0, local_lines)],
-            "senders": {**SENDERS, **senders},
-            "host_label": host_label,
-            "retention": 0,
-        }
+    def search(self, host_label="${HOSTNAME}", period=PERIOD, **senders):
+        """Return the keys that were read."""
+        request = {"period": period, "senders": {**SENDERS, **senders}, "host_label": host_label, "retention": 0}
         file = io.BytesIO()
-        result = search_backend(Backend("primary", self.type, f"http://{CLOSED}"), request, file)
+        self.result = search_backend(Backend("primary", self.type, f"http://{CLOSED}"), request, file)
         file.seek(0)
-        return result["spans"], list(read_keys(file))
+        return list(read_keys(file))
 
 
 class SimulatedLoki(SimulatedServer):
     type = "loki"
-    count_status, point = 200, END // SECOND
 
     def respond(self, _path, parameters):
-        if "count_over_time" in parameters["query"]:
-            return self.count_status, {"data": {"result": [{"values": [[self.point, str(len(self.lines))]]}]}}
-        return 200, {"data": {"result": [{"values": [[str(STAMP), line] for line in self.lines]}]}}
+        start, end = int(parameters["start"]), int(parameters["end"])
+        if end - start > 721 * 3600 * SECOND:
+            return 400, "the query time range exceeds the limit"
+        return 200, {
+            "data": {"result": [{"values": [[str(STAMP), line] for line in self.lines if start <= STAMP < end]}]}
+        }
 
 
 class SimulatedIndex(SimulatedServer):
     type = "opensearch"
-    fields, count_shards, scroll_shards = KEYWORDS, ALL_SHARDS, ALL_SHARDS
+    fields, scroll_shards, total, refresh, denied = KEYWORDS, ALL_SHARDS, 0, None, ()
 
     def add(self, record):
         second = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(STAMP // SECOND))
@@ -83,12 +79,17 @@ class SimulatedIndex(SimulatedServer):
     def respond(self, path, parameters):
         if path.endswith("_field_caps"):
             return 200, {"fields": self.fields}
-        if "aggs" in parameters:
-            bucket = {"key": LAST_MINUTE[0] // 10**6, "doc_count": len(self.lines)}
-            return 200, {"_shards": self.count_shards, "aggregations": {"lines": {"buckets": [bucket]}}}
+        if "_settings" in path:
+            return 200, {"logs": {"settings": {"index.refresh_interval": self.refresh}}}
+        if tuple(parameters) in self.denied:
+            return 403, {}
         documents = [] if "scroll_id" in parameters else self.lines
         hits = [{"_source": document} for document in documents]
-        return 200, {"_shards": self.scroll_shards, "_scroll_id": "scroll", "hits": {"hits": hits}}
+        return 200, {
+            "_shards": self.scroll_shards,
+            "_scroll_id": "scroll",
+            "hits": {"hits": hits, "total": {"value": self.total}},
+        }
 
     def list_queries(self):
         return [json.dumps(request["query"]) for request in self.requests if "query" in request]
@@ -97,22 +98,22 @@ class SimulatedIndex(SimulatedServer):
 @pytest.fixture
 def loki(monkeypatch):
     loki = SimulatedLoki(monkeypatch)
-    loki.lines.append('{"log": "text"}')
+    loki.lines.append(json.dumps(RECORD))
     return loki
 
 
 @pytest.fixture
 def index(monkeypatch):
     index = SimulatedIndex(monkeypatch)
-    index.add({"log": "text"})
+    index.add(RECORD)
     return index
 
 
 @pytest.mark.parametrize("kind", ["loki", "index"])
-def test_lines_are_read_only_if_the_counts_differ(request, kind):
+def test_only_the_lines_of_the_host_are_read(request, kind):
     server = request.getfixturevalue(kind)
-    assert server.search(local_lines=1) == ([], [])
-    assert server.search(local_lines=2) == ([LAST_MINUTE], [make_key(STAMP, {"log": "text"})])
+    assert server.search() == [make_key(STAMP, RECORD)]
+    assert server.search(names=["db"]) == []
 
 
 @pytest.mark.parametrize(
@@ -132,44 +133,41 @@ def test_loki_is_asked_for_the_label_of_the_host(loki, host_label, own_names, se
     assert all(selector in request["query"] for request in loki.requests)
 
 
-@pytest.mark.parametrize(("name", "value"), [("count_status", 400), ("point", END // SECOND - 7)])
-def test_lines_are_read_if_loki_refuses_to_count_or_moves_the_points(loki, name, value):
-    setattr(loki, name, value)
-    assert loki.search(local_lines=1) == ([LAST_MINUTE], [make_key(STAMP, {"log": "text"})])
+def test_a_period_of_more_than_30_days_is_read_from_loki(loki):
+    assert loki.search(period=(END - 40 * DAY, END)) == [make_key(STAMP, RECORD)]
 
 
-def test_an_equal_count_of_all_hosts_in_loki_proves_nothing(loki):
-    spans, _keys = loki.search(local_lines=1, host_label="")
-    assert spans == [LAST_MINUTE]
+def test_an_index_is_read_after_its_refresh(index, monkeypatch):
+    slept, index.refresh = [], "30s"
+    monkeypatch.setattr(time, "sleep", slept.append)
+    index.search()
+    assert slept == [30]
 
 
-def test_an_equal_count_of_all_hosts_in_an_index_proves_nothing(index):
-    index.fields = {}
-    spans, _keys = index.search(local_lines=1)
-    assert spans == [LAST_MINUTE]
+def test_a_short_page_of_an_index_is_an_error_and_not_a_loss(index):
+    index.total = 2
+    with pytest.raises(LogsError, match="found 2 lines, but returned only 1"):
+        index.search()
 
 
-def test_an_equal_count_proves_nothing_if_a_name_also_matches_longer_names(index):
-    """In a text field, the phrase "web" also matches the host web-2."""
-    index.fields = {"hostname": {"text": SEARCHABLE}}
-    spans, _keys = index.search(local_lines=1)
-    assert spans == [LAST_MINUTE]
+def test_a_refused_scroll_names_its_permissions(index):
+    index.denied = [("scroll_id",)]
+    assert index.search()
+    assert "scroll/clear" in index.result["notes"][0]
+    index.denied = [("scroll", "scroll_id")]
+    with pytest.raises(LogsError, match="indices:data/read/scroll "):
+        index.search()
 
 
-def test_the_default_mapping_is_counted_by_its_keyword_field(index):
+def test_the_default_mapping_is_searched_by_its_keyword_field(index):
     index.fields = {"hostname": {"text": SEARCHABLE}, "hostname.keyword": {"keyword": SEARCHABLE}}
-    assert index.search(local_lines=1) == ([], [])
+    index.search()
     assert '"hostname.keyword": "web"' in index.list_queries()[0]
 
 
 def test_the_lines_of_another_shipper_are_ignored(loki):
     loki.lines = ["plain text", "[1]", "[" * 100_000]
-    assert loki.search() == ([LAST_MINUTE], [])
-
-
-def test_a_document_without_nanoseconds_is_ignored(index):
-    index.lines = [{"@timestamp": "2026-01-01T00:00:00.000Z", "log": "text"}]
-    assert index.search() == ([LAST_MINUTE], [])
+    assert loki.search() == []
 
 
 @pytest.mark.parametrize(
@@ -193,20 +191,13 @@ def test_no_mapping_hides_a_line_of_the_host(index, fields, senders, has_name, h
     assert filters == {(has_name, has_unnamed)}
 
 
-def test_the_buckets_of_an_index_end_with_the_period(index):
-    index.search()
-    histogram = index.requests[1]["aggs"]["lines"]["date_histogram"]
-    assert (histogram["fixed_interval"], histogram["offset"]) == ("60s", f"+{END // SECOND % 60}s")
-
-
 def test_a_missing_index_has_no_lines(index):
     index.error = (404, {"error": {"reason": "no such index [logs]"}})
-    assert index.search() == ([LAST_MINUTE], [])
+    assert index.search() == []
 
 
-@pytest.mark.parametrize("name", ["count_shards", "scroll_shards"])
-def test_a_missing_shard_is_an_error_and_not_a_loss(index, name):
-    setattr(index, name, {"total": 2, "successful": 1})
+def test_a_missing_shard_is_an_error_and_not_a_loss(index):
+    index.scroll_shards = {"total": 2, "successful": 1}
     with pytest.raises(LogsError, match="shards"):
         index.search()
 
@@ -220,17 +211,10 @@ def test_the_response_of_another_server_is_an_error_and_not_a_loss(request, kind
         server.search()
 
 
-@pytest.mark.parametrize("count", ["Infinity", "NaN"])
-def test_a_count_that_is_no_number_is_an_error(loki, count):
-    loki.error = (200, {"data": {"result": [{"values": [[loki.point, count]]}]}})
-    with pytest.raises(LogsError):
-        loki.search()
-
-
 @pytest.mark.parametrize(
     ("in_copy", "packed", "in_loki", "in_index"),
     [
-        (b'{"log":"a\\tb","x.y":1,"loki_hour":"3"}', b"\x81\xa3log\xa3a\tb", '{"log":"a\tb"}', {"log": "a\tb"}),
+        (b'{"log":"a\\tb","loki_hour":"3"}', b"\x81\xa3log\xa3a\tb", '{"log":"a\tb"}', {"log": "a\tb"}),
         (b'{"MESSAGE":"\\u00e4"}', b"\x81\xa7MESSAGE\xa2\xc3\xa4", '{"MESSAGE":"ä"}', {"MESSAGE": "ä"}),
         (b'{"log":"a\xe2\x82b"}', b"\x81\xa3log\xa4a\xe2\x82b", '{"log":"a\\ufffd\\ufffdb"}', {"log": "a\ufffdb"}),
         (
@@ -252,11 +236,11 @@ def test_a_record_has_the_same_key_everywhere(monkeypatch, in_copy, packed, in_l
 
     loki = SimulatedLoki(monkeypatch)
     loki.lines.append(in_loki)
-    assert loki.search()[1] == [key]
+    assert loki.search(names=[]) == [key]
 
     index = SimulatedIndex(monkeypatch)
     index.add(in_index)
-    assert index.search(has_parsed=True)[1] == [key]
+    assert index.search(names=[]) == [key]
 
 
 def test_parsed_records_with_different_fields_have_different_keys():

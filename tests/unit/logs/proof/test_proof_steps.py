@@ -13,7 +13,7 @@ from unittest import mock
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.account.period import SECOND
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.account.search import compare_counts
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.account.search import read_lines
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.access import Access
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host.input_rows import Row
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.proof import host as on_host
@@ -82,7 +82,7 @@ class SimulatedHosts:
         self._call(name)
         keys = self.host.directory / f"{name}.keys"
         with keys.open("wb") as file:
-            result = compare_counts(self.backends[name], PERIOD, dict(request["counts"]), request["retention"], file)
+            result = read_lines(self.backends[name], PERIOD, request["retention"], file)
         return {**result, "keys": str(keys)}
 
     def _call(self, name):

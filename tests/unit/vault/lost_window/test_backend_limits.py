@@ -12,7 +12,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import search as backends
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.export import PAUSES
-from ansible_collections.custodes.security_dr.plugins.module_utils.net.transport import Response
+from ansible_collections.custodes.security_dr.plugins.module_utils.net.transport import HttpError, Response
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window.sources import Source
 
 HOUR = 3600 * 10**9
@@ -42,6 +42,14 @@ def read_loki(monkeypatch, refuse):
     return list(Source(LOKI, {}).read(0, 60 * 3600, problems.append)), problems
 
 
+def time_out():
+    raise HttpError("timeout", "no response")
+
+
+def halve(rows):
+    return Response(200, json.dumps({"data": {"result": [{"values": rows[: max(len(rows) // 2, 5)]}]}}).encode())
+
+
 @pytest.mark.parametrize(
     "refuse",
     [
@@ -49,6 +57,8 @@ def read_loki(monkeypatch, refuse):
         lambda _limit, span, _rows: span > 2 * HOUR and Response(400, b"the query time range exceeds the limit"),
         lambda _limit, _span, rows: len(rows) > 50 and Response(413, b"response larger than the max message size"),
         lambda _limit, _span, rows: len(rows) > 50 and Response(500, b"grpc: received message larger than max"),
+        lambda _limit, _span, rows: len(rows) > 50 and time_out(),
+        lambda _limit, _span, rows: halve(rows),
     ],
 )
 def test_a_lower_limit_loses_and_repeats_no_line(monkeypatch, refuse):
