@@ -10,13 +10,20 @@ import json
 import sys
 import time
 import urllib.request
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
+from unittest import mock
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.account import host
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.account.host import HostAccount
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.account.keys import Key, make_key
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.account.period import SECOND, Period, Span
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.account.period import (
+    SECOND,
+    Period,
+    Span,
+    join_gaps,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.account.search import (
     read_lines,
     search_backend,
@@ -28,6 +35,7 @@ MINUTES = 240
 GAPS = 4
 LINES_PER_FILE = 450_000
 """A file of the local copy has about 100 MB."""
+ROTATION = {"rotate_max_files": "1000", "rotate_max_size": "100000000"}
 CASES = {"complete": "nothing missing", "gaps": f"1 % missing in {GAPS} gaps", "scattered": "a loss in every minute"}
 
 
@@ -103,8 +111,8 @@ class GeneratedBackend:
         self._lines, self._missing = lines, lines.list_missing(case)
         self.notes: list[str] = []
 
-    def read_keys(self, span: Span) -> Iterator[Key]:
-        for number in self._select(span):
+    def read_keys(self, spans: Sequence[Span]) -> Iterator[Key]:
+        for number in (number for span in spans for number in self._select(span)):
             yield make_key(self._lines.get_time(number), make_record(number))
 
     def find_oldest(self, span: Span) -> int | None:
@@ -116,20 +124,33 @@ class GeneratedBackend:
         return (number for number in numbers if number not in self._missing)
 
 
-def account(directory: Path, lines: Lines, case: str, url: str) -> dict[str, Any]:
+def account(
+    directory: Path, lines: Lines, case: str, url: str, gaps: Sequence[Span] = (), *, refills: bool = False
+) -> dict[str, Any]:
     """Return the account of the index `case` at `url`, or of a generated backend if `url` is empty."""
-    outputs = {"local": {"path": str(directory / "local"), "file": "all.log"}}
+    period = lines.period._replace(gaps=gaps)
+    outputs = {"primary": {}, "local": {"path": str(directory / "local"), "file": "all.log", **ROTATION}}
     installed = Installed("", [], outputs, service={"storage.path": str(directory)})
-    local = HostAccount(installed, lines.period, "run").count(time.time())
+    local = HostAccount(installed, period, "run").count(time.time())
     keys = directory / "keys"
     with keys.open("wb") as file:
         if url:
-            request = {**local, "period": lines.period, "host_label": "", "retention": 0}
+            request = {**local, "period": period, "host_label": "", "retention": 0}
             search = search_backend(Backend("primary", "opensearch", url, case), request, file)
         else:
-            search = read_lines(GeneratedBackend(lines, case), lines.period, 0, file)
-    search.update(keys=str(keys), may_wait=False, refills=False, is_index=True, hidden_before=0)
-    return HostAccount(installed, lines.period, "run").compare({"primary": search})["primary"]
+            search = read_lines(GeneratedBackend(lines, case), period, 0, file)
+    search.update(keys=str(keys), may_wait=False, refills=refills, is_index=True, hidden_before=0)
+    return HostAccount(installed, period, "run").compare({"primary": search})["primary"]
+
+
+def account_and_refill(directory: Path, lines: Lines, case: str, url: str) -> dict[str, Any]:
+    """Run the three stages of the playbook. The sending is simulated, so the check finds the same gaps."""
+    first = account(directory, lines, case, url)
+    gaps = join_gaps([first], lines.end)
+    with mock.patch.object(host, "Sender") as sender, mock.patch.object(Installed, "read_secrets"):
+        sender.return_value.send = lambda _batches: (set(), "")
+        sent = account(directory, lines, case, url, gaps, refills=True)["refill"]["sent"]
+    return {**first, "missing": min(sent, account(directory, lines, case, url, gaps)["missing"])}
 
 
 def export(directory: Path, index: str, url: str) -> dict[str, Any]:
@@ -158,7 +179,8 @@ def main(side: str, directory: str, total: str, end: str, case: str, url: str) -
     if side == "export":
         result = export(Path(directory), case, url)
     else:
-        result = account(Path(directory), Lines(int(total), int(end)), case, url)
+        function = account if side == "account" else account_and_refill
+        result = function(Path(directory), Lines(int(total), int(end)), case, url)
     print(json.dumps(result))
 
 

@@ -25,7 +25,7 @@ from benchmarks._measure import BenchmarkError, Cost, Row, Run, main, note, rati
 from lab.processes import LabError
 from lab.search import SearchServer, distribution
 
-MAX_RATIO, MAX_MIB = 1.5, 150
+MAX_RATIO, MAX_REFILL_RATIO, MAX_MIB = 1.5, 2.5, 150
 MAX_GROWTH = 1.02
 """The peaks of two equal runs differ by up to 2 %."""
 BULK_LINES = 10_000
@@ -38,7 +38,7 @@ def run_side(side: str, directory: Path, lines: Lines, case: str, url: str = "")
     result = run([sys.executable, "-m", "benchmarks._account", *arguments], timeout=TIMEOUT)
     missing = len(lines.list_missing(case))
     expected = {"arrived": lines.total - missing}
-    if side == "account":
+    if side != "export":
         expected["missing"] = missing
     actual = json.loads(result.output.splitlines()[-1])
     if any(actual[name] != count for name, count in expected.items()):
@@ -94,6 +94,9 @@ def measure_case(server: SearchServer, directory: Path, lines: Lines, case: str,
     what = f"account of {lines.total} lines, {CASES[case]}"
     yield ratio(f"{what}, vs an export from OpenSearch", pairs, MAX_RATIO)
     yield Row(f"{what}, memory", max(ours.peak_mib for ours, _theirs in pairs), "MiB", MAX_MIB)
+    if case == "gaps":
+        pairs = [(run_side("refill", directory, lines, case, server.url), theirs) for _ours, theirs in pairs]
+        yield ratio(f"{what}, with a refill and its check, vs an export", pairs, MAX_REFILL_RATIO)
     server.request("DELETE", f"/{case}")
 
 

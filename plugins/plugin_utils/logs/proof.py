@@ -107,10 +107,11 @@ def _prove(task: Task, steps: Sequence[str]) -> Json:
     stage = task.variables.get("__log_proof_stage", "first")
     if stage == "first":
         # The report shows one period, although the hosts log their markers at different times.
-        end = task.variables[START]["time"]
+        end, narrowing = task.variables[START]["time"], {}
     else:
         # The operator has agreed to refill that period.
-        end = to_plain(task.variables[_DECISION])["ends"][task.variables["inventory_hostname"]]
+        decision, host = to_plain(task.variables[_DECISION]), task.variables["inventory_hostname"]
+        end, narrowing = decision["ends"][host], decision["narrowings"][host]
     hosts, wait = _open_hosts(task), _open_reader(task).get("log_pipeline_wait")
     access = open_access(task.variables, task.templar, from_controller=hosts.searches_here)
     start = _read_start(task)
@@ -123,6 +124,7 @@ def _prove(task: Task, steps: Sequence[str]) -> Json:
         refills=stage == "refill",
         run=secrets.token_hex(8) if is_first else previous["run"],
         refilled=_list_refilled(previous) if is_first else previous["refilled"],
+        **narrowing,
     )
     prover = Prover(proof, request, hosts)
     for step in steps:
@@ -166,7 +168,8 @@ def show_result(task: Task) -> Json:
     if not is_set and not confirm(run_state.ask_once, escape_line(report.offer_refill(lacking))):
         run_state.report(Note("No line was sent."))
         return conclude(final_report, render=render_brief)
-    return {"ends": {host: proof.period[1] // SECOND - max(0, proof.clock_offset) for host, proof in lacking.items()}}
+    ends = {host: proof.period[1] // SECOND - max(0, proof.clock_offset) for host, proof in lacking.items()}
+    return {"ends": ends, "narrowings": {host: proof.narrow() for host, proof in lacking.items()}}
 
 
 @on_controller

@@ -53,7 +53,7 @@ class HostAccount:
 
     def count(self, logged_at: float) -> Json:
         """Note the lines of the period, and return what the search of a backend needs. `compare` deletes the notes."""
-        senders = _Senders(self._period)
+        senders = _Senders()
         backlog = Backlog(self._installed)
         with self._open() as (directory, ledger):
             _remove_stale(directory)
@@ -100,7 +100,7 @@ class HostAccount:
             counts = ledger.compare(read_keys(file), is_index=search["is_index"], may_wait=search["may_wait"])
         counts["expired"] = ledger.forget_before(search["expired_before"])
         counts["hidden"] = ledger.forget_before(search["hidden_before"])
-        account = {**counts, **ledger.describe_missing(), "lines": ledger.count_local(self._period)}
+        account = {**counts, **ledger.describe_missing(), "lines": ledger.count_local(self._period[:2])}
         account["arrived"] = account["lines"] - sum(counts.values()) - account["missing"]
         if search["refills"] and account["missing"]:
             account["refill"] = asdict(self._refill(alias, directory, ledger))
@@ -150,12 +150,12 @@ class HostAccount:
 class _Senders:
     """The names by which a backend knows the lines of this host. A relay also has the lines of other hosts."""
 
-    def __init__(self, period: Period) -> None:
+    def __init__(self) -> None:
         self._own = {socket.gethostname()}
         self._relayed: set[str] = set()
         self._fields: set[str] = set()
         self._has_unnamed = False
-        self._first, self._end = period
+        self._first, self._end = 2**63, 0
 
     def note(self, line: Line, record: Json) -> tuple[int, int, int]:
         """Return the key of a line, and the time that an index keeps of it."""
@@ -181,7 +181,7 @@ class _Senders:
             "names": sorted(names) if len(names) <= MAX_NAMES else [],
             "has_unnamed": self._has_unnamed,
             "fields": fields if len(fields) <= MAX_FIELDS else [],
-            "stamps": [self._first, self._end],
+            "stamps": [[self._first, self._end]] if self._first < self._end else [],
         }
 
 

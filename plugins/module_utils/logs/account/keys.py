@@ -35,17 +35,21 @@ area (flb_utils_write_str in its source). Other readers replace it with U+FFFD."
 _EXACT_TIME = re.compile(r"(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)\.(\d{9})Z")
 
 
-def make_key(time: int, record: Mapping[str, Any]) -> Key:
-    """Return the key of a record. Raises RecursionError."""
-    fields = [
-        f"{name.replace('.', '_')}\0{value if isinstance(value, str) else _format(value)}"
-        for name, value in record.items()
-        if name not in _NOT_EVERYWHERE
-    ]
-    text = "\0".join(sorted(fields))
+def make_key(time: int, record: Mapping[str, Any], known: frozenset[str] = frozenset()) -> Key:
+    """Return the key of a record. If some fields are `known`, only those count. Raises RecursionError."""
+    names, heading = _order(tuple(record), known)
+    text = heading + "\0".join([value if type(value := record[name]) is str else _format(value) for name in names])
     if not text.isascii():
         text = _INVALID_BYTES.sub("", text)
     return time, int.from_bytes(sha256(text.encode(errors="ignore")).digest()[:7], "big")
+
+
+@lru_cache(maxsize=1024)
+def _order(names: tuple[str, ...], known: frozenset[str]) -> tuple[list[str], str]:
+    """Return the fields that count, and their names as one text. OpenSearch gets names without dots."""
+    stored = sorted((name.replace(".", "_"), name) for name in names if name not in _NOT_EVERYWHERE)
+    kept = [pair for pair in stored if not known or pair[0] in known]
+    return [name for _stored, name in kept], "".join(f"{name}\0" for name, _own in kept)
 
 
 def find_host(record: Mapping[str, Any]) -> object:

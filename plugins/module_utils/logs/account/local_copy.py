@@ -94,11 +94,12 @@ class LocalCopy:
     def read(self, period: Period, *, with_strays: bool = False) -> Iterator[Line]:
         """Yield the lines of a period, in the order in which they were written. Raises LogsError."""
         self.strays = 0
-        has_begun = False
+        has_begun, is_wanted = False, period.build_test()
         for line in self._read_recent(period):
             if period.start <= line.time < period.end:
                 has_begun = True
-                yield line
+                if is_wanted(line.time):
+                    yield line
                 continue
             is_early = has_begun and line.time < period.start - _DISORDER
             if is_early or line.time > time.time_ns() + _DISORDER:

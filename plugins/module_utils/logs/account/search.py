@@ -46,7 +46,7 @@ def search_backend(backend: Backend, request: Mapping[str, Any], keys: IO[bytes]
 
 def read_lines(stored: Stored, period: Period, retention: float, keys: IO[bytes]) -> Json:
     """See `search_backend`."""
-    write_keys(keys, stored.read_keys(period))
+    write_keys(keys, stored.read_keys(period.spans))
     expired_before = _find_expiry(stored, period.start, retention)
     return {"expired_before": expired_before, "knows_retention": bool(retention), "notes": stored.notes}
 

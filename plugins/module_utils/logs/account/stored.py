@@ -20,14 +20,14 @@ class Senders(NamedTuple):
         names: the values of the fields hostname and HOSTNAME. Empty if there are too many.
         has_unnamed: whether a line has neither field.
         fields: the names of all their fields. Empty if there are too many.
-        stamps: the time that they cover in an index, which keeps a record's own @timestamp.
+        stamps: the span of their own values of @timestamp, if they have any. An index keeps that time instead.
     """
 
     own_names: Sequence[str]
     names: Sequence[str]
     has_unnamed: bool
     fields: Sequence[str]
-    stamps: Span
+    stamps: Sequence[Span]
 
     def may_have(self, record: Mapping[str, Any]) -> bool:
         """Return whether a backend's record can be one of these lines."""
@@ -43,8 +43,8 @@ class Stored(Protocol):
 
     notes: list[str]
 
-    def read_keys(self, span: Span) -> Iterator[Key]:
-        """Yield the lines that the host has logged in a span, each with the time that the backend has kept."""
+    def read_keys(self, spans: Sequence[Span]) -> Iterator[Key]:
+        """Yield the lines that the host has logged in some spans, each with the time that the backend has kept."""
 
     def find_oldest(self, span: Span) -> Optional[int]:
         """Return the time of the oldest line of any host in a span, or None."""

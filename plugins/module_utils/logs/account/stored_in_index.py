@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import cached_property
 from typing import Any, Optional
@@ -34,17 +34,16 @@ class StoredInIndex:
         self._path = format_index_path(backend)
         self.notes: list[str] = []
 
-    def read_keys(self, _span: Span) -> Iterator[Key]:
-        """Ask only for the host's own fields, because an ingest pipeline may add others."""
+    def read_keys(self, spans: Sequence[Span]) -> Iterator[Key]:
+        """Only the host's own fields count, because an ingest pipeline may add others."""
         self._await_refresh()
-        fields = [STAMP, *self._senders.fields] if self._senders.fields else True
+        known, may_have = frozenset(self._senders.fields), self._senders.may_have
+        query = self._select([*spans, *self._senders.stamps], self._host_filters)
         for size in _PAGES:
-            body = {"size": size, "_source": fields, "query": self._select(self._senders.stamps, self._host_filters)}
+            body = {"size": size, "query": query}
             try:
                 documents = read_documents(self._backend, self._path, body, _refuse, self.notes.append)
-                yield from (
-                    make_key(parse_stamp(one.get(STAMP)), one) for one in documents if self._senders.may_have(one)
-                )
+                yield from (make_key(parse_stamp(one.get(STAMP)), one, known) for one in documents if may_have(one))
             except HttpError as error:
                 if not _is_missing_index(error):
                     raise
@@ -57,7 +56,7 @@ class StoredInIndex:
 
     def find_oldest(self, span: Span) -> Optional[int]:
         """See `stored.Stored`."""
-        oldest = self._aggregate(self._select(span, []), {"min": {"field": STAMP}}).get("value")
+        oldest = self._aggregate(self._select([span], []), {"min": {"field": STAMP}}).get("value")
         return None if oldest is None else int(oldest) * MILLISECOND
 
     def _await_refresh(self) -> None:
@@ -92,9 +91,11 @@ class StoredInIndex:
         needs_unnamed = self._senders.has_unnamed or not is_always_mapped
         return [{"bool": {"should": [*named, *([unnamed] if needs_unnamed else [])]}}]
 
-    def _select(self, span: Span, filters: list[Json]) -> Json:
-        start, end = (one // MILLISECOND for one in span)
-        return {"bool": {"filter": [{"range": {STAMP: {"gte": start, "lt": end, "format": "epoch_millis"}}}, *filters]}}
+    def _select(self, spans: Sequence[Span], filters: list[Json]) -> Json:
+        limits = [
+            {"gte": start // MILLISECOND, "lt": end // MILLISECOND, "format": "epoch_millis"} for start, end in spans
+        ]
+        return {"bool": {"filter": [{"bool": {"should": [{"range": {STAMP: one}} for one in limits]}}, *filters]}}
 
     def _aggregate(self, query: Json, aggregation: Json) -> Json:
         response = self._call("POST", "_search", {"size": 0, "query": query, "aggs": {"lines": aggregation}})

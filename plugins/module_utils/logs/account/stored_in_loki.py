@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Optional
 
 from ...base.untrusted import load_object_at
@@ -30,9 +30,9 @@ class StoredInLoki:
         self._all_hosts = backend.query or LOKI_SELECTOR
         self._selector = _narrow(self._all_hosts, senders, host_label)
 
-    def read_keys(self, span: Span) -> Iterator[Key]:
+    def read_keys(self, spans: Sequence[Span]) -> Iterator[Key]:
         """Lines that are not Fluent Bit's JSON are those of another shipper."""
-        for time, text in read_loki(self._backend, self._selector, *span, _PAGE):
+        for time, text in (line for span in spans for line in read_loki(self._backend, self._selector, *span, _PAGE)):
             record = load_object_at(text, 0)
             try:
                 if record is not None and self._is_own(record):

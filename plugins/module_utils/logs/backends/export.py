@@ -9,6 +9,7 @@ Sources: the HTTP API documentation of Loki (query_range), OpenSearch and Elasti
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 from urllib.parse import urlencode
 
@@ -28,9 +29,10 @@ _FIRST_PAGE, _PAGE_BYTES = 500, 2**20
 _SCROLL_PERMISSIONS = (
     "The login needs the cluster permissions indices:data/read/scroll and indices:data/read/scroll/clear."
 )
+_ONLY_SOURCES = "filter_path=_scroll_id,_shards,timed_out,error,hits.total,hits.hits._source"
 _DAY = 86_400 * 10**9
 _STREAMS = {"data": {"result": [{"values": [list]}]}}
-_HITS = {"hits": {"hits": [{"_source": dict}]}, "_shards": {"total": int, "successful": int}, "_scroll_id": str}
+_HITS = {"hits": {"hits": list}, "_shards": {"total": int, "successful": int}, "_scroll_id": str}
 
 Report = Callable[[str], None]
 
@@ -99,20 +101,23 @@ def read_documents(backend: Backend, path: str, body: dict[str, Any], report: Re
 
     Raises LogsError, and DataError, LookupError or TypeError if the server is no search server.
     """
-    page = call_api(backend, "POST", f"{path}/_search?scroll=5m", {"sort": ["_doc"], **body}, PAUSES)
+    page = call_api(backend, "POST", f"{path}/_search?scroll=5m&{_ONLY_SOURCES}", {"sort": ["_doc"], **body}, PAUSES)
     scroll, received = None, 0
     try:
         total = sanitize(page, {"hits": {"total": {"value": int}}})["hits"]["total"]["value"]
-        while True:
-            check_types(page, _HITS)
-            scroll, hits = page.get("_scroll_id"), page["hits"]["hits"]
-            if not is_complete(page):
-                report(f"{backend.name} searched only some shards. Check the health of its cluster.")
-            if not hits:
-                break
-            received += len(hits)
-            yield from (hit["_source"] for hit in hits)
-            page = _continue_scroll(backend, scroll)
+        with ThreadPoolExecutor(1) as pool:
+            while True:
+                check_types(page, _HITS)
+                scroll, hits = page.get("_scroll_id"), page["hits"].get("hits")
+                if not is_complete(page):
+                    report(f"{backend.name} searched only some shards. Check the health of its cluster.")
+                if not hits:
+                    break
+                # The server collects the next page while the caller works on this one.
+                following = pool.submit(_continue_scroll, backend, scroll)
+                received += len(hits)
+                yield from (hit["_source"] for hit in hits)
+                page = following.result()
         if received < total:
             report(
                 f"{backend.name} has found {total} lines, but returned only {received}. Check its proxy and its log."
@@ -128,7 +133,9 @@ def read_documents(backend: Backend, path: str, body: dict[str, Any], report: Re
 
 def _continue_scroll(backend: Backend, scroll: object) -> Any:
     try:
-        return call_api(backend, "POST", "/_search/scroll", {"scroll": "5m", "scroll_id": scroll}, PAUSES)
+        return call_api(
+            backend, "POST", f"/_search/scroll?{_ONLY_SOURCES}", {"scroll": "5m", "scroll_id": scroll}, PAUSES
+        )
     except HttpError as error:
         if error.status == 403:
             raise LogsError(f"{error} {_SCROLL_PERMISSIONS}") from error

@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Answer prove_log_pipeline on a host. Each function raises CustodesError.
 
-A ``period`` is a start and an end in nanoseconds, and ``run`` is the ID of the account's temporary files.
+A ``period`` has the fields of a `Period`, and ``run`` is the ID of the account's temporary files.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ _LOOPBACK = re.compile(r"127\.[\d.]+|::1|localhost")
 
 
 @on_host
-def count(task: HostTask, period: Sequence[int], run: str, logged_at: float) -> Json:
+def count(task: HostTask, period: Sequence[Any], run: str, logged_at: float) -> Json:
     """Return the state of the ``pipeline``, and with a period the ``local`` lines."""
     installed = _find_pipeline(task)
     if installed is None:
@@ -49,7 +49,7 @@ def count(task: HostTask, period: Sequence[int], run: str, logged_at: float) -> 
 
 
 @on_host
-def compare(task: HostTask, period: Sequence[int], run: str, searches: Json, files: Mapping[str, str]) -> Json:
+def compare(task: HostTask, period: Sequence[Any], run: str, searches: Json, files: Mapping[str, str]) -> Json:
     """Return the ``accounts`` of the backends. `files` has the keys of each one's lines."""
     with_keys = {alias: {**search, "keys": files[alias]} for alias, search in searches.items()}
     return {"accounts": _open_account(_find_pipeline(task), period, run).compare(with_keys)}
@@ -92,7 +92,7 @@ def _describe_backend(alias: str, backend: Json, installed: Installed) -> Json:
     return {**{name: backend[name] for name in ("type", "host", "port")}, "host_label": label[1] if label else ""}
 
 
-def _open_account(installed: Optional[Installed], period: Sequence[int], run: str) -> HostAccount:
+def _open_account(installed: Optional[Installed], period: Sequence[Any], run: str) -> HostAccount:
     if installed is None:
         raise LogsError("The host has no pipeline of this collection, and so no local copy.")
     return HostAccount(installed, Period(*period), run)

@@ -9,6 +9,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Any
 
+from ..account.period import join_gaps
+
 Json = dict[str, Any]
 
 LOKI_HIDES_AFTER, LOKI_HIDES_FOR = 3 * 3600, 35 * 60
@@ -68,6 +70,14 @@ class HostProof:
     def missing(self) -> dict[str, int]:
         """The number of missing lines, for each output that has any."""
         return {alias: account["missing"] for alias, account in self.accounts.items() if account["missing"]}
+
+    def narrow(self) -> Json:
+        """Return the ``gaps`` that a refill must read, and the ``lines`` of the period. Without gaps, it reads all."""
+        accounts = self.accounts.values()
+        is_clear = not self.unchecked and all(one["arrived"] + one["missing"] == one["lines"] for one in accounts)
+        # An index cannot select the gaps of lines with their own @timestamp.
+        can_narrow = is_clear and not self.local["has_stamps"]
+        return {"gaps": join_gaps(accounts, self.period[1]) if can_narrow else [], "lines": self.local["lines"]}
 
     def list_failures(self) -> list[str]:
         """Return a sentence for each failure other than missing lines, which a refill may still repair."""

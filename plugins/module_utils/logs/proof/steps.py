@@ -13,7 +13,7 @@ from typing import Any, Optional, Protocol
 
 from ...base.errors import CustodesError, LogsError
 from ...net.addresses import split_host_port
-from ..account.period import CLOCK_TOLERANCE, SECOND
+from ..account.period import CLOCK_TOLERANCE, SECOND, Span
 from .result import LOKI_HIDES_AFTER, HostProof
 
 Json = dict[str, Any]
@@ -59,6 +59,7 @@ class Request:
         refills: whether the comparison sends the missing lines.
         run: an ID for the temporary files of this account.
         refilled: the outputs that have just accepted all lines of a refill.
+        gaps, lines: the result of `HostProof.narrow`, for a refill and its check.
     """
 
     read_searches: Callable[[], tuple[Sequence[Json], Mapping[str, str]]]
@@ -69,6 +70,8 @@ class Request:
     refills: bool
     run: str
     refilled: Sequence[str] = ()
+    gaps: Sequence[Span] = ()
+    lines: int = 0
 
 
 class Prover:
@@ -153,7 +156,7 @@ class Prover:
     def _search_backend(self, backend: Json, alias: str) -> Json:
         proof, retentions = self._proof, self._request.retentions
         request = {
-            "period": proof.period,
+            "period": self._identify()["period"],
             "senders": proof.local["senders"],
             "host_label": proof.pipeline["backends"][alias]["host_label"],
             "retention": retentions.get(backend["name"]) or retentions.get(alias, 0),
@@ -175,11 +178,16 @@ class Prover:
         accounts = self._hosts.compare({**self._identify(), "searches": searches}, files)
         for alias, search in searches.items():
             retention = {name: search[name] for name in ("expired_before", "knows_retention", "notes", "is_index")}
-            proof.accounts[alias] = {**accounts[alias], **retention}
-        del proof.local["senders"]
+            account = proof.accounts[alias] = {**accounts[alias], **retention}
+            if self._request.gaps:
+                # All lines outside of the gaps have arrived.
+                account.update(
+                    lines=self._request.lines, arrived=account["arrived"] + self._request.lines - account["lines"]
+                )
+        proof.local["has_stamps"] = bool(proof.local.pop("senders")["stamps"])
 
     def _identify(self) -> Json:
-        return {"period": self._proof.period, "run": self._request.run}
+        return {"period": self._proof.period and [*self._proof.period, self._request.gaps], "run": self._request.run}
 
 
 def _find_output(backend: Json, outputs: Mapping[str, Json]) -> str:

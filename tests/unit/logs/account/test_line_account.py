@@ -11,7 +11,7 @@ import os
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.account.backlog import Backlog
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.account.ledger import MAX_GAPS
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.account.period import SECOND, Period
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.account.period import SECOND, Period, join_gaps
 from unit.logs.account.simulated import (
     DAY,
     END,
@@ -108,7 +108,7 @@ def test_an_index_keeps_the_own_timestamp_of_a_record(host, stamp):
         MemoryBackend((1_600_000_000 * SECOND, record) for _time, record in lines[:2]), is_index=True
     )
     assert get_counts(account) == (3, 2, 0, 1)
-    assert account["senders"]["stamps"][0] <= 1_600_000_000 * SECOND
+    assert account["senders"]["stamps"][0][0] <= 1_600_000_000 * SECOND
 
 
 @pytest.mark.parametrize(
@@ -128,6 +128,17 @@ def test_old_lines_of_a_refill_may_not_be_visible_yet(host):
     host.write(lines)
     account = host.account(MemoryBackend(), hidden_before=lines[7][0])
     assert (account["hidden"], account["missing"]) == (7, 3)
+
+
+@pytest.mark.parametrize("step", [2, 90])
+def test_the_gaps_of_both_backends_have_every_missing_line_also_beyond_the_listed_ones(host, step):
+    lines = make_lines(360, START + 7, step=10 * SECOND)
+    host.write(lines)
+    backends = [MemoryBackend(line for number, line in enumerate(lines) if number % step != rest) for rest in (0, 1)]
+    accounts = list(map(host.account, backends))
+    narrow = [host.account(backend, Period(START, END, join_gaps(accounts, END))) for backend in backends]
+    assert [one["missing"] for one in narrow] == [one["missing"] for one in accounts]
+    assert narrow[0]["lines"] == 720 // step
 
 
 def test_more_lines_in_the_backend_do_not_hide_a_missing_line(host):

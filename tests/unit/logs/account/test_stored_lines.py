@@ -24,7 +24,7 @@ from unit.closed_port import CLOSED
 from unit.logs.account.simulated import DAY, END, PERIOD
 
 STAMP = END - SECOND + 123
-SENDERS = {"own_names": ["web"], "names": ["web"], "has_unnamed": False, "fields": ["log"], "stamps": PERIOD}
+SENDERS = {"own_names": ["web"], "names": ["web"], "has_unnamed": False, "fields": ["log"], "stamps": []}
 RECORD = {"log": "text", "hostname": "web"}
 SEARCHABLE = {"searchable": True}
 KEYWORDS = {"hostname": {"keyword": SEARCHABLE}, "HOSTNAME": {"keyword": SEARCHABLE}}

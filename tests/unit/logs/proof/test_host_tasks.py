@@ -17,7 +17,7 @@ def test_the_export_has_the_lines_of_the_period(tmp_path, capsys, monkeypatch):
     monkeypatch.setattr(host.time, "time_ns", lambda: PERIOD[1])
     result_file = tmp_path / "lines.gz"
     result_file.touch()
-    result = Runner(capsys, "logs.proof.host.export")(period=list(PERIOD), result_file=str(result_file))
+    result = Runner(capsys, "logs.proof.host.export")(period=list(PERIOD[:2]), result_file=str(result_file))
     assert result["answer"]
     assert len(gzip.decompress(result_file.read_bytes()).splitlines()) == 3
 
