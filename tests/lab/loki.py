@@ -39,9 +39,17 @@ class Loki(Server):
         directory: directory for its data, configuration and log.
         address: the listen address.
         authority: the CA that issues Loki's certificate. If it is not set, Loki serves plain HTTP.
+        is_as_reported: see the option --as-reported of the simulation.
     """
 
-    def __init__(self, directory: Path, address: str = "127.0.0.1", authority: Authority | None = None) -> None:
+    def __init__(
+        self,
+        directory: Path,
+        address: str = "127.0.0.1",
+        authority: Authority | None = None,
+        *,
+        is_as_reported: bool = False,
+    ) -> None:
         self.port = free_port()
         self.address = address
         self.url = f"{'https' if authority else 'http'}://{address}:{self.port}"
@@ -59,6 +67,7 @@ class Loki(Server):
             # With -I, the modules next to the script cannot hide those of the standard library.
             command = [sys.executable, "-I", str(SIMULATION), "--address", address, "--port", str(self.port)]
             command += ["--data", str(directory / "data"), *(["--cert", tls[0], "--key", tls[1]] if tls else [])]
+            command += ["--as-reported"] if is_as_reported else []
         super().__init__("loki", command, directory, ready=self.ready)
 
     def ready(self) -> bool:

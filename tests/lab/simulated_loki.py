@@ -3,13 +3,19 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """A simulation of Loki's HTTP API for tests. It is not Loki, and its speed says nothing about Loki's speed.
 
-    python3 simulated_loki.py --address 127.0.0.1 --port 3100 --data DIR [--cert FILE --key FILE]
+    python3 simulated_loki.py --address 127.0.0.1 --port 3100 --data DIR [--cert FILE --key FILE] [--as-reported]
 
 It serves push (JSON, also with gzip), query_range, /ready, and a request counter in /metrics. A query is a stream
 selector with line filters. A request that needs more than this gets the status 400.
 
 Not simulated: tenants, protobuf, OTLP, structured metadata, the rate limit of a single stream, a busy query queue,
-metric queries, and the delay before old lines become visible.
+and metric queries.
+
+With --as-reported, it also does what users have reported in these threads of grafana/loki:
+
+- A result above the gRPC limit gets no response at all (6568, 7084, 8154).
+- A line of over three hours ago is invisible until 30 minutes after the last write to its stream (8621).
+- A line that arrives again lands in another shard of its stream, and is stored twice (12451, 18760).
 
 Source: Loki's documentation of its HTTP API, log queries, metric queries and default limits. The script needs only
 the standard library, so that it also runs on the test hosts.
@@ -42,6 +48,8 @@ MIB = 1024 * 1024
 MAX_LINE_BYTES = 256 * 1024
 MAX_LABELS, MAX_LABEL_NAME, MAX_LABEL_VALUE = 15, 1024, 2048
 MAX_AGE, MAX_AHEAD, MAX_BEHIND = 168 * HOUR, 600 * SECOND, HOUR
+INGESTERS_WITHIN = 3 * HOUR
+NO_RESPONSE = 0
 MAX_STREAMS, STREAM_IDLE = 5000, 1800 * SECOND
 BYTES_PER_SECOND, BURST_BYTES = 4 * MIB, 6 * MIB
 MAX_ENTRIES, MAX_QUERY_RANGE, MAX_RESPONSE_BYTES = 5000, 721 * HOUR, 4 * MIB
@@ -193,7 +201,8 @@ class Stream:
 class Store:
     """All streams. Accepted entries are in a journal before the response is sent, so a kill loses none."""
 
-    def __init__(self, directory: Path) -> None:
+    def __init__(self, directory: Path, *, is_as_reported: bool = False) -> None:
+        self._is_as_reported = is_as_reported
         directory.mkdir(parents=True, exist_ok=True)
         self._streams: dict[Labels, Stream] = {}
         self._allowance, self._counted_at = float(BURST_BYTES), time.monotonic()
@@ -235,12 +244,16 @@ class Store:
         if stream.written_at < idle and sum(one.written_at >= idle for one in self._streams.values()) >= MAX_STREAMS:
             raise RefusedError(f"maximum active stream limit exceeded ({MAX_STREAMS})", 429)
         self._streams[labels], stream.written_at = stream, now
-        added, problems = [], []
+        added, repeated, problems = [], [], []
         for entry in entries:
             if problem := stream.find_problem(*entry, now):
                 problems.append(problem)
             elif stream.add(entry):
                 added.append(entry)
+            else:
+                repeated.append(entry)
+        if repeated and self._is_as_reported and "__stream_shard__" not in dict(labels):
+            self._append((("__stream_shard__", "1"), *labels), repeated)
         self._journal.write(json.dumps([labels, added]).encode() + b"\n")
         self._journal.flush()
         if problems:
@@ -259,14 +272,18 @@ class Store:
         backward = direction == "backward"
 
         def read(labels: Labels) -> Iterator[tuple[int, str, Labels]]:
-            for stamp, line in self._streams[labels].between(start, end, backward):
+            stream, now = self._streams[labels], time.time_ns()
+            is_unflushed = self._is_as_reported and stream.written_at > now - STREAM_IDLE
+            first = max(start, now - INGESTERS_WITHIN) if is_unflushed else start
+            for stamp, line in stream.between(first, end, backward):
                 if all(test(line) for test in filters):
                     yield stamp, line, labels
 
         selected = self._select(matchers)
         rows = list(itertools.islice(heapq.merge(*map(read, selected), reverse=backward), limit))
         if (total := sum(size(line) for _stamp, line, _labels in rows)) > MAX_RESPONSE_BYTES:
-            raise RefusedError(f"response larger than the max message size ({total} vs {MAX_RESPONSE_BYTES})", 413)
+            message = f"response larger than the max message size ({total} vs {MAX_RESPONSE_BYTES})"
+            raise RefusedError(message, NO_RESPONSE if self._is_as_reported else 413)
         values: dict[Labels, list[list[str]]] = {}
         for stamp, line, labels in rows:
             values.setdefault(labels, []).append([str(stamp), re.sub("[\ud800-\udfff]", "\ufffd", line)])
@@ -297,6 +314,10 @@ class Handler(BaseHTTPRequestHandler):
                 status, answer = self._answer(body)
         except RefusedError as error:
             status, answer = error.status, f"{error}\n"
+        if status == NO_RESPONSE:
+            # This returns when the client gives up.
+            self.rfile.read()
+            return
         is_text = isinstance(answer, str)
         content = (answer if is_text else json.dumps(answer)).encode(errors="replace")
         self.send_response(status)
@@ -361,8 +382,9 @@ def main() -> None:
     parser.add_argument("--data", required=True, type=Path, help="directory for the stored lines")
     parser.add_argument("--cert", help="certificate file; without it, the server uses plain HTTP")
     parser.add_argument("--key", help="key file of the certificate")
+    parser.add_argument("--as-reported", action="store_true", help="add the behavior from bug reports")
     options = parser.parse_args()
-    listener = Listener(options.address, options.port, Store(options.data))
+    listener = Listener(options.address, options.port, Store(options.data, is_as_reported=options.as_reported))
     if options.cert:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(options.cert, options.key)

@@ -35,14 +35,14 @@ _LOCAL = "/var/lib/fluent-bit/local"
 class Estate(ExitStack):
     """The directories of each host's application and local copy are also directories of this machine."""
 
-    def __init__(self, directory, random):
+    def __init__(self, directory, random, *, is_as_reported=False):
         super().__init__()
         self.directory = directory
         self.random = random
         self.since = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
         self.temporary = directory / "tmp"
         self.temporary.mkdir()
-        self.loki = Loki(directory / "loki")
+        self.loki = Loki(directory / "loki", is_as_reported=is_as_reported)
         self.index = SearchServer(directory / "opensearch", heap="512m")
         self.writers = {name: Writer(directory / name / "shop", random) for name in HOSTS}
         program = portable_fluent_bit(directory / "fluent-bit")

@@ -23,6 +23,7 @@ class Gate(ThreadingHTTPServer):
     Attributes:
         is_down: whether each connection ends without a response.
         allowance: how many more requests with the writer's lines may pass, or None for all. Marker lines always pass.
+        copies: how often the backend gets each request with the writer's lines. With 0, they are lost unseen.
         offered: the number of the writer's lines in all requests.
         refused: the number of requests above the allowance.
     """
@@ -33,6 +34,7 @@ class Gate(ThreadingHTTPServer):
         self.backend_port = backend_port
         self.is_down = False
         self.allowance = None
+        self.copies = 1
         self.offered = 0
         self.refused = 0
         self._lock = threading.Lock()
@@ -73,10 +75,10 @@ class _Handler(BaseHTTPRequestHandler):
         is_write = self.path.endswith(_WRITE_PATHS)
         if is_write and not self.server.admit(body.count(WORD.encode())):
             self._respond(503, b"{}")
-        elif self.server.backend_port is None:
-            self._respond(200, b"{}")
-        else:
-            self._forward(body)
+            return
+        copies = self.server.copies if is_write and WORD.encode() in body else 1
+        responses = [self._forward(body) for _copy in range(copies if self.server.backend_port else 0)]
+        self._respond(*(responses[0] if responses else (200, b'{"errors":false,"items":[]}')))
 
     do_POST = do_PUT = do_DELETE = do_GET  # noqa: N815
 
@@ -85,7 +87,7 @@ class _Handler(BaseHTTPRequestHandler):
         with closing(http.client.HTTPConnection("127.0.0.1", self.server.backend_port, timeout=60)) as backend:
             backend.request(self.command, self.path, body, headers)
             response = backend.getresponse()
-            self._respond(response.status, response.read())
+            return response.status, response.read()
 
     def _respond(self, status, body):
         self.send_response(status)

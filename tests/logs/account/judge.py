@@ -81,7 +81,7 @@ def read_local(directory):
 def read_loki(url, host):
     """Return how often Loki has each line of a host, and check the labels."""
     lines = Counter()
-    for stamp, text, labels in _read_loki_entries(url, host):
+    for stamp, text, labels in read_loki_entries(url, host):
         hour = time.strftime("%Y-%m-%dT%H", time.gmtime(stamp // SECOND))
         assert dict(labels) == {"job": "fluent-bit", "service_name": "fluent-bit", "host": host, "hour": hour}
         lines[make_line(stamp, json.loads(text, strict=False))] += 1
@@ -90,10 +90,10 @@ def read_loki(url, host):
 
 def read_loki_records(url, host):
     """Return the records that Loki has from a host."""
-    return [json.loads(text, strict=False) for _stamp, text, _labels in _read_loki_entries(url, host)]
+    return [json.loads(text, strict=False) for _stamp, text, _labels in read_loki_entries(url, host)]
 
 
-def _read_loki_entries(url, host):
+def read_loki_entries(url, host):
     entries = set()
     start = time.time_ns() - 3600 * SECOND
     while True:

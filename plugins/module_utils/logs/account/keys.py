@@ -20,7 +20,7 @@ from ...base.times import parse_exact_time
 from .period import MILLISECOND, SECOND
 
 Key = tuple[int, int]
-"""The time in nanoseconds since the epoch, and a digest of the record."""
+"""The time in nanoseconds since the epoch, and a digest of the record. It is odd if the record names its host."""
 
 STAMP = "@timestamp"
 HOST_FIELDS = ("hostname", "HOSTNAME")
@@ -37,19 +37,23 @@ _EXACT_TIME = re.compile(r"(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)\.(\d{9})Z")
 
 def make_key(time: int, record: Mapping[str, Any], known: frozenset[str] = frozenset()) -> Key:
     """Return the key of a record. If some fields are `known`, only those count. Raises RecursionError."""
-    names, heading = _order(tuple(record), known)
+    names, heading, is_named = _order(tuple(record), known)
     text = heading + "\0".join([value if type(value := record[name]) is str else _format(value) for name in names])
     if not text.isascii():
         text = _INVALID_BYTES.sub("", text)
-    return time, int.from_bytes(sha256(text.encode(errors="ignore")).digest()[:7], "big")
+    return time, int.from_bytes(sha256(text.encode(errors="ignore")).digest()[:7], "big") * 2 + is_named
 
 
 @lru_cache(maxsize=1024)
-def _order(names: tuple[str, ...], known: frozenset[str]) -> tuple[list[str], str]:
-    """Return the fields that count, and their names as one text. OpenSearch gets names without dots."""
+def _order(names: tuple[str, ...], known: frozenset[str]) -> tuple[list[str], str, bool]:
+    """Return the fields that count, their names as one text, and whether one names the host.
+
+    OpenSearch gets names without dots.
+    """
     stored = sorted((name.replace(".", "_"), name) for name in names if name not in _NOT_EVERYWHERE)
     kept = [pair for pair in stored if not known or pair[0] in known]
-    return [name for _stored, name in kept], "".join(f"{name}\0" for name, _own in kept)
+    counted = [name for _stored, name in kept]
+    return counted, "".join(f"{name}\0" for name, _own in kept), any(name in counted for name in HOST_FIELDS)
 
 
 def find_host(record: Mapping[str, Any]) -> object:

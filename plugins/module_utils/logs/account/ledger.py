@@ -27,8 +27,8 @@ _WAITING = """DELETE FROM absent WHERE EXISTS
     (SELECT 1 FROM queued WHERE queued.time = absent.time AND queued.digest = absent.digest AND (is_young OR ?))"""
 _MATCHED = """DELETE FROM stored WHERE (time, digest) IN (SELECT {kept}, digest FROM local
     WHERE {kept} IN (SELECT kept FROM absent UNION SELECT kept - kept % :millisecond FROM absent))"""
-_CHANGED = """DELETE FROM absent
-    WHERE kept = 0 OR EXISTS (SELECT 1 FROM stored WHERE stored.time IN (kept, kept - kept % :millisecond))"""
+_CHANGED = """DELETE FROM absent WHERE kept = 0 OR digest % 2 AND EXISTS
+    (SELECT 1 FROM stored WHERE stored.time IN (kept, kept - kept % :millisecond) AND stored.digest % 2)"""
 
 
 class Ledger:
@@ -72,7 +72,7 @@ class Ledger:
     def compare(self, present: Iterable[Key], *, is_index: bool, may_wait: bool) -> dict[str, int]:
         """Keep the missing lines. Return how many others are ``waiting``, or ``changed`` by the backend.
 
-        A line counts as changed if the backend has an unknown record with its time, or with only its milliseconds.
+        A line counts as changed if the backend has an unknown record of its host with its time, or its millisecond.
         """
         database, kept = self._database, "stamp" if is_index else "time"
         database.executescript("DELETE FROM absent; DELETE FROM stored")

@@ -123,6 +123,11 @@ def test_a_line_that_the_backend_has_changed_is_not_checked(host, change):
     assert (account["arrived"], account["changed"], account["missing"]) == (0, 8, 2)
 
 
+def test_a_line_without_a_host_is_no_changed_line_of_this_host(host):
+    host.write([*make_lines(1, START + 5), (START, {"log": "mine"})])
+    assert host.account(MemoryBackend([(START, {"log": "of another host"})]), is_index=True)["missing"] == 2
+
+
 def test_old_lines_of_a_refill_may_not_be_visible_yet(host):
     lines = make_lines(10)
     host.write(lines)

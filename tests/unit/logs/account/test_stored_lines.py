@@ -24,7 +24,7 @@ from unit.closed_port import CLOSED
 from unit.logs.account.simulated import DAY, END, PERIOD
 
 STAMP = END - SECOND + 123
-SENDERS = {"own_names": ["web"], "names": ["web"], "has_unnamed": False, "fields": ["log"], "stamps": []}
+SENDERS = {"own_names": ["web"], "names": ["web"], "has_unnamed": False, "fields": [], "stamps": []}
 RECORD = {"log": "text", "hostname": "web"}
 SEARCHABLE = {"searchable": True}
 KEYWORDS = {"hostname": {"keyword": SEARCHABLE}, "HOSTNAME": {"keyword": SEARCHABLE}}
@@ -131,6 +131,11 @@ def test_loki_is_asked_for_the_label_of_the_host(loki, host_label, own_names, se
     loki.search(host_label=host_label, own_names=own_names)
     assert loki.requests[-1]["query"] == selector
     assert all(selector in request["query"] for request in loki.requests)
+
+
+def test_a_field_that_an_ingest_pipeline_has_added_does_not_count(index):
+    index.lines[0]["event"] = {"ingested": "now"}
+    assert index.search(fields=list(RECORD)) == [make_key(STAMP, RECORD)]
 
 
 def test_a_period_of_more_than_30_days_is_read_from_loki(loki):
