@@ -106,9 +106,7 @@ def test_rotation_while_fluent_bit_is_down_loses_no_line(tmp_path: Path, config:
         shipper.start()
         shipper.wait(shipper.written)
         shipper.wait_for_scan(files[0].parent)
-        # A copy has another inode, so Fluent Bit reads it from its start.
-        renamed = {name for file in files if file.parent.name in RENAMING for name in before[file]}
-        assert renamed.isdisjoint(shipper.duplicates())
+        assert {name for file in files for name in before[file]}.isdisjoint(shipper.duplicates())
         assert not list(shipper.storage.glob("*.rotated.*"))
         duplicates = shipper.lines()
         shipper.fluent_bit.stop()

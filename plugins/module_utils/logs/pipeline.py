@@ -21,7 +21,7 @@ from .config.formats import PARSERS_FILE
 from .config.inputs import UNIT, read_deployment
 from .config.local_file import DIRECTORY as LOCAL_DIRECTORY
 from .config.outputs import PRIMARY, SECONDARY
-from .host import ca_files, disk, dry_run, preflight, rotation, stored_lines, takeover
+from .host import ca_files, disk, dry_run, preflight, rotation, stored_lines, takeover, unshipped
 from .host.earlier_service import EarlierService
 from .host.install import CommandRunner, File, Installation, environment_file, metrics_ready
 from .host.installed import read_config_text
@@ -197,6 +197,7 @@ def _prepare_options(params: Mapping[str, Any], secrets: Mapping[str, str], root
         *listeners.list_risks(sections["inputs"]),
         *s3.list_risks(options["s3"]),
         *position_risks,
+        *unshipped.list_risks(options, host_root),
         *stored_lines.list_risks(sections, installed, root),
         *type_risks,
         *origin.list_risks(own),

@@ -162,7 +162,7 @@ def _build_input(number: int, spec: Mapping[str, Any], options: Mapping[str, Any
     exclude += [str(spec["exclude"])] if spec.get("exclude") else []
     exclude += [*UNREADABLE, *exclude_gzip(path), *spec.get("rotated", [])] if kind == "files" else []
     # rotation.render_script() creates these links.
-    path = f"{path},{state}.rotated.*" if spec.get("rotated") else path
+    path = f"{path},{state}.rotated.*" if "rotated" in spec else path
     cri = {"multiline.parser": "cri"} if kind == "containers" else {}
     return {
         "name": "tail", "tag": kind, "path": path, "exclude_path": ",".join(exclude), "path_key": "file", **cri,

@@ -49,6 +49,10 @@ class Rule(NamedTuple):
         """Return whether logrotate rotates this file because of the rule, under any name of its directory."""
         return PurePath(path).match(self.pattern) or _resolve_parent(path).match(str(_resolve_parent(self.pattern)))
 
+    def keeps_lines(self) -> bool:
+        """Return whether logrotate only copies the file."""
+        return "copy" in self.directives and "copytruncate" not in self.directives
+
     def list_rotated(self, path: str, *, repeated: bool = False) -> list[str]:
         """Return patterns for all names that rotation gives to `path`.
 

@@ -15,6 +15,7 @@ does not.
 from __future__ import annotations
 
 import glob
+import inspect
 import os
 import re
 import shlex
@@ -30,7 +31,7 @@ from ...base.errors import FileError
 from ...report.model import Note
 from ...report.risks import Risk
 from ..config import file_patterns, inputs
-from . import logrotate, positions
+from . import logrotate, positions, resume
 
 SCRIPT = "custodes-rotated.sh"
 ROTATED_SUFFIX = "[.-][0-9]*"
@@ -67,8 +68,8 @@ matches() {
     return 1
 }
 
-# Arguments: the database, the prefix of the links, the paths, the rotated names, the other exclusions, the
-# number of links to create at most.
+# Arguments: the database, the prefix of the links, the rotated names, the exclusions, the number of links to
+# create at most.
 catch_up() {
     if [ -n "$pid" ]; then
         for link in "$2"*; do
@@ -86,13 +87,13 @@ catch_up() {
     if [ -s "$1-wal" ]; then stamp=$1-wal; fi
     # Fluent Bit stops reading some seconds before it closes the database.
     since=$(($(stat -c %Y "$stamp") - 60))
-    left=$6
+    left=$5
     for file in $3; do
-        if [ -s "$file" ] && matches "$4" && ! matches "$5"; then
+        if [ -s "$file" ] && ! matches "$4"; then
             inode=$(find "$file" -maxdepth 0 -type f -cnewer "$stamp" -newermt "@$since" -printf %i 2>/dev/null)
             [ -n "$inode" ] || continue
             if [ $((left -= 1)) -lt 0 ]; then
-                echo "More than $6 files in $3 were rotated. Fluent Bit reads only the first $6." >&2
+                echo "More than $5 files in $3 were rotated. Fluent Bit reads only the first $5." >&2
                 return
             fi
             ln -sfn "$file" "$2$inode.${file##*/}"
@@ -122,7 +123,9 @@ class _Path(NamedTuple):
 
 
 def exclude_rotated(options: Mapping[str, Any], root: Optional[str]) -> tuple[dict[str, Any], list[Note]]:
-    """Return the options with `rotated`, a list of patterns, in each `files` input, and notes about duplicates.
+    """Return the options with `rotated` and `rules` in each `files` input, and notes about duplicates.
+
+    `rotated` lists the patterns to exclude. `rules` has the result of `_list_rules`.
 
     Args:
         options: as for fluent_bit.build_sections().
@@ -138,16 +141,7 @@ def exclude_rotated(options: Mapping[str, Any], root: Optional[str]) -> tuple[di
         config = logrotate.Configuration(root)
         notes += config.notes
         all_paths = [path for found in paths_of_files.values() for path in found]
-        names_by_rule = [(rule, _list_rotated(rule, all_paths, notes)) for rule in config.rules]
-        rotated = {name for _rule, found in names_by_rule for name in found}
-        notes += [
-            Note(
-                f"logrotate rotates {rule.pattern!r:.200} with copytruncate. Lines that Fluent Bit has not read before "
-                "the truncation are lost. If the program can reopen its log file, use create instead."
-            )
-            for rule, found in names_by_rule
-            if found and "copytruncate" in rule.directives
-        ]
+        rotated = {name for rule in config.rules for name in _list_rotated(rule, all_paths, notes)}
         for number, found in paths_of_files.items():
             names = {path.spell(name) for path in found for name in rotated if _overlap_globs(name, path.real)}
             names.update(_list_known_rotated(specs[number]))
@@ -155,6 +149,7 @@ def exclude_rotated(options: Mapping[str, Any], root: Optional[str]) -> tuple[di
             for path, rule in product(_follow_user_links(found), config.rules):
                 own = _list_rotated(rule, [path], notes)
                 names.update(path.spell(name) for name in own if _overlap_globs(name, path.real))
+            specs[number]["rules"] = _list_rules(config.rules, found)
             specs[number]["rotated"] = sorted(filter(_SAFE.fullmatch, names))[:MAX_EXCLUSIONS]
             if len(specs[number]["rotated"]) < len(names):
                 text = (
@@ -167,6 +162,24 @@ def exclude_rotated(options: Mapping[str, Any], root: Optional[str]) -> tuple[di
     if root is not None:
         notes += _note_files(specs, paths)
     return {**options, "inputs": specs}, list(dict.fromkeys(notes))
+
+
+def _list_rules(rules: Sequence[logrotate.Rule], paths: Sequence[_Path]) -> list[tuple[logrotate.Rule, list[str]]]:
+    """Return the rules that rotate the files of one input, each with the patterns of those files' rotated names."""
+    found = []
+    for rule in rules:
+        source = _resolve(rule.pattern)
+        covered = [path for path in paths if _matches_glob(path.real, source) and path.reads(path.real)]
+        rotates_its_results = any(_overlap_globs(name, source) for name in rule.list_rotated(source))
+        # The names of a covered path also apply to the files that it matches in the future.
+        general = [] if rotates_its_results else covered
+        names = [_resolve(name) for path in general for name in rule.list_rotated(path.real)]
+        names += _list_rotated(rule, [path for path in paths if path not in general], [])
+        for path in _follow_user_links(paths):
+            names += _list_rotated(rule, [path], [])
+        if names or covered:
+            found.append((rule, sorted(set(filter(_SAFE.fullmatch, names)))))
+    return found
 
 
 def _list_known_rotated(spec: Mapping[str, Any]) -> list[str]:
@@ -229,24 +242,31 @@ def render_script(options: Mapping[str, Any]) -> Optional[str]:
 
     Fluent Bit identifies a file by its inode, so it continues a renamed file at the stored position.
     """
-    calls, triggers = [], []
+    calls, updates = [], []
     for spec in options["inputs"]:
         if spec["type"] != "files":
             continue
         state = spec.get("state") or inputs.get_state_path(spec["path"], options)
-        if command := positions.render_command(f"{state}.db", file_patterns.split(spec["path"])):
-            triggers.append(f'[ -n "$pid" ] || {command}\n')
-        if spec.get("rotated"):
-            lists = (
-                [*file_patterns.split(spec["path"]), *_list_known_rotated(spec)],
-                spec["rotated"],
-                [*inputs.UNREADABLE, *file_patterns.split(spec.get("exclude"))],
-            )
-            arguments = [f"{state}.db", f"{state}.rotated.", *map(",".join, lists), str(MAX_LINKS)]
+        if "rotated" in spec:
+            rules = spec.get("rules", [])
+            # With copy alone, the log file keeps its lines.
+            moved = [name for rule, names in rules if not rule.keeps_lines() for name in names]
+            names = list(dict.fromkeys([*moved, *_list_known_rotated(spec)]))[:MAX_EXCLUSIONS]
+            excluded = [*inputs.UNREADABLE, *file_patterns.split(spec.get("exclude"))]
+            arguments = [f"{state}.db", f"{state}.rotated.", ",".join(names), ",".join(excluded), str(MAX_LINKS)]
             calls.append(f"catch_up {shlex.join(arguments)}\n")
-    # The triggers come last, because catch_up needs the time at which Fluent Bit last changed a database.
-    commands = "".join([*calls, *triggers])
-    return _SCRIPT + commands if commands else None
+            old_directories = sorted(
+                {rule.directives["olddir"] for rule, _names in rules if "olddir" in rule.directives}
+            )
+            arguments = [state, ",".join(file_patterns.split(spec["path"])), *old_directories]
+            updates.append(f'[ -n "$pid" ] || python3 -I -c "$resume" {shlex.join(arguments)}\n')
+        if command := positions.render_command(f"{state}.db", file_patterns.split(spec["path"])):
+            updates.append(f'[ -n "$pid" ] || {command}\n')
+    if not updates:
+        return None
+    program = f"resume={shlex.quote(inspect.getsource(resume))}\n\n"
+    # The updates come last, because catch_up needs the time at which Fluent Bit last changed a database.
+    return "".join([_SCRIPT, program, *calls, *updates])
 
 
 def overlap(first: str, second: str) -> bool:

@@ -24,6 +24,7 @@ from ..account.period import CLOCK_TOLERANCE, SECOND, Period
 from ..account.search import search_backend
 from ..backends.marker_search import list_secrets
 from ..backends.search import Backend
+from ..host import rotation_losses
 from ..host.installed import Installed, find_installed
 from ..host.takeover import Service
 
@@ -45,6 +46,8 @@ def count(task: HostTask, period: Sequence[Any], run: str, logged_at: float) -> 
         "backlog": Backlog(installed).describe(logged_at),
         "has_private_metrics": bool(_LOOPBACK.fullmatch(installed.service["http_listen"])),
     }
+    if period:
+        pipeline["rotation_losses"] = rotation_losses.describe(installed.inputs, period[0] / SECOND, period[1] / SECOND)
     return {**answer, "pipeline": pipeline}
 
 

@@ -37,6 +37,7 @@ def list_remarks(proof: HostProof) -> list[Remark]:
         *map(OpenPoint, filter(None, failures)),
         *_iter_unproven(proof),
         *_iter_of_accounts(proof),
+        *map(OpenPoint, proof.pipeline.get("rotation_losses", ())),
         *iter_of_local_copy(proof.local, proof.period),
         *_iter_notes(proof),
     ]

@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import pipeline
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host import rotation
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host import logrotate, rotation
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
 
 from .test_fluent_bit_install import Host
@@ -68,12 +68,6 @@ def test_a_rotation_does_not_change_the_exclusions(tmp_path: Path) -> None:
     assert "Only the rotated names of the existing files are excluded" in notes
     (tmp_path / "l/app-20261128.log").touch()
     assert plan(tmp_path, "/l/*.log") == (patterns, notes)
-
-
-def test_copytruncate_gets_a_note_if_an_input_reads_the_file(tmp_path: Path) -> None:
-    create(tmp_path, "copytruncate\n/l/app.log {}")
-    assert "with copytruncate" in plan(tmp_path, "/l/*.log")[1]
-    assert plan(tmp_path, "/other/*.log") == ([], "")
 
 
 def test_an_excluded_log_file_keeps_its_rotated_files(tmp_path: Path) -> None:
@@ -158,7 +152,7 @@ def test_the_module_installs_the_exclusions_and_removes_an_unused_script(tmp_pat
     )
     assert "/l/app-[0-9]" not in manifest["config_map"]
     create(tmp_path, "")
-    options["inputs"] = [{"type": "files", "path": "/l/app.log"}]
+    options["inputs"] = [{"type": "journal"}]
     pipeline.configure(options, host.run, host.consent, check_mode=False, root=str(tmp_path))
     assert not (directory / rotation.SCRIPT).exists()
 
@@ -191,7 +185,7 @@ def test_an_edited_path_keeps_its_positions_or_is_a_risk(tmp_path: Path, config_
 def test_many_rotated_files_do_not_block_the_start(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(rotation, "MAX_LINKS", 2, raising=False)
     spec = {"path": f"{tmp_path}/app*", "rotated": [f"{tmp_path}/app.[0-9]"], "state": f"{tmp_path}/tail"}
-    spec["type"] = "files"
+    spec.update(type="files", rules=[(logrotate.Rule(f"{tmp_path}/app", {}), spec["rotated"])])
     script = rotation.render_script({"inputs": [spec], "storage_path": str(tmp_path)}) or ""
     database = tmp_path / "tail.db"
     database.touch()

@@ -6,15 +6,19 @@
 from __future__ import annotations
 
 import gzip
+import sqlite3
+from contextlib import closing
 from dataclasses import replace
 from types import SimpleNamespace
 from unittest import mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import format_utc
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.account.period import SECOND
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.account.search import read_lines
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.access import Access
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host import resume
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host.input_rows import Row
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.proof import host as on_host
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.proof import report, steps
@@ -109,6 +113,19 @@ def list_commands(result):
 def test_a_healthy_pipeline_has_a_good_headline(hosts, run):
     result = hosts.show(run)
     assert (result.headline.level, result.remarks) == (Level.GOOD, [])
+
+
+@pytest.mark.parametrize(("age", "is_in_period"), [(600, True), (2 * HOUR // SECOND, False)])
+def test_a_truncation_in_the_period_is_an_open_point(hosts, tmp_path, age, is_in_period):
+    resume.main(str(tmp_path / "tail"), "/l/app.log")
+    with closing(sqlite3.connect(tmp_path / "tail.db")) as database, database:
+        statement = "INSERT INTO custodes_events VALUES (1, '/l/app.log', 7, 500, 0, 0, 1, 'truncated', :time, :time)"
+        database.execute(statement, {"time": NOW - age})
+    hosts.installed = hosts.installed._replace(inputs=[{"name": "tail", "db": str(tmp_path / "tail.db")}])
+    result = hosts.show(ACCOUNT)
+    point = OpenPoint(f"web: At {format_utc(NOW - age)}, /l/app.log was truncated. Lines may be lost.")
+    assert result.remarks == ([point] if is_in_period else [])
+    assert ("Every line" in result.headline.text) is not is_in_period
 
 
 def test_the_period_ends_at_the_start_of_the_run_and_not_at_the_marker(hosts):
