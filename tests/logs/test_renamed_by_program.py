@@ -12,6 +12,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.config import inputs
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host import logrotate
 from lab.log_files import Shipper
+from lab.processes import wait_for
 
 pytestmark = pytest.mark.usefixtures("fluent_bit_path")
 
@@ -43,6 +44,8 @@ def test_a_renamed_file_is_shipped_once(tmp_path: Path, monkeypatch: pytest.Monk
             if ending == "rotate_wait":
                 time.sleep(3)
             else:
+                # After a kill, Fluent Bit sends a queued chunk again.
+                wait_for("an empty queue", lambda: not list(shipper.storage.glob("tail.*/*.flb")))
                 getattr(shipper.fluent_bit, ending)()
                 shipper.start()
             shipper.wait_for_scan(logs)
