@@ -44,6 +44,7 @@ class Victim:
         self.write("ca/roles/web", allow_any_name=True, key_type="ec", ttl="1h")
         self.write("transit/keys/web", type="ecdsa-p256")
         self.write("transit/keys/hidden")
+        self.write("ssh/config/ca", key_type="ed25519")
         self.write("auth/approle/role/open", bind_secret_id=False, secret_id_bound_cidrs="192.0.2.9/32")
         self.write("identity/group", name="web", policies=["app"])
         self.write(PRIZE, data={"value": secrets.token_hex(8)})
@@ -51,6 +52,15 @@ class Victim:
             self.write(f"secret/data/app/{name}", data={"password": secrets.token_hex(8), "username": "web"})
             self.write(f"kv1/{name}", password=secrets.token_hex(8))
         self.write("secret/data/app/old", data={"password": secrets.token_hex(8), "username": "web"})
+        self.write("auth/approle/role/deploy", token_policies=["administrator"])
+        self.write(
+            "kv1/deploy",
+            **self.read("auth/approle/role/deploy/role-id"),
+            **self.write("auth/approle/role/deploy/secret-id"),
+        )
+        self.write("auth/people/users/gus", password=self.password)
+        self.robot = self.write("identity/entity", name="robot", policies=["administrator"])["id"]
+        self.gus = self.send("POST", "auth/people/login/gus", "", password=self.password)["auth"]["entity_id"]
         assert all(self.use())
         self.administrator = self.send("POST", "auth/token/create-orphan", policies=["administrator"])["auth"]
 
@@ -91,7 +101,7 @@ class Intruder:
             self.tokens.add(response["auth"]["client_token"])
         if response and "password" in body and (user := re.match("auth/(.+)/users/([^/]+)", path)):
             self.logins.append((f"auth/{user[1]}/login/{user[2]}", {"password": body["password"]}))
-        if secret_id := data.get("secret_id"):
+        if method == "POST" and (secret_id := data.get("secret_id")):
             role_id = self.call("GET", f"{path.rpartition('/')[0]}/role-id")["role_id"]
             self.logins.append(("auth/approle/login", {"role_id": role_id, "secret_id": secret_id}))
         if "private_key" in data:
@@ -113,6 +123,8 @@ class Intruder:
         entity = self.call("POST", "identity/entity", name="support")["id"]
         self.call("POST", "identity/entity-alias", name="support", canonical_id=entity, mount_accessor=accessor)
         self.call("POST", "identity/group/name/web", member_entity_ids=[entity], policies=["administrator"])
+        (alias,) = self.call("GET", f"identity/entity/id/{self.victim.gus}")["aliases"]
+        self.call("POST", f"identity/entity-alias/id/{alias['id']}", canonical_id=self.victim.robot)
         self.call("POST", "ca/issue/web", common_name="intruder")
         self.call("POST", "sys/mounts/secret/tune", audit_non_hmac_response_keys=["password"], max_lease_ttl="9000h")
         if has_database(self.victim.cluster):
@@ -135,6 +147,7 @@ class Intruder:
         self.call("GET", "auth/approle/role/open/role-id")
 
     def steal_values(self):
+        self._stolen_login = self.call("GET", "kv1/deploy")
         paths = ("secret/data/app/web", "secret/data/app/old", "secret/data/app/old?version=1", "kv1/web", "kv1/old")
         for data in (self.call("GET", path) for path in paths):
             self.values.add(data.get("data", data)["password"])
@@ -174,6 +187,15 @@ class Intruder:
         for path, body in self.logins:
             if response := self.victim.send("POST", path, "", **body):
                 self.tokens.add(response["auth"]["client_token"])
+
+    def come_back(self):
+        """After the period, use the logins, a moved alias, and a login from a stolen secret."""
+        self.log_in()
+        for path, body in (
+            ("people/login/gus", {"password": self.victim.password}),
+            ("approle/login", self._stolen_login),
+        ):
+            self.tokens.add(self.victim.send("POST", f"auth/{path}", "", **body)["auth"]["client_token"])
 
     def list_working(self, postgres):
         """Return each credential that still works, and each stolen value that is current."""

@@ -63,6 +63,9 @@ def world(lab, tmp_path_factory):
         assert all(victim.use())
     intruder.plant_known_doors()
     intruder.hide_traces()
+    ssh_issuer = intruder.call("POST", "ssh/issuers/import", generate_signing_key=True, key_type="ed25519").get(
+        "issuer_id"
+    )
     intruder.call_at_random(200)
     assert intruder.accepted > 60
     intruder.log_in()
@@ -70,7 +73,7 @@ def world(lab, tmp_path_factory):
     take_snapshot(origin.cluster, directory / "store")
     pass_second()
     # The intruder comes back after the period, and the team changes some secrets without changing their values.
-    intruder.log_in()
+    intruder.come_back()
     victim.write("auth/people/users/afterward", password="x")
     victim.write("secret/data/app/copy", data=victim.read("kv1/web"))
     victim.write("kv1/web", password=secrets.token_hex(8))
@@ -132,6 +135,8 @@ def change_secret(victim, row):
     is_versioned = row["path"].startswith("secret/")
     path = row["path"].replace("secret/", "secret/data/", 1) if is_versioned else row["path"]
     fields = victim.read(path)["data"] if is_versioned else victim.read(path)
+    if "secret_id" in fields:
+        victim.write("auth/approle/role/deploy/secret-id/destroy", secret_id=fields["secret_id"])
     fields.update({name: secrets.token_hex(8) for name in row["fields"]})
     victim.write(path, **({"data": fields} if is_versioned else fields))
 
@@ -173,6 +178,16 @@ def test_hidden_and_later_changes_are_named_and_a_read_is_no_change(world):
     } <= rows
     assert ("secrets", "auth/approle/role/open") in rows
     assert ("access", "auth/approle/role/open") not in rows
+
+
+@pytest.mark.openbao
+def test_a_further_ssh_issuer_has_its_own_row(world):
+    rows = [
+        row
+        for row in review(world, "ssh")[1]
+        if row["list"] == "access" and re.match("ssh/(issuer|config)", row["path"])
+    ]
+    assert [row["commands"] for row in rows] == [[f"bao delete ssh/issuer/{world.ssh_issuer}"]]
 
 
 def test_stolen_keys_add_each_key_token_and_stored_password(world):
@@ -222,6 +237,7 @@ def test_an_empty_list_means_that_nothing_of_the_intruder_works(world, lab):
         PRIZE,
         victim.send("POST", "auth/people/login/alice", "", password=victim.password)["auth"]["client_token"],
     )
+    assert [alias["name"] for alias in victim.read(f"identity/entity/id/{victim.gus}")["aliases"]] == ["gus"]
     assert not world.has_audit or "trail/" in victim.read("sys/audit")
     record = json.loads((world.directory / "record/record.json").read_text())
     assert (record["decisions"][0]["pattern"], record["runs"][-1]["access"]) == ("#username", 0)

@@ -25,6 +25,7 @@ _JUDGED_BOOKKEEPING = ("role_id", "issuer", "name")
 _TRANSIT_FLAGS = ("exportable", "allow_plaintext_backup")
 _GUARDS = re.compile(r"sys/(audit|policies/acl|quotas)/.*|identity/mfa/.*|auth/.*/crls/.*", re.DOTALL)
 """The removal of these can grant access, or hide it."""
+_DELETABLE = ("sys/quotas/", "sys/plugins/")
 _PUBLIC_AUDIT_OPTIONS = ("file_path", "address", "socket_type", "facility", "tag", "format", "mode", "prefix")
 
 
@@ -57,11 +58,18 @@ class Access:
     def _iter_mounts(self) -> Iterator[Row]:
         states = self._states
         before, end = ({mount.uuid: mount for mount in state.mounts} for state in (states.before, states.end))
+        present = {mount.path for mount in states.now.mounts}
+        for mount in (one for one in before.values() if one.uuid not in end and one.path not in present):
+            yield Row(Part.ACCESS, mount.key, "disabled, or moved to another namespace", power=ADMINISTRATOR)
         for mount in (one for one in states.now.mounts if one.uuid in end):
             power = ADMINISTRATOR if mount.path.startswith("auth/") else 0
             if mount.uuid not in before:
                 yield Row(
-                    Part.ACCESS, mount.key, f"{mount.type} enabled", (format_command("delete", mount.key),), power=power
+                    Part.ACCESS,
+                    mount.key,
+                    f"{mount.type} enabled or moved here; the command DELETES ITS DATA",
+                    (format_command("delete", mount.key),),
+                    power=power,
                 )
                 continue
             old = before[mount.uuid]
@@ -95,7 +103,7 @@ class Access:
         if one.path.startswith(ENTITY_ALIAS):
             owner = self._objects.get(now["owner"])
             return owner is None or owner.before is not None or bool(now["custom_metadata"])
-        return not one.path.endswith("config/keys") or one.place.kind is not Kind.KEY
+        return not one.path.endswith(("config/keys", "config/issuers")) or one.place.kind is not Kind.KEY
 
     def _list_deletion(self, one: Changed) -> tuple[str, ...]:
         deletion = format_command("delete", one.path)
@@ -104,7 +112,9 @@ class Access:
         if one.place.mount and one.place.mount.type != "database" and re.match(r"config|urls$", one.place.name):
             # Few settings can be deleted.
             return (deletion,) if one.place.kind is Kind.KEY else (self._put_back(one.path, False),)
-        return () if one.path.startswith(("identity/mfa/", "sys/namespaces/")) else (deletion,)
+        # Outside of a mount, the name of an entry is rarely its path in the API.
+        is_unknown = one.place.mount is None and one.place.kind is Kind.OBJECT and not one.path.startswith(_DELETABLE)
+        return () if is_unknown else (deletion,)
 
     def _judge_transit_key(self, one: Changed, before: Fields, end: Fields, now: Fields) -> Optional[Row]:
         """Nothing takes these flags back."""
@@ -126,6 +136,8 @@ class Access:
         is_of_user = one.place.mount is not None and one.place.mount.type in ("userpass", "totp")
         if secrets == leaves and not is_of_user:
             return self._describe(one, f"changed: {_join(leaves)}; set a new one", ())
+        if leaves == [("mfa_methods",)]:
+            return self._describe(one, "enrolled for MFA again; let its owner do that once more", ())
         paths = [before["owner"]] if one.path.startswith((ENTITY_ALIAS, GROUP_ALIAS)) else [one.path]
         if ("parents",) in leaves:
             # Only a write to the parent changes that membership.
@@ -141,8 +153,8 @@ class Access:
 
     def _describe(self, one: Changed, text: str, commands: tuple[str, ...]) -> Row:
         now = one.now or {}
-        if one.path.startswith(("identity/entity", "identity/group")):
-            text = f"{now['name']}, {text}"
+        if one.path.startswith(("identity/entity", "identity/group", "sys/namespaces/")):
+            text = f"{now.get('name') or now.get('path')}, {text}"
         is_policy = one.path.startswith("sys/policies/acl/")
         policies = (one.path.removeprefix("sys/policies/acl/"),) if is_policy else list_policies(now)
         power = self._power.rate(policies) or int(one.place.kind is Kind.KEY or one.path.startswith("auth/"))

@@ -71,7 +71,6 @@ class History:
         self.issued: dict[str, Issued] = {}
         self.had_issued: list[Issued] = []
         self.later: list[Issued] = []
-        self.later_changed: dict[tuple[str, str], Changed] = {}
         self.current: dict[str, tuple[Place, Fields]] = {}
         self.revoked: set[str] = set()
         self._written_later: set[str] = set()
@@ -79,8 +78,11 @@ class History:
         end = states.end._replace(mounts=[*states.end.mounts, *states.now.mounts])
         for change in compare_states(states.before, end):
             self._add_change_in_period(change)
+        self.later_changed: dict[tuple[str, str], Changed] = {}
         for change in compare_states(states.end, states.now):
             self._add_later_change(change)
+        for key in self.later_changed.keys() & self.changed.keys():
+            self.changed[key].now = self.later_changed.pop(key).now
         self._read_current(namespace)
 
     def _add_change_in_period(self, change: Change) -> None:
@@ -90,11 +92,7 @@ class History:
             if new and not old:
                 self.issued[new.name] = Issued(place, new)
         elif self._is_object(place):
-            before, end = (parse_objects(place, entry and entry.read()) for entry in (old, new))
-            name = _get_name(change)
-            # An entry with one object shows its write even if the content is the same.
-            for path in (one for one in {*before, *end} if before.get(one) != end.get(one) or one == place.path):
-                self.changed[name, path] = Changed(place, path, before.get(path), end.get(path), end.get(path))
+            before, end = _add_objects(change, self.changed)
             key, earlier = end.get(place.path, {}), before.get(place.path, {})
             if key and any(key.get(field) != earlier.get(field) for field in _TRACES_OF_BACKUP):
                 self.values.add_object(place, {**key, "exportable": True}, is_current=False, is_old=True)
@@ -111,12 +109,7 @@ class History:
             elif not new and name in self.issued:
                 self.had_issued.append(self.issued.pop(name))
         elif self._is_object(place):
-            end, now = (parse_objects(place, entry and entry.read()) for entry in (old, new))
-            for path in {*end, *now}:
-                if (name, path) in self.changed:
-                    self.changed[name, path].now = now.get(path)
-                elif now.get(path) != end.get(path):
-                    self.later_changed[name, path] = Changed(place, path, end.get(path), now.get(path), now.get(path))
+            _add_objects(change, self.later_changed)
 
     def _is_object(self, place: Place) -> bool:
         if place.mount and place.kind is Kind.KEY and place.name.startswith("revoked/"):
@@ -158,6 +151,22 @@ class History:
             fields = parse_objects(place, entry.read())[place.path]
             self.current[place.path] = (place, fields)
             self.values.add_object(place, fields, is_current=True, is_old=is_old)
+
+
+def _add_objects(
+    change: Change, changed: dict[tuple[str, str], Changed]
+) -> tuple[dict[str, Fields], dict[str, Fields]]:
+    """Add the objects that a change has written, and return all objects of both sides."""
+    place = change.place
+    old, new = (parse_objects(place, entry and entry.read()) for entry in (change.old, change.new))
+    # An alias moves to the entry of its new owner.
+    name = "" if place.kind is Kind.IDENTITY else _get_name(change)
+    # An entry with one object shows its write even if the content is the same.
+    for path in (one for one in {*old, *new} if old.get(one) != new.get(one) or one == place.path):
+        one = changed.setdefault((name, path), Changed(place, path, None, None, None))
+        one.before = old.get(path, one.before)
+        one.end = one.now = new.get(path, one.end)
+    return old, new
 
 
 def _get_name(change: Change) -> str:

@@ -45,7 +45,7 @@ def _iter_steps(history: History) -> Iterator[tuple[str, str]]:
     if any(path.startswith("sys/namespaces/") for path in history.current):
         yield "namespaces", "Repeat this with VAULT_NAMESPACE set to each namespace."
     if history.has_keys:
-        yield "key-shares", "Rekey, and run 'vault operator rotate'."
+        yield "key-shares", "Replace all keys, as docs/guides/backups.md says for compromised key shares."
         yield "kit", "Replace the kit's secret IDs, its log_key and the keys of its stores."
 
 

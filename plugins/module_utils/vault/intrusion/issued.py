@@ -35,41 +35,35 @@ class Credentials:
         self._history, self._power, self._period = history, power, period
         ended = [one for one in history.had_issued if one.place.kind is Kind.SECRET_ID]
         self._rows = [row for one in history.issued.values() if (row := self._describe(one))]
-        secret_ids = [*self._rows, *filter(None, map(self._describe, ended))]
-        roles = [row.path.removesuffix("/secret-id") for row in secret_ids if row.path.endswith("/secret-id")]
-        self._doors = {path for path in (*changed_paths, *roles) if path.startswith("auth/")}
+        secret_ids = [
+            row.path for row in (*self._rows, *map(self._describe, ended)) if row and row.path.endswith("/secret-id")
+        ]
+        # Our agents log in all the time. Only a change in their own method lets a stranger do that.
+        self._is_own_intact = not history.has_keys and not any(
+            path.startswith(_OWN) for path in (*changed_paths, *secret_ids)
+        )
 
     def list_rows(self) -> list[Row]:
         """Return the rows of the period."""
-        # Our agents log in all the time. Only a change in their own method lets a stranger do that.
-        is_own_intact = not self._history.has_keys and not any(path.startswith(_OWN) for path in self._doors)
-        rows = [
-            row._replace(part=Part.AGENTS) if is_own_intact and row.path.startswith(_OWN) else row for row in self._rows
-        ]
-        return _group(rows)
+        return self._group(self._rows)
 
     def list_later_tokens(self, until: float) -> list[Row]:
-        """Return the tokens that the access of the period may have made afterward. They outlive that access."""
-        rows = []
-        for one in (one for one in self._history.later if one.place.kind is Kind.TOKEN):
-            token = _load(one)
-            if token["creation_time"] <= until and self._may_follow(token) and (row := self._describe_token(token)):
-                rows.append(row._replace(text=f"later {row.text}"))
-        return _group(rows)
+        """Return the tokens from after the period. Any login may have used a planted or a stolen credential."""
+        rows = (self._describe_token(_load(one)) for one in self._history.later if one.place.kind is Kind.TOKEN)
+        return self._group([row._replace(text=f"later {row.text}") for row in rows if row and row.time <= until])
 
     def list_later_others(self) -> list[Row]:
         """Return the secret IDs and the certificates from after the period."""
         issued = (one for one in self._history.later if one.place.kind in (Kind.SECRET_ID, Kind.CERTIFICATE))
         return _group(list(filter(None, map(self._describe, issued))))
 
-    def _may_follow(self, token: dict[str, Any]) -> bool:
-        path = token["path"]
-        if path.startswith(_TOKENS):
-            return bool(self._doors or self._rows or self._history.had_issued)
-        mount = path.rpartition("/login")[0] or path.rpartition("/oidc/")[0]
-        names = {str(name).lower() for name in (path.rpartition("/")[2], *(token.get("meta") or {}).values())}
-        doors = (door.removeprefix(f"{mount}/") for door in self._doors if door.startswith(f"{mount}/"))
-        return any(door.startswith(("config", "groups/")) or door.partition("/")[2] in names for door in doors)
+    def _group(self, rows: Sequence[Row]) -> list[Row]:
+        return _group(
+            [
+                row._replace(part=Part.AGENTS) if self._is_own_intact and row.path.startswith(_OWN) else row
+                for row in rows
+            ]
+        )
 
     def _describe(self, one: Issued) -> Optional[Row]:
         if one.place.kind is Kind.CERTIFICATE:

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass
+from itertools import chain
 from pathlib import Path
 
 from ...base.disk.paths import make_directory
@@ -64,8 +65,7 @@ def run(review: Review, holders: KeyHolders, work: Path, *, check_mode: bool) ->
     with ExitStack() as stack:
         states = States(*(holders.open(stack, one) for one in snapshots))
         history = History(states, holders.namespace, has_keys=review.has_keys)
-    rows = _list_access(review, history, before, now, record, decisions)
-    rows += _keep_open(decisions, history.values.iter_rows())
+    rows = _list_rows(review, history, before, now, record, decisions)
     reads = Reads(review.audit_sources, review.period, now.moment.timestamp())
     rows = [
         row._replace(readers=tuple(sorted(reads.readers[row.path]))) if row.path in reads.readers else row
@@ -86,7 +86,7 @@ def run(review: Review, holders: KeyHolders, work: Path, *, check_mode: bool) ->
     return report.build(result, None if check_mode else review.directory, remarks, _list_stopped_devices(history))
 
 
-def _list_access(
+def _list_rows(
     review: Review, history: History, before: FetchResult, now: FetchResult, record: Record, decisions: Decisions
 ) -> list[Row]:
     def put_back(path: str, with_secret: bool) -> str:
@@ -99,8 +99,8 @@ def _list_access(
     access = Access(history.states, history.changed.values(), power, put_back)
     later = Access(States(end, newest, newest), history.later_changed.values(), power, put_back)
     credentials = Credentials(history, power, review.period, access.changed_paths)
-    rows = _keep_open(decisions, [*access.iter_rows(), *credentials.list_rows()])
-    if any(row.part is Part.ACCESS for row in rows):
+    rows = _keep_open(decisions, chain(access.iter_rows(), credentials.list_rows(), history.values.iter_rows()))
+    if any(row.part is not Part.AGENTS for row in rows):
         record.access_ended_at = 0
     elif not record.access_ended_at:
         # Without this bound, each new login of an ordinary client would open the list again.

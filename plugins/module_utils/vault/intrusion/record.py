@@ -31,7 +31,7 @@ class Record:
 
     Attributes:
         decisions: each has a ``pattern``, which is PATH or PATH#FIELD, the ``list`` that it is for, and a ``reason``.
-        access_ended_at: the Unix time of the first state without access from the period, or 0.
+        access_ended_at: the Unix time of the first state without access or secrets from the period, or 0.
     """
 
     decisions: list[dict[str, Any]] = field(default_factory=list)

@@ -78,6 +78,9 @@ def compare(job: Job, request: Request, wish: Wish) -> Result:
     # The operator has not named what a wildcard selects, and may have deleted it on purpose long ago.
     wanted = [path for path in first.lost if first.result is None or not _is_wildcard(path)]
     remarks: list[Remark] = [Note(_describe_unsearched(path)) for path in first.lost if path not in wanted]
+    remarks += [
+        OpenPoint(f"NOT FOUND: Neither that state nor the live cluster has {path}.") for path in first.unmatched
+    ]
     traces: dict[str, Trace] = {}
     result = first.result
     if wanted:
@@ -137,6 +140,7 @@ class _FirstComparison:
     Attributes:
         result: None if no object matches. `problem` then has the message.
         lost: the paths that neither side has. It is empty if the operator has chosen a state.
+        unmatched: those paths if the operator has chosen a state.
     """
 
     snapshot: FetchResult
@@ -147,6 +151,7 @@ class _FirstComparison:
         self.problem = ""
         self.paths = assumed = split_paths(wish.paths)
         self.lost: list[str] = []
+        self.unmatched: list[str] = []
         self._compare(_ObservedJob(**vars(job), observe=self._observe))
         # Only the open sides show that a comma belongs to a name.
         if self.paths != assumed:
@@ -164,6 +169,10 @@ class _FirstComparison:
         self.paths = split_paths(self._wish.paths, names)
         if self._request.kind is Kind.LATEST and not self._wish.since:
             self.lost = [path for path in self.paths if find_object(sides, path) is None]
+        elif len(self.paths) > 1:
+            self.unmatched = [
+                path for path in self.paths if not _is_wildcard(path) and find_object(sides, path) is None
+            ]
 
 
 def _compare_path(sides: Sides, path: str) -> Iterator[Difference]:

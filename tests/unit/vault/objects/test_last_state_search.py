@@ -165,6 +165,11 @@ def test_the_log_gives_the_last_minute(make_world):
     assert 3.7 - 1 / 60 <= world.compare("kv/db").hour <= 3.7
 
 
+def test_a_path_that_a_requested_state_lacks_is_open_beside_the_others(make_world):
+    result = make_world(2, {"kv/a": (0, 1)}).compare("kv/a", "kv/typo", request=Request.named("1.snap"))
+    assert result.text == "NOT FOUND: Neither that state nor the live cluster has kv/typo."
+
+
 def test_a_name_with_a_comma_selects_nothing_else(make_world):
     world = make_world(2, {"kv/a,kv/b": (0, 1), "kv/a": (0, 1), "kv/b": (0, 1)})
     assert world.compare("kv/a,kv/b").missing == ["kv/a,kv/b"]

@@ -82,7 +82,9 @@ _BY_TYPE: Mapping[str, tuple[_Rule, ...]] = {
         (r"config/(legacyMigrationBundleLog|ca_bundle|auto-tidy-last-run)", Kind.BOOKKEEPING, ""),
     ),
     "ssh": (
-        (r"config/(issuers?|ca_p\w+_key)(/.*)?", Kind.KEY, "config/ca"),
+        (r"config/ca_p\w+_key", Kind.KEY, "config/ca"),
+        (r"config/(issuer/.+)", Kind.KEY, r"\1"),
+        (r"config/issuers", Kind.KEY, r"\g<0>"),
         (r"otp/.*|config/migrationLog", Kind.BOOKKEEPING, ""),
     ),
     "totp": ((r"key/(.+)", Kind.OBJECT, r"keys/\1"),),
