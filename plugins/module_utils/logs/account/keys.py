@@ -79,12 +79,14 @@ def _format(value: object) -> str:
 
 
 def _normalize(value: Any) -> Any:
-    """OpenSearch gets keys without dots, and Fluent Bit's JSON can have a float as an integer."""
+    """OpenSearch gets keys without dots, and Fluent Bit's JSON rounds a float, or has it as an integer."""
     if isinstance(value, dict):
         return {name.replace(".", "_"): _normalize(item) for name, item in value.items()}
     if isinstance(value, list):
         return list(map(_normalize, value))
-    return f"{value:.12g}" if isinstance(value, (int, float)) and not isinstance(value, bool) else value
+    if isinstance(value, float):
+        return int(value) if value.is_integer() and abs(value) < 1e15 else float(f"{value:.14g}")
+    return value
 
 
 def write_keys(file: IO[bytes], keys: Iterable[Key]) -> None:

@@ -12,23 +12,33 @@ from collections.abc import Iterable, Iterator
 from typing import Any
 
 from .keys import Key
-from .period import MILLISECOND, SECOND, Span
+from .period import SECOND, Span
 
 MAX_GAPS = 100
 
 _CACHE_KIB = 4 * 1024
 _JOINED = 5 * SECOND
 """Each input loses its own chunks, so the lines of another input can have arrived in the middle of a gap."""
-_TABLES = {"local": "stamp INTEGER,", "queued": "is_young INTEGER,", "stored": "", "absent": "kept INTEGER,"}
+_TABLES = {
+    "local": "stamp INTEGER,",
+    "queued": "is_young INTEGER,",
+    "stored": "",
+    "unknown": "",
+    "absent": "kept INTEGER,",
+}
 """`stamp` is the time that an index keeps of a line, or 0. `kept` is that time for the backend that is compared."""
 _ABSENT = """INSERT INTO absent SELECT time, digest, {kept} FROM local
     WHERE NOT EXISTS (SELECT 1 FROM stored WHERE stored.time = local.{kept} AND stored.digest = local.digest)"""
 _WAITING = """DELETE FROM absent WHERE EXISTS
     (SELECT 1 FROM queued WHERE queued.time = absent.time AND queued.digest = absent.digest AND (is_young OR ?))"""
-_MATCHED = """DELETE FROM stored WHERE (time, digest) IN (SELECT {kept}, digest FROM local
-    WHERE {kept} IN (SELECT kept FROM absent UNION SELECT kept - kept % :millisecond FROM absent))"""
-_CHANGED = """DELETE FROM absent WHERE kept = 0 OR digest % 2 AND EXISTS
-    (SELECT 1 FROM stored WHERE stored.time IN (kept, kept - kept % :millisecond) AND stored.digest % 2)"""
+_UNKNOWN = """INSERT INTO unknown SELECT * FROM stored WHERE digest % 2
+    AND (digest IN (SELECT digest FROM absent) OR time / 1000000 IN (SELECT kept / 1000000 FROM absent));
+    DELETE FROM unknown WHERE (time, digest) IN
+    (SELECT {kept}, digest FROM local WHERE digest IN (SELECT digest FROM unknown))"""
+_CHANGED = """DELETE FROM absent WHERE kept = 0 OR digest % 2 AND {0} IN (SELECT mark FROM
+    (SELECT {0} AS mark, -1 AS number FROM absent UNION ALL SELECT {1}, 1 FROM unknown)
+    GROUP BY 1 HAVING sum(number) >= 0)"""
+_MARKS = (("digest", "digest"), ("kept / 1000000", "time / 1000000"))
 
 
 class Ledger:
@@ -72,17 +82,17 @@ class Ledger:
     def compare(self, present: Iterable[Key], *, is_index: bool, may_wait: bool) -> dict[str, int]:
         """Keep the missing lines. Return how many others are ``waiting``, or ``changed`` by the backend.
 
-        A line counts as changed if the backend has an unknown record of its host with its time, or its millisecond.
+        Lines count as changed if the backend has as many unknown lines of their host with their record, or in their
+        millisecond. With fewer, one is lost, and a refill must send them all.
         """
         database, kept = self._database, "stamp" if is_index else "time"
-        database.executescript("DELETE FROM absent; DELETE FROM stored")
+        database.executescript("DELETE FROM absent; DELETE FROM stored; DELETE FROM unknown")
         database.executemany("INSERT OR IGNORE INTO stored VALUES (?, ?)", present)
         if not database.execute(_ABSENT.format(kept=kept)).rowcount:
             return {"waiting": 0, "changed": 0}
         waiting = database.execute(_WAITING, (may_wait,)).rowcount
-        unit = {"millisecond": MILLISECOND}
-        database.execute(_MATCHED.format(kept=kept), unit)
-        return {"waiting": waiting, "changed": database.execute(_CHANGED, unit).rowcount}
+        database.executescript(_UNKNOWN.format(kept=kept))
+        return {"waiting": waiting, "changed": sum(database.execute(_CHANGED.format(*one)).rowcount for one in _MARKS)}
 
     def forget_before(self, time: int) -> int:
         """Stop counting older lines as missing, and return their number."""

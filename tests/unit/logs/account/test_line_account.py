@@ -113,14 +113,31 @@ def test_an_index_keeps_the_own_timestamp_of_a_record(host, stamp):
 
 @pytest.mark.parametrize(
     "change",
-    [lambda time, record: (time - time % 10**6, record), lambda time, record: (time, {**record, "log": "masked"})],
-    ids=["milliseconds", "field"],
+    [
+        lambda time, record: (time - time % 10**6, record),
+        lambda time, record: (time, {**record, "log": "masked"}),
+        lambda time, record: (time + SECOND // 2, record),
+    ],
+    ids=["milliseconds", "field", "time"],
 )
 def test_a_line_that_the_backend_has_changed_is_not_checked(host, change):
     lines = make_lines(10, START + 123)
     host.write(lines)
     account = host.account(MemoryBackend(change(*line) for line in lines[:8]), is_index=True)
     assert (account["arrived"], account["changed"], account["missing"]) == (0, 8, 2)
+
+
+def test_fewer_changed_lines_than_local_ones_show_a_loss(host):
+    lines = make_lines(7, step=0)
+    host.write(lines)
+    renamed = [(time, {"message": record["log"], "hostname": "web"}) for time, record in lines]
+    assert [host.account(MemoryBackend(renamed[:count]))["missing"] for count in (5, 7)] == [7, 0]
+
+
+def test_large_numbers_that_differ_in_their_last_digit_are_different_lines(host):
+    lines = [(START, {"user_id": 1541815603606036480 + number}) for number in range(10)]
+    host.write(lines)
+    assert get_counts(host.account(MemoryBackend(lines[:1]))) == (10, 1, 0, 9)
 
 
 def test_a_line_without_a_host_is_no_changed_line_of_this_host(host):
