@@ -84,8 +84,8 @@ def _normalize(value: Any) -> Any:
         return {name.replace(".", "_"): _normalize(item) for name, item in value.items()}
     if isinstance(value, list):
         return list(map(_normalize, value))
-    if isinstance(value, float):
-        return int(value) if value.is_integer() and abs(value) < 1e15 else float(f"{value:.14g}")
+    if isinstance(value, float) or (isinstance(value, int) and value.bit_length() > 64):
+        return int(value) if abs(value) < 1e15 and value == int(value) else float(f"{value:.14g}")
     return value
 
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
-from functools import cached_property
 from typing import Any, Optional
 
 from ...base.durations import parse_duration
@@ -38,7 +37,7 @@ class StoredInIndex:
         """Only the host's own fields count, because an ingest pipeline may add others."""
         self._await_refresh()
         known, may_have = frozenset(self._senders.fields), self._senders.may_have
-        query = self._select([*spans, *self._senders.stamps], self._host_filters)
+        query = self._select([*spans, *self._senders.stamps], self._list_host_filters())
         for size in _PAGES:
             body = {"size": size, "query": query}
             try:
@@ -56,30 +55,24 @@ class StoredInIndex:
 
     def find_oldest(self, span: Span) -> Optional[int]:
         """See `stored.Stored`."""
-        oldest = self._aggregate(self._select([span], []), {"min": {"field": STAMP}}).get("value")
+        body = {"size": 0, "query": self._select([span], []), "aggs": {"oldest": {"min": {"field": STAMP}}}}
+        response = self._call("POST", "_search", body)
+        if not is_complete(response):
+            _refuse(f"{self._backend.name} searched only some shards. Check the health of its cluster.")
+        oldest = response.get("aggregations", {}).get("oldest", {}).get("value")
         return None if oldest is None else int(oldest) * MILLISECOND
 
     def _await_refresh(self) -> None:
         """Each shard shows its newest lines at its own refresh. Most logins cannot read that setting."""
         with suppress(LogsError, ValueError):
-            indices = call_api(
-                self._backend, "GET", f"{self._path}/_settings/index.refresh_interval?flat_settings=true"
-            )
+            indices = self._call("GET", "_settings/index.refresh_interval?flat_settings=true")
             intervals = {one["settings"].get("index.refresh_interval") for one in indices.values()} - {None, "-1"}
             time.sleep(min(max(map(parse_duration, intervals), default=0), _MAX_REFRESH_SECONDS))
 
-    @cached_property
-    def _host_fields(self) -> dict[str, Json]:
-        """The types of each field that names the host. The default mapping has the whole name in a subfield."""
-        patterns = ",".join(f"{name},{name}.keyword" for name in HOST_FIELDS)
-        fields = self._call("GET", f"_field_caps?include_unmapped=true&fields={patterns}").get("fields", {})
-        names = [_choose_field(name, fields) for name in HOST_FIELDS]
-        return {name: fields.get(name, {}) for name in names}
-
-    @cached_property
-    def _host_filters(self) -> list[Json]:
-        """A field that an index cannot search would hide the lines, so there is no filter then."""
-        fields = self._host_fields
+    def _list_host_filters(self) -> list[Json]:
+        """They only save time. A field that an index cannot search would hide the lines, so there is none then."""
+        response = self._call("GET", f"_field_caps?include_unmapped=true&fields={','.join(HOST_FIELDS)}")
+        fields = {name: response.get("fields", {}).get(name, {}) for name in HOST_FIELDS}
         types = {name: set(fields[name]) - {"unmapped"} for name in fields}
         usable = [name for name in fields if types[name] and _is_searchable(fields[name])]
         if not self._senders.names or len(usable) < sum(map(bool, types.values())) or not usable:
@@ -97,29 +90,13 @@ class StoredInIndex:
         ]
         return {"bool": {"filter": [{"bool": {"should": [{"range": {STAMP: one}} for one in limits]}}, *filters]}}
 
-    def _aggregate(self, query: Json, aggregation: Json) -> Json:
-        response = self._call("POST", "_search", {"size": 0, "query": query, "aggs": {"lines": aggregation}})
-        if "_shards" not in response:
-            raise ValueError("The response is not that of a search.")
-        if not is_complete(response):
-            _refuse(f"{self._backend.name} searched only some shards. Check the health of its cluster.")
-        return dict(response.get("aggregations", {}).get("lines", {}))
-
     def _call(self, method: str, path: str, body: Any = None) -> Json:
         try:
             return dict(call_api(self._backend, method, f"{self._path}/{path}", body, PAUSES))
         except HttpError as error:
             if _is_missing_index(error):
-                return {"_shards": {}}
+                return {}
             raise
-
-
-def _choose_field(name: str, fields: Mapping[str, Json]) -> str:
-    """Return the subfield keyword if the indices that have the field also have that subfield."""
-    subfield = f"{name}.keyword"
-    types, subfield_types = set(fields.get(name, ())), set(fields.get(subfield, ()))
-    is_default_mapping = types - subfield_types == {"text"} and subfield_types - types == {"keyword"}
-    return subfield if is_default_mapping else name
 
 
 def _is_searchable(types: Mapping[str, Json]) -> bool:

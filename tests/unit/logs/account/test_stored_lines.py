@@ -164,12 +164,6 @@ def test_a_refused_scroll_names_its_permissions(index):
         index.search()
 
 
-def test_the_default_mapping_is_searched_by_its_keyword_field(index):
-    index.fields = {"hostname": {"text": SEARCHABLE}, "hostname.keyword": {"keyword": SEARCHABLE}}
-    index.search()
-    assert '"hostname.keyword": "web"' in index.list_queries()[0]
-
-
 def test_the_lines_of_another_shipper_are_ignored(loki):
     loki.lines = ["plain text", "[1]", "[" * 100_000]
     assert loki.search() == []
