@@ -10,14 +10,13 @@ from __future__ import annotations
 
 import signal
 import sys
-import threading
 from pathlib import Path
 
-stopped = threading.Event()
-signal.signal(signal.SIGTERM, lambda _number, _frame: stopped.set())
+# A handler that sets an Event can deadlock, because the interrupted wait may hold the Event's lock.
+signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGTERM})
 run_name, count = sys.argv[1], 0
 with Path("/var/log/app/app.log").open("a", buffering=1) as log:
-    while not stopped.wait(0.02):
+    while not signal.sigtimedwait({signal.SIGTERM}, 0.02):
         log.write(f"{run_name} line={count} of the test\n")
         count += 1
 Path(f"/run/writer-{run_name}").write_text(str(count))

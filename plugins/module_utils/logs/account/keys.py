@@ -38,7 +38,8 @@ _EXACT_TIME = re.compile(r"(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)\.(\d{9})Z")
 def make_key(time: int, record: Mapping[str, Any], known: frozenset[str] = frozenset()) -> Key:
     """Return the key of a record. If some fields are `known`, only those count. Raises RecursionError."""
     names, heading, is_named = _order(tuple(record), known)
-    text = heading + "\0".join([value if type(value := record[name]) is str else _format(value) for name in names])
+    values = [value if isinstance(value := record[name], str) else _format(value) for name in names]
+    text = heading + "\0".join(values)
     if not text.isascii():
         text = _INVALID_BYTES.sub("", text)
     return time, int.from_bytes(sha256(text.encode(errors="ignore")).digest()[:7], "big") * 2 + is_named

@@ -57,7 +57,7 @@ def _compare_secret(change: Change) -> Iterator[Difference]:
     before, after = (side[1] if side else 0 for side in sides)
     if before == after:
         return
-    path = change.place.path + next(side[0] for side in sides if side)
+    path = change.place.path + next((side[0] for side in sides if side), "")
     kind = KV1 if isinstance(before or after, bytes) else KV2
     if not after:
         yield Difference(path, kind, MISSING, "deleted")
