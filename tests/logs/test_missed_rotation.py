@@ -68,6 +68,28 @@ def test_a_rotation_while_down_is_shipped_once_under_any_name(tmp_path, config, 
         assert {loss.path for loss in list_losses(shipper)} == truncated
 
 
+def test_two_rotations_while_down_lose_no_line(tmp_path, config):
+    """Fluent Bit has never seen the file in the middle. No rule of logrotate knows own.log."""
+    schemes = {**RENAMING, **COPYING}
+    files = configure(config, {name: lines for name, lines in schemes.items() if "dateext" not in lines})
+    own = tmp_path / "own.log"
+    with ship(tmp_path, [*files, own]) as shipper:
+        files.append(own)
+        shipper.wait([name for file in files for name in shipper.write(file)])
+        shipper.fluent_bit.stop()
+        for number in range(2):
+            for file in files:
+                shipper.write(file)
+            run_logrotate(config)
+            own.rename(tmp_path / f"own.log.{number}")
+        for file in files:
+            shipper.write(file)
+        shipper.start()
+        shipper.wait(shipper.written)
+        restart(shipper, tmp_path)
+        assert shipper.duplicates() == []
+
+
 def test_the_next_start_ships_what_a_busy_fluent_bit_has_missed(tmp_path, config):
     files = configure(config, {"copytruncate": "copytruncate", "numbered": ""})
     with ship(tmp_path, files) as shipper:

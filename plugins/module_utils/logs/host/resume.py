@@ -30,6 +30,7 @@ CLOSED, TRUNCATED, VANISHED = "closed", "truncated", "vanished"
 """The kinds of events. Fluent Bit closes a renamed file after `rotate_wait`, and when it stops."""
 
 _MAX_EVENTS = 10_000
+_MAX_SUCCESSORS = 500
 _SHUTDOWN_SECONDS = 60
 """Fluent Bit stops reading some seconds before it closes the database."""
 _STARTUP_SECONDS = 10
@@ -194,8 +195,8 @@ class _Start:
         files = (_inspect(os.path.realpath(path)) for pattern in patterns for path in glob.glob(pattern))
         matched = {file.inode: file for file in files if file}
         unmoved = [position for position in self._positions if _has_inode(position.name, position.inode)]
-        gone = []
-        for position in sorted(set(self._positions) - set(unmoved)):
+        moved, gone = sorted(set(self._positions) - set(unmoved)), []
+        for position in moved:
             self._database.execute("UPDATE in_tail_files SET rotated = 0 WHERE inode = ?", [position.inode])
             self._database.execute("DELETE FROM in_tail_files WHERE inode = ?", [position.inode])
             self._known.discard(position.inode)
@@ -210,6 +211,8 @@ class _Start:
         for event in read_events(self._database):
             if event.kind == TRUNCATED:
                 self._continue_earlier_copy(event)
+        for position in moved:
+            self._link_successors(position)
         for position in unmoved:
             self._continue_copy(position)
         for position in gone:
@@ -224,6 +227,13 @@ class _Start:
             # Fluent Bit would store the name of the link, which does not last.
             if inode not in self._known:
                 self._insert(Position(os.path.realpath(link), inode, 0, 0, 0, 0))
+
+    def _link_successors(self, position: Position) -> None:
+        """Link the files that a later rotation has moved away, before Fluent Bit ever saw them."""
+        for file in self._directories.list_rotated(position.name)[-_MAX_SUCCESSORS:]:
+            is_readable = _is_gzip(file) or not _is_compressed(file)
+            if is_readable and file.inode not in self._known and file.status.st_mtime > self._stopped:
+                self._link(file)
 
     def _continue_earlier_copy(self, event: Event) -> None:
         """If Fluent Bit was running at this truncation, no start has looked for its copy."""
@@ -245,7 +255,7 @@ class _Start:
         linked = [file for file in recent if file.inode in self._links and file.inode not in self._known]
         is_shipped = bool(copies) and all(file.inode in self._links or file.inode in self._known for file in recent)
         for file in linked:
-            if file.path.lower().endswith(".gz"):
+            if _is_gzip(file):
                 if self._unpack(file, position):
                     break
             elif position.fits(file):
@@ -330,6 +340,10 @@ def _hash(content: bytes) -> int:
 
 def _sign(number: int) -> int:
     return number - 2**64 if number >= 2**63 else number
+
+
+def _is_gzip(file: File) -> bool:
+    return file.path.lower().endswith(".gz")
 
 
 def _is_compressed(file: File) -> bool:
