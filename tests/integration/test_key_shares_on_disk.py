@@ -139,6 +139,7 @@ def dr_drill(world):
     """The sandbox is on a simulated node."""
     variables = {"vault_store": world.store, "vault_recovery_auth": world.login}
     drill = {"dr_drill_mode": "drill", "dr_drill_records": str(world.directory / "records")}
+    world.escrowed()
     return watch_run(world, play_without_sandbox(world, "dr_drill", **variables, **drill))
 
 
