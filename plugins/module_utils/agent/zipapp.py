@@ -160,10 +160,14 @@ def _minify(code: bytes) -> bytes:
                 lines[first - 1 : last] = [rest, *[b""] * (last - first)]
         if isinstance(node, ast.FunctionDef):
             _drop_types(node, lines)
-    for token in tokenize.tokenize(io.BytesIO(b"\n".join(lines)).readline):
-        number = token.start[0]
+    # From the end, so that the remaining positions stay valid.
+    for token in reversed(list(tokenize.tokenize(io.BytesIO(b"\n".join(lines)).readline))):
+        number, column = token.start
         if token.type == tokenize.COMMENT:
             lines[number - 1] = lines[number - 1].removesuffix(token.string.encode()).rstrip()
+        elif token.exact_type in (tokenize.COMMA, tokenize.EQUAL):
+            line = lines[number - 1].decode()
+            lines[number - 1] = (line[:column].rstrip() + token.string + line[column + 1 :].lstrip()).encode()
         elif token.type in (tokenize.NEWLINE, tokenize.NL) and number < len(lines):
             # The next line is not inside a string. One space for each level of indentation is enough.
             text = lines[number].lstrip(b" ")

@@ -222,6 +222,7 @@ class _Start:
                 self._database.execute(f"{_RECORD} (?, ?, ?, ?, ?, ?, ?, ?, ?)", values)
         for path in glob.glob(f"{glob.escape(self._state)}.unpacked.*"):
             if _sign(os.lstat(path).st_ino) not in self._links:
+                # Not through base/: a script of its own, in Fluent Bit's storage directory.
                 os.unlink(path)
         for inode, link in self._links.items():
             # Fluent Bit would store the name of the link, which does not last.
@@ -245,6 +246,7 @@ class _Start:
             self._continue(copies[-1], event.position._replace(created=0))
         elif copies[-1].status.st_size < event.position.offset and copies[-1].inode in self._links:
             # Fluent Bit has read beyond the end of this copy.
+            # Not through base/: a script of its own, in Fluent Bit's storage directory.
             os.unlink(self._links.pop(copies[-1].inode))
 
     def _continue_copy(self, position: Position) -> bool:
@@ -278,12 +280,15 @@ class _Start:
             if stream.read(1):
                 return False
             path = f"{self._state}.unpacked.{time.time_ns()}"
+            # Not through base/: a script of its own, in Fluent Bit's storage directory.
             with open(path, "xb") as target:
                 target.write(unread)
             link = self._links.pop(file.inode)
             if unread:
+                # Not through base/: a script of its own, in Fluent Bit's storage directory.
                 os.symlink(path, link[: -len(".gz")])
                 self._links[_sign(os.stat(path).st_ino)] = link[: -len(".gz")]
+            # Not through base/: a script of its own, in Fluent Bit's storage directory.
             os.unlink(link)
             return True
         return False
@@ -304,6 +309,7 @@ class _Start:
         if file.inode not in self._links:
             link = f"{self._state}.rotated.{file.status.st_ino}.{os.path.basename(file.path)}"
             with suppress(OSError):
+                # Not through base/: a script of its own, in Fluent Bit's storage directory.
                 os.symlink(file.path, link)
                 self._links[file.inode] = link
 
