@@ -55,9 +55,7 @@ _RUN_ELSEWHERE = ("ansible-builder", "ansible-vault", "aws")
 
 # Programs that are not compared with their help, and the reason.
 UNCHECKED = {
-    **dict.fromkeys(
-        ("grep", "last", "ls", "mountpoint", "mv", "namei", "tail", "python3"), "standard tool on every host"
-    ),
+    **dict.fromkeys(("grep", "last", "ls", "mv", "namei", "tail", "python3"), "standard tool on every host"),
     **dict.fromkeys(("cat", "df", "du", "sha256sum", "ssh-add", "tar", "timedatectl"), "standard tool on every host"),
     **dict.fromkeys(("cd", "export", "source"), "shell builtin"),
     "age": "test_restore_by_hand.py runs this command",
