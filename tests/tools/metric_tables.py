@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Generate the tables of docs/reference/metrics.md from the metrics that the code renders for sample data."""
+"""Generate the lists of docs/reference/metrics.md from the metrics that the code renders for sample data."""
 
 from __future__ import annotations
 
@@ -39,54 +39,54 @@ def _describe_labels(metric: str, exposition: str) -> str:
     return ", ".join(labels.values())
 
 
-def _format_table(exposition: str) -> str:
-    """Return a row for each metric in Prometheus' text format, except for earlier names."""
-    descriptions = dict(re.findall(r"(?m)^# HELP (\w+) (.+)$", exposition))
-    rows = ["| metric | labels | description |", "| --- | --- | --- |"]
-    for metric, description in descriptions.items():
-        rows.append(f"| `{metric}` | {_describe_labels(metric, exposition)} | {description} |")
-    return "\n".join(rows) + "\n"
+def _format_list(exposition: str) -> str:
+    """Return an item with the labels of each metric in Prometheus' text format. Its HELP text has the meaning."""
+    items = []
+    for metric in dict.fromkeys(re.findall(r"(?m)^# HELP (\w+) ", exposition)):
+        labels = _describe_labels(metric, exposition)
+        items.append(f"- `{metric}` by {labels}" if labels else f"- `{metric}`")
+    return "\n".join(items) + "\n"
 
 
 def snapshot_metrics() -> str:
-    """Return the table of a backup's metrics."""
+    """Return the list of a backup's metrics."""
     run = {**dict.fromkeys(snapshot._RUN_METRICS, 1), "leases": {}, "product": "OpenBao"}
     destination = {**dict.fromkeys(snapshot._DESTINATION_METRICS, 1), "previous_generations": [[Path("old.snap")]]}
-    return _format_table(snapshot.render("success", run, [("s3", destination)]))
+    return _format_list(snapshot.render("success", run, [("s3", destination)]))
 
 
 def issuer_metrics() -> str:
-    """Return the table of the deadlines of Vault's PKI."""
+    """Return the list of the deadlines of Vault's PKI."""
     issuer = IssuerDeadline("a", "b", "c", 1, 1)
     crl = CrlDeadline("a", "b", 1, True, True, 1)
-    return _format_table(pki_metrics.render(pki.Deadlines([], [issuer], [crl])))
+    return _format_list(pki_metrics.render(pki.Deadlines([], [issuer], [crl])))
 
 
 def raft_log_metrics() -> str:
-    """Return the table of the archived log's metrics."""
-    return _format_table(raft_log.render(defaultdict(int), {"s3": defaultdict(int)}, ""))
+    """Return the list of the archived log's metrics."""
+    return _format_list(raft_log.render(defaultdict(int), {"s3": defaultdict(int)}, ""))
 
 
 def site_metrics() -> str:
-    """Return the table of a second site's metrics."""
-    return _format_table(standby.render_metrics({"site_host": "b1"}, {"site": "b", "active": "a", "outdated": []}, 1))
+    """Return the list of a second site's metrics."""
+    return _format_list(standby.render_metrics({"site_host": "b1"}, {"site": "b", "active": "a", "outdated": []}, 1))
 
 
 def restore_test_metrics() -> str:
-    """Return the table of the restore test's metrics."""
-    return _format_table(restore_test.render_metrics({"result": "passed", "last_passed": 1, "seconds": 1}))
+    """Return the list of the restore test's metrics."""
+    return _format_list(restore_test.render_metrics({"result": "passed", "last_passed": 1, "seconds": 1}))
 
 
 def canary_metrics() -> str:
-    """Return the table of the Vault canary's metrics."""
+    """Return the list of the Vault canary's metrics."""
     audit = {"primary": {"found": True, "log_raw": False}}
     active = canary.render_metrics({"name": "a", "failed_step": None, "steps": {"login": 1}, "audit": audit}, ["login"])
     paused = canary.render_metrics({"name": "a", "steps": {}, "standby": True}, [])
-    return _format_table(active + paused)
+    return _format_list(active + paused)
 
 
 def detection_metrics() -> str:
-    """Return the table of a scan's metrics."""
+    """Return the list of a scan's metrics."""
     report = {
         "findings": [],
         "blind_spots": [],
@@ -95,29 +95,29 @@ def detection_metrics() -> str:
         "baseline": {"written": TIME},
         "delivery": dict.fromkeys(detection._DELIVERY, 1),
     }
-    return _format_table(detection.render(report, 1.0))
+    return _format_list(detection.render(report, 1.0))
 
 
 def dead_letter_metrics() -> str:
-    """Return the table of the dead-letter queue's metrics."""
+    """Return the list of the dead-letter queue's metrics."""
     with TemporaryDirectory() as path, open_directory(path) as queue:
-        return _format_table(dead_letters.render_metrics(queue))
+        return _format_list(dead_letters.render_metrics(queue))
 
 
 def unread_file_metrics() -> str:
-    """Return the table of the files that Fluent Bit does not read."""
-    return _format_table(unread_files.render_metrics({"files.0": []}))
+    """Return the list of the files that Fluent Bit does not read."""
+    return _format_list(unread_files.render_metrics({"files.0": []}))
 
 
 def drill_metrics() -> str:
-    """Return the table of the drills' metrics."""
+    """Return the list of the drills' metrics."""
     rehearsal = {"mode": "rehearsal", "started_at": TIME, "finished_at": TIME, "scope": ["vault"]}
-    return _format_table(record.render_metrics([("rehearsal.json", rehearsal)]))
+    return _format_list(record.render_metrics([("rehearsal.json", rehearsal)]))
 
 
 def recovery_metrics() -> str:
-    """Return the table of a recovery's metrics."""
-    return _format_table(recovery.render_metrics({"status": "failed", "nodes": []}, 1.0))
+    """Return the list of a recovery's metrics."""
+    return _format_list(recovery.render_metrics({"status": "failed", "nodes": []}, 1.0))
 
 
 TABLES = {

@@ -113,7 +113,7 @@ def _list_formats() -> Entries:
     for file in reference.glob("schemas/*.json"):
         yield from _list_schema(f"schema/{file.name.partition('.')[0]}", json.loads(file.read_text()))
     # `make format` generates the tables of these two pages from the code.
-    for name, labels in re.findall(r"(?m)^\| `(\w+)` \|(.*?)\|", (reference / "metrics.md").read_text()):
+    for name, labels in re.findall(r"(?m)^- `(\w+)`( by .*)?$", (reference / "metrics.md").read_text()):
         yield f"metric/{name}", {}
         yield from ((f"metric/{name}/{label}", {}) for label in re.findall(r"`(\w+)`", labels))
     for cell in re.findall(r"(?m)^\| (`.*?) \|", (reference / "recovery-record.md").read_text()):

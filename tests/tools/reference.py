@@ -10,6 +10,7 @@ python -m tools.reference --check   # list outdated files, and fail if there are
 from __future__ import annotations
 
 import re
+import statistics
 import sys
 from pathlib import Path
 
@@ -117,15 +118,21 @@ def coverage() -> str:
 
 
 def alerts() -> str:
-    """Return the table of the rules. The first rule of each alert also has the tested situation."""
-    rows = ["| alert | severity | `for` | threshold | situation | budget |", "| --- | --- | --- | --- | --- | --- |"]
-    situations = {case.alert: f"{case.fault} | {case.budget} s" for case in SITUATIONS}
+    """Return the table of the rules."""
+    rows = ["| alert | severity | `for` | threshold |", "| --- | --- | --- | --- |"]
     for rule in declared_alerts.DECLARED:
         link = f"[`{rule['alert']}`](../runbooks/alerts/{rule['runbook']}.md)"
         threshold = "`{default}`: {meaning}".format(**rule["threshold"]) if "threshold" in rule else ""
-        situation = situations.pop(rule["alert"], " | ")
-        rows.append(f"| {link} | {rule['labels']['severity']} | {rule.get('for', '')} | {threshold} | {situation} |")
+        rows.append(f"| {link} | {rule['labels']['severity']} | {rule.get('for', '')} | {threshold} |")
     return "\n".join(rows) + "\n"
+
+
+def budgets() -> str:
+    """Return the usual time budget of an alert, and a table of the alerts with another one."""
+    usual = statistics.mode(case.budget for case in SITUATIONS)
+    rows = ["| alert | tested situation | budget |", "| --- | --- | --- |"]
+    rows += [f"| `{case.alert}` | {case.fault} | {case.budget} s |" for case in SITUATIONS if case.budget != usual]
+    return f"The budget is {usual} s, except for these alerts:\n\n" + "\n".join(rows) + "\n"
 
 
 def runbooks() -> str:
@@ -142,6 +149,7 @@ def regenerate(path: Path) -> str:
         places,
         coverage,
         alerts,
+        budgets,
         runbooks,
         playbook_variables,
         synonyms,

@@ -28,7 +28,7 @@ def playbook_variables():
             parts.append(f"Roles whose variables apply: {', '.join(roles)}.")
         if playbook.also:
             parts.append(f"It also reads {_quote(playbook.also)}.")
-    parts += ["## Variables that the collection sets", _format_table(registry.written)]
+    parts += ["## Variables that the collection sets", f"The roles and the kit set {_quote(registry.written)}."]
     return "\n\n".join(parts) + "\n"
 
 
