@@ -9,6 +9,10 @@ such as a comment with a date or a numeric user ID, so it cannot name a change t
 The ID of a file covers its path, its mode, the names of its owner and group, and its changed lines with their place, or
 all of a binary content. The ID of an account covers its name, its user ID, the state of its login, and the hash of a
 system account's password.
+
+All hosts with the same change share a row, even if comments, unchanged lines or their own addresses differ. A
+listener's ID covers its program, script, user, port and kind of address. A past event has an ID of its own on each
+host.
 """
 
 from __future__ import annotations

@@ -1,7 +1,13 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Fail a part for what the assessments know about it. What they could not find out is only recorded."""
+"""Fail a part for what the assessments know about it. What they could not find out is only recorded.
+
+The part ``vault`` fails if the cluster would not survive its own loss or that of its logins, and for the findings about
+the agents, the archived log, the kit and a tampered store. ``alerting`` and ``monitoring`` fail for the verdict
+``nobody``, and for a page that can be more than an hour late. ``host_detection`` fails for a blind scanner or a failing
+webhook.
+"""
 
 from __future__ import annotations
 

@@ -9,6 +9,8 @@ limit. A pipeline drops a line only after its last retry, so a shorter outage wo
 The fault lasts long enough for a shipper with few retries to drop the line. The primary backend must lack the line
 during the fault, which shows that the fault was real, and must have it afterward. On the active node of Vault, a new
 audit entry must reach both backends too.
+
+The part also fails for a Fluent Bit that would not start after a reboot.
 """
 
 from __future__ import annotations

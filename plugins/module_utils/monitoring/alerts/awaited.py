@@ -5,6 +5,8 @@
 
 The playbooks may run in any order, so a target can be in the inventory before it exists. The deadline keeps one that
 never starts from staying unnoticed. The rule file has the deadlines in a comment, for the next run.
+
+If Prometheus stops for more than an hour before the deadline, the target must work once more.
 """
 
 from __future__ import annotations

@@ -7,6 +7,9 @@ An alert that would fire is unfit if the estate lacks what it `needs`. Any other
 would hide that failure and all later ones, so the trial only announces it.
 
 An alert with `silent_if` cannot fire without what it needs. It is always installed, and the trial names what it misses.
+
+The trial sees one moment, and only the targets that Prometheus already scrapes. A Prometheus that the role installs has
+no trial, and neither has a manifest without discovery.
 """
 
 from __future__ import annotations

@@ -1,7 +1,10 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Find the public keys that a file pins. A pin is the SHA-256 of a SubjectPublicKeyInfo, in Base64 (RFC 7469)."""
+"""Find the public keys that a file pins. A pin is the SHA-256 of a SubjectPublicKeyInfo, in Base64 (RFC 7469).
+
+A file that is only a public key stops a rotation only if a service or a searched file names it.
+"""
 
 from __future__ import annotations
 

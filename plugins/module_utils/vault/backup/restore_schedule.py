@@ -6,6 +6,9 @@
 The test may run on another host. So each run leaves in the store the time by which the next one must have ended.
 
 A killed run records no result, so it counts as a test that has stopped.
+
+The test counts from the first result that it writes to the store. It has stopped 12 hours after its timer's second
+missed run, or after eight days if it has no timer.
 """
 
 from __future__ import annotations

@@ -5,6 +5,11 @@
 
 The test covers the checksums, the unseal, the login, the canaries and the mounts. It reads no other secret, and counts
 only those that its login can list. A canary must be a KV secret, because the node reaches no database.
+
+By default, the test also fails if a KV mount with ten or more secrets has lost more than half of them.
+
+A recovery skips a snapshot whose result is ``damaged``. The result ``failed`` does not change its choice, because the
+cause can be the test's own host.
 """
 
 from __future__ import annotations

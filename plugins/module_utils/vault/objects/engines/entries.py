@@ -1,7 +1,12 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""How the stored entries of the live cluster differ from those of a snapshot."""
+"""How the stored entries of the live cluster differ from those of a snapshot.
+
+No read returns a bind password, a database's password or a user's. So the playbook takes a snapshot of the live
+cluster, and compares its entries. After the writes, another snapshot decides whether an object is restored. Both
+snapshots are deleted immediately.
+"""
 
 from __future__ import annotations
 
