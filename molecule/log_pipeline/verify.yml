@@ -21,5 +21,8 @@
 - name: Test a rotation while Fluent Bit is stopped
   ansible.builtin.import_playbook: verify/rotation.yml
 
+- name: Test journal namespaces, and the lines that journald suppresses
+  ansible.builtin.import_playbook: verify/namespaces.yml
+
 - name: Test a host on which another Fluent Bit runs, and a drop-in
   ansible.builtin.import_playbook: verify/takeover.yml

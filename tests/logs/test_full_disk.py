@@ -96,6 +96,8 @@ def test_a_full_queue_disk_fires_alerts_and_the_lines_can_be_read_again(tmp_path
         lost = shipper.write(log, 1000)
         wait_for_alerts(prometheus, "InputStalled", "DiskLow", "DiskFull")
         assert shipper.fluent_bit.count("fluentbit_output_dropped_records_total", "primary") == 0
+        # The account searches the journal for this message.
+        assert "no available chunk" in shipper.fluent_bit.log_file.read_text()
 
         filler.unlink()
         shipper.wait(shipper.write(log), "primary")

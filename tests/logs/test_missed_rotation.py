@@ -5,12 +5,15 @@
 
 from __future__ import annotations
 
+import os
+import sqlite3
 import time
+from contextlib import closing
 from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.config.formats import parse_sections
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host import logrotate, rotation_losses
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host import logrotate, resume, rotation_losses
 from lab.log_files import Shipper, run_logrotate
 from lab.processes import wait_for
 from logs.test_rotation import COPYING, RENAMING, configure
@@ -32,6 +35,15 @@ def ship(tmp_path, files):
 def list_losses(shipper):
     sections = parse_sections(shipper.fluent_bit.config_file.read_text(), "inputs")
     return rotation_losses.find(sections, 0, time.time())
+
+
+def list_paths(shipper):
+    return {loss.cause.partition(" ")[0] for loss in list_losses(shipper)}
+
+
+def let_a_second_pass():
+    """The age of a file is the evidence, and no call can set its birth or its change time."""
+    time.sleep(1.2)
 
 
 def restart(shipper, tmp_path):
@@ -65,7 +77,7 @@ def test_a_rotation_while_down_is_shipped_once_under_any_name(tmp_path, config, 
         restart(shipper, tmp_path)
         assert not list(shipper.storage.glob("*.unpacked.*"))
         truncated = {str(file) for file in files if file.parent.name == "copytruncate"}
-        assert {loss.path for loss in list_losses(shipper)} == truncated
+        assert list_paths(shipper) == truncated
 
 
 def test_two_rotations_while_down_lose_no_line(tmp_path, config):
@@ -82,12 +94,15 @@ def test_two_rotations_while_down_lose_no_line(tmp_path, config):
                 shipper.write(file)
             run_logrotate(config)
             own.rename(tmp_path / f"own.log.{number}")
+            own.touch()
+            let_a_second_pass()
         for file in files:
             shipper.write(file)
         shipper.start()
         shipper.wait(shipper.written)
         restart(shipper, tmp_path)
         assert shipper.duplicates() == []
+        assert list_paths(shipper) == {str(file) for file in files if file.parent.name == "copytruncate"}
 
 
 def test_the_next_start_ships_what_a_busy_fluent_bit_has_missed(tmp_path, config):
@@ -104,7 +119,7 @@ def test_the_next_start_ships_what_a_busy_fluent_bit_has_missed(tmp_path, config
         shipper.wait([name for file in files for name in shipper.write(file, 1)])
         assert set(missed).isdisjoint(shipper.lines())
         losses = list_losses(shipper)
-        assert {loss.path for loss in losses} == set(map(str, files[:2]))
+        assert list_paths(shipper) == set(map(str, files[:2]))
         assert all(loss.latest >= int(began) for loss in losses)
 
         shipper.fluent_bit.stop()
@@ -118,7 +133,7 @@ def test_the_next_start_ships_what_a_busy_fluent_bit_has_missed(tmp_path, config
         shipper.wait(shipper.written)
         restart(shipper, tmp_path)
         assert shipper.duplicates() == []
-        assert {loss.path for loss in list_losses(shipper)} == set(map(str, files[:2]))
+        assert list_paths(shipper) == set(map(str, files[:2]))
 
 
 @pytest.mark.usefixtures("config")
@@ -133,5 +148,106 @@ def test_a_file_that_is_deleted_while_down_is_a_loss(tmp_path):
         deleted = time.time()
         shipper.start()
         (loss,) = list_losses(shipper)
-        assert loss.path == str(log)
+        assert list_paths(shipper) == {str(log)}
         assert loss.earliest <= deleted <= loss.latest
+
+
+def test_a_file_that_came_and_went_while_down_is_named(tmp_path, config):
+    """Each directory is one way in which the file between two rotations disappears."""
+    schemes = {"removed": "", "beyond_count": "rotate 1", "packed": "rotate 1\ncompress", "was_empty": "rotate 1"}
+    by_rule = configure(config, schemes)[::2]
+    names = ("deleted", "moved_out", "odd_name", "no_successor", "overwritten")
+    own = {name: tmp_path / name / "app.log" for name in names}
+    wildcards = {name: tmp_path / name / "*.log" for name in ("job_deleted", "job_renamed")}
+    absent = tmp_path / "absent" / "app.log"
+    absent.parent.mkdir()
+    with ship(tmp_path, [*by_rule, *own.values(), *wildcards.values(), absent]) as shipper:
+        files = [*by_rule[:-1], *own.values(), *(path.with_name("app.log") for path in wildcards.values())]
+        shipper.wait([name for file in files for name in shipper.write(file)])
+        shipper.fluent_bit.stop()
+        began = time.time()
+        overwritten = own.pop("overwritten")
+        overwritten.write_text("")
+        shipper.write(overwritten, 10)
+        for _ in range(2):
+            for file in by_rule:
+                shipper.write(file, 4)
+            run_logrotate(config)
+        by_rule[0].with_name("app.log.1").unlink()
+        for file in own.values():
+            file.rename(file.with_name("app.log.1"))
+            shipper.write(file)
+        own["odd_name"].rename(own["odd_name"].with_name("app.log.previous"))
+        shipper.write(own["odd_name"])
+        jobs = [*(path.with_name("job.log") for path in wildcards.values()), absent]
+        for file in jobs:
+            shipper.write(file)
+        let_a_second_pass()
+        for file in (own["deleted"], own["no_successor"], jobs[0], absent):
+            file.unlink()
+        own["moved_out"].rename(tmp_path / "elsewhere")
+        jobs[1].rename(jobs[1].with_name("job.log.done"))
+        shipper.write(own["deleted"])
+        shipper.write(own["moved_out"])
+        ended = time.time()
+        shipper.start()
+        shipper.wait_for_scan(tmp_path)
+        expected = [*by_rule, *own.values(), overwritten, wildcards["job_deleted"], jobs[1], absent]
+        assert list_paths(shipper) == set(map(str, expected))
+        losses = list_losses(shipper)
+        assert all(loss.earliest <= began and ended <= loss.latest for loss in losses)
+        restart(shipper, tmp_path)
+        assert list_losses(shipper) == losses
+
+
+def test_ordinary_changes_are_no_loss(tmp_path, config):
+    slow = "sharedscripts\nlastaction\nsleep 0.1; rm {}/logs/cleaned/app.log.9\nendscript"
+    schemes = {
+        "lazy": "nocreate",
+        "cleaned": slow.format(tmp_path),
+        "quiet": "compress",
+        "delayed": RENAMING["delaycompress"],
+    }
+    files = configure(config, schemes)[::2]
+    files[1].with_name("app.log.9").touch()
+    jobs, later = tmp_path / "jobs", tmp_path / "later"
+    with ship(tmp_path, [*(file.with_name("*.log") for file in files), jobs / "*.log", later / "*.log"]) as shipper:
+        shipper.wait([name for file in (*files, jobs / "a.log") for name in shipper.write(file)])
+        # Fluent Bit runs, and changes its database no more.
+        shipper.write(jobs / "notes.txt")
+        let_a_second_pass()
+        (jobs / "notes.txt").unlink()
+        beats = ("fluentbit_filter_drop_records_total", "grep.0")
+        before = shipper.fluent_bit.count(*beats)
+        wait_for("a heartbeat", lambda: shipper.fluent_bit.count(*beats) > before)
+        shipper.fluent_bit.kill()
+        # Simulated: the last line is an hour old.
+        os.utime(files[2], (time.time() - 3600,) * 2)
+        run_logrotate(config)
+        later.mkdir()
+        let_a_second_pass()
+        unread = [name for file in files for name in shipper.write(file)]
+        shipper.start()
+        shipper.wait(unread)
+        shipper.fluent_bit.stop()
+        shipper.write(jobs / "b.log")
+        let_a_second_pass()
+        unread = shipper.write(jobs / "b.log")
+        shipper.start()
+        shipper.wait(unread)
+        assert list_losses(shipper) == []
+
+
+@pytest.mark.usefixtures("config")
+def test_the_events_of_a_newer_release_are_neither_read_nor_changed(tmp_path):
+    with ship(tmp_path, [tmp_path / "app.log"]) as shipper:
+        shipper.fluent_bit.stop()
+    (path,) = shipper.storage.glob("tail-*.db")
+    with closing(sqlite3.connect(path)) as database, database:
+        assert database.execute("UPDATE custodes_format SET format = 2 WHERE format = 1").rowcount == 1
+    before = path.read_bytes()
+    with pytest.raises(SystemExit):
+        resume.main(str(path.with_suffix("")), '{"paths": [], "excluded": [], "rules": []}')
+    assert path.read_bytes() == before
+    (text,) = rotation_losses.describe([{"name": "tail", "db": str(path)}], 0, 1)
+    assert "format 2" in text

@@ -134,6 +134,9 @@
 - data: "state of the Fluent Bit service that the pipeline has replaced"
   file: "`fluent-bit.service.orig.json`"
   constant: logs.host.earlier_service.FORMAT
+- data: "[rotations](log-limits.md#rotated-files) that Fluent Bit has missed"
+  file: "the tables `custodes_events` and `custodes_format` in `tail-HASH.db`"
+  constant: logs.host.resume.FORMAT
 - data: "[proof](../guides/proof.md)"
   file: "`vault-proof.json`"
   constant: vault.proof.run.FORMAT

@@ -8,12 +8,16 @@ The script of the unit contains this file, and runs it before each start. It may
 Fluent Bit 5.1.1 keeps an inode, a position and a hash of the bytes before the position in its database. It forgets the
 position when it closes a file or notices a truncation, so two triggers copy it to the table custodes_events. This
 program gives such a position to the rotated file whose bytes have that hash.
+
+A file that came and went while Fluent Bit was down has no position. `_Downtime` looks for its traces.
 """
 
 from __future__ import annotations
 
+import ctypes
 import glob
 import gzip
+import json
 import os
 import re
 import sqlite3
@@ -22,11 +26,14 @@ import struct
 import sys
 import time
 import zlib
-from collections.abc import Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing, suppress
+from fnmatch import fnmatchcase
 from typing import IO, NamedTuple, Optional
 
-CLOSED, TRUNCATED, VANISHED = "closed", "truncated", "vanished"
+FORMAT = 1
+"""The version of the table custodes_events, in the table custodes_format."""
+CLOSED, TRUNCATED, VANISHED, UNSEEN = "closed", "truncated", "vanished", "unseen"
 """The kinds of events. Fluent Bit closes a renamed file after `rotate_wait`, and when it stops."""
 
 _MAX_EVENTS = 10_000
@@ -36,9 +43,16 @@ _SHUTDOWN_SECONDS = 60
 _STARTUP_SECONDS = 10
 _MAX_COPY_AGE = 600
 """A file that is older than this at a truncation is the copy of an earlier one."""
+_REOPEN_SECONDS = 1
+"""A rotation creates the next file within this time. Fluent Bit can miss a file with a shorter life anyway."""
+_CLEANUP_SECONDS = 60
+"""logrotate deletes the oldest file only after its postrotate script."""
+_TICK_SECONDS = 0.02
+"""One system call can give a file and its directory times that differ by a tick of the kernel's clock."""
 _MAX_UNPACKED_BYTES = 32_000_000
 _UNPACK_SECONDS = 5
 """The unit ends the script after 20 seconds. Beyond these limits, Fluent Bit ships the whole gzip file."""
+_LIBC = ctypes.CDLL(None)
 _XXH3_SECRET = struct.unpack("<4Q", bytes.fromhex("b8fe6c3923a44bbe7c01812cf721ad1cded46de9839097db7240a4a4b7b3671f"))
 _COMPRESSED = re.compile(r"(?i).*\.(gz|bz2|lz4|xz|zip|zst|z)")
 
@@ -50,6 +64,7 @@ CREATE TABLE IF NOT EXISTS in_tail_files (
   id INTEGER PRIMARY KEY, name TEXT NOT NULL, offset INTEGER, inode INTEGER, created INTEGER, rotated INTEGER DEFAULT 0
 );
 CREATE TABLE IF NOT EXISTS custodes_events (id INTEGER PRIMARY KEY, {_POSITION}, kind, earliest, latest);
+CREATE TABLE IF NOT EXISTS custodes_format AS SELECT {FORMAT} AS format;
 """
 _RECORD = f"INSERT INTO custodes_events ({_POSITION}, kind, earliest, latest) VALUES"
 # A truncation that Fluent Bit notices at its start has happened while it was down.
@@ -104,6 +119,23 @@ class Event(NamedTuple):
     latest: float
 
 
+class Input(NamedTuple):
+    """The patterns of a files input. `rules` has the patterns that logrotate rotates, with some of their directives."""
+
+    paths: Sequence[str]
+    excluded: Sequence[str]
+    rules: Sequence[tuple[str, Mapping[str, str]]]
+
+    def reads(self, path: str) -> bool:
+        """Return whether a path matches and is not excluded."""
+        is_matched = any(path.count("/") == one.count("/") and fnmatchcase(path, one) for one in self.paths)
+        return is_matched and not any(fnmatchcase(path, pattern) for pattern in self.excluded)
+
+    def find_rule(self, path: str) -> Optional[Mapping[str, str]]:
+        """Return the directives with which logrotate rotates a file."""
+        return next((directives for pattern, directives in self.rules if fnmatchcase(path, pattern)), None)
+
+
 class File(NamedTuple):
     """A regular file."""
 
@@ -150,6 +182,13 @@ class Directories:
         return self._files[directory, pattern]
 
 
+def read_format(database: sqlite3.Connection) -> Optional[int]:
+    """Return the version of the events, or None if this program has not run yet."""
+    if not database.execute("SELECT 1 FROM sqlite_master WHERE name = 'custodes_format'").fetchone():
+        return None
+    return int(database.execute("SELECT format FROM custodes_format").fetchone()[0])
+
+
 def read_positions(database: sqlite3.Connection) -> list[Position]:
     """Return the positions in the files that Fluent Bit has open, or had open at its end."""
     rows = database.execute(f"SELECT {_POSITION} FROM in_tail_files")  # noqa: S608 - a constant
@@ -177,11 +216,83 @@ def list_closed(database: sqlite3.Connection, directories: Directories) -> list[
     return closed
 
 
+class _Downtime(NamedTuple):
+    """Finds the traces of files that Fluent Bit has never seen, because it was down from the Unix time `began`."""
+
+    began: float
+    source: Input
+
+    def has_created(self, path: str) -> bool:
+        """Return whether a file is that new. It can still have the inode of an older file."""
+        return self.began < _read_birth(path) <= time.time()
+
+    def has_gap(self, path: str, first: File, successors: Sequence[File]) -> bool:
+        """Return whether a file may be missing between `first`, which Fluent Bit has read at `path`, and today's."""
+        rule = self.source.find_rule(path)
+        if rule is not None and "dateext" not in rule:
+            number = re.search(r"\.([0-9]+)[^0-9/]*$", first.path)
+            start = rule.get("start", "1")
+            if number and start.isdecimal() and int(number[1]) > int(start) + len(successors):
+                return True
+        if rule is not None and ("create" not in rule or "renamecopy" in rule):
+            # The program creates its next file at any time, and a copy has a later birth than its lines.
+            return False
+        births = [0 if _is_compressed(file) else _read_birth(file.path) for file in successors]
+        with suppress(OSError):
+            births.append(_read_birth(path) if os.path.exists(path) else os.path.getmtime(os.path.dirname(path)))
+        # A rename sets the change time, so no file has left the path later than that.
+        departures = [file.status.st_ctime for file in (first, *successors)]
+        return any(birth > departure + _REOPEN_SECONDS for departure, birth in zip(departures, births))
+
+    def iter_traces(self, continued: set[str], shipped: set[int]) -> Iterator[str]:
+        """Yield the paths and patterns at which a file may have been.
+
+        Args:
+            continued: the paths that still have the file that Fluent Bit has read there.
+            shipped: the inodes of the rotated files that Fluent Bit has read, or will read.
+        """
+        for pattern in self.source.paths:
+            parent, name = os.path.split(pattern)
+            for directory in filter(os.path.isdir, glob.glob(parent)):
+                with suppress(OSError):
+                    renamed = self._iter_renamed(directory, name, shipped)
+                    yield from (path for path in renamed if os.path.realpath(path) not in continued)
+                    path = os.path.join(directory, name)
+                    if os.path.realpath(path) not in continued and self._has_lost_entry(directory, shipped):
+                        yield path
+
+    def _iter_renamed(self, directory: str, name: str, shipped: set[int]) -> Iterator[str]:
+        """Yield app.log for a new app.log.old that nothing ships."""
+        for file in filter(None, map(_inspect, glob.glob(f"{glob.escape(directory)}/{name}[-._~]*"))):
+            has_new_lines = file.status.st_size and file.status.st_mtime > self.began and self.has_created(file.path)
+            if has_new_lines and file.inode not in shipped and not self.source.reads(file.path):
+                prefixes = (file.path[: separator.start()] for separator in re.finditer("[-._~]", file.path))
+                yield from filter(self.source.reads, prefixes)
+
+    def _has_lost_entry(self, directory: str, shipped: set[int]) -> bool:
+        """Return whether neither an entry nor a rotation explains the last change of a directory."""
+        changed = os.stat(directory).st_mtime
+        # A new directory has its birth as its last change.
+        if changed <= max(self.began, _read_birth(directory) + _TICK_SECONDS):
+            return False
+        for path in (os.path.join(directory, name) for name in os.listdir(directory)):
+            status = os.lstat(path)
+            is_rotated = status.st_ctime > status.st_mtime or _sign(status.st_ino) in shipped
+            if is_rotated and status.st_ctime > max(self.began, changed - _CLEANUP_SECONDS):
+                return False
+            if any(abs(moment - changed) <= _TICK_SECONDS for moment in (status.st_ctime, _read_birth(path))):
+                return False
+        return True
+
+
 class _Start:
     """One start of one input. The shell script has already linked the files that were rotated since `stopped`."""
 
-    def __init__(self, database: sqlite3.Connection, state: str, stopped: float, directories: Directories) -> None:
-        self._database, self._state, self._stopped, self._directories = database, state, stopped, directories
+    def __init__(self, database: sqlite3.Connection, state: str, stopped: float, downtime: _Downtime) -> None:
+        self._database, self._state, self._stopped, self._downtime = database, state, stopped, downtime
+        self._directories = Directories(
+            [rule["olddir"] for _pattern, rule in downtime.source.rules if "olddir" in rule]
+        )
         self._deadline = time.monotonic() + _UNPACK_SECONDS
         self._positions = read_positions(database)
         self._known = {position.inode for position in self._positions}
@@ -190,36 +301,38 @@ class _Start:
             if file := _inspect(os.path.realpath(link)):
                 self._links[file.inode] = link
 
-    def prepare(self, patterns: Sequence[str]) -> None:
-        """Give each rotated file its position, and link those with unread lines. `patterns` are the input's paths."""
-        files = (_inspect(os.path.realpath(path)) for pattern in patterns for path in glob.glob(pattern))
+    def prepare(self) -> None:
+        """Give each rotated file its position, link those with unread lines, and record the losses."""
+        files = (_inspect(os.path.realpath(path)) for one in self._downtime.source.paths for path in glob.glob(one))
         matched = {file.inode: file for file in files if file}
-        unmoved = [position for position in self._positions if _has_inode(position.name, position.inode)]
-        moved, gone = sorted(set(self._positions) - set(unmoved)), []
-        for position in moved:
-            self._database.execute("UPDATE in_tail_files SET rotated = 0 WHERE inode = ?", [position.inode])
-            self._database.execute("DELETE FROM in_tail_files WHERE inode = ?", [position.inode])
-            self._known.discard(position.inode)
-            if renamed := self._directories.find_renamed(position):
-                self._continue(renamed, position)
-            elif position.inode in matched and position.fits(matched[position.inode]):
-                self._insert(position._replace(name=matched[position.inode].path))
-            else:
-                gone.append(position)
+        unmoved = [position for position in self._positions if self._is_unmoved(position)]
+        retired = {inode for (inode,) in self._database.execute("SELECT inode FROM in_tail_files WHERE rotated = 1")}
+        moved = {position: self._follow(position, matched) for position in sorted({*self._positions} - {*unmoved})}
         for event, file in list_closed(self._database, self._directories):
             self._continue(file, event.position)
         for event in read_events(self._database):
             if event.kind == TRUNCATED:
                 self._continue_earlier_copy(event)
-        for position in moved:
-            self._link_successors(position)
+        successors = {position: self._link_successors(position) for position in moved}
+        shipped = {*self._known, *self._links} - {position.inode for position in unmoved}
         for position in unmoved:
             self._continue_copy(position)
-        for position in gone:
-            if not self._continue_copy(position) and position.created:
-                name, *rest = position
-                values = [os.fsencode(name), *rest, VANISHED, self._stopped, time.time()]
-                self._database.execute(f"{_RECORD} (?, ?, ?, ?, ?, ?, ?, ?, ?)", values)
+        losses = {}
+        for position, renamed in moved.items():
+            first = renamed or self._continue_copy(position)
+            later = [file for file in successors[position] if file != first]
+            is_current = position.created and position.inode not in retired
+            if position.created and first is None:
+                losses[position.name] = VANISHED
+            elif is_current and first and self._downtime.has_gap(position.name, first, later):
+                losses[position.name] = UNSEEN
+        directories = set(map(os.path.dirname, losses))
+        for path in self._downtime.iter_traces({position.name for position in unmoved}, shipped):
+            if os.path.realpath(os.path.dirname(path)) not in directories:
+                losses[path] = UNSEEN
+        for path, kind in losses.items():
+            values = [os.fsencode(path), kind, self._downtime.began, time.time()]
+            self._database.execute(f"{_RECORD} (?, 0, 0, 0, 0, 0, ?, ?, ?)", values)
         for path in glob.glob(f"{glob.escape(self._state)}.unpacked.*"):
             if _sign(os.lstat(path).st_ino) not in self._links:
                 # Not through base/: a script of its own, in Fluent Bit's storage directory.
@@ -229,12 +342,35 @@ class _Start:
             if inode not in self._known:
                 self._insert(Position(os.path.realpath(link), inode, 0, 0, 0, 0))
 
-    def _link_successors(self, position: Position) -> None:
-        """Link the files that a later rotation has moved away, before Fluent Bit ever saw them."""
-        for file in self._directories.list_rotated(position.name)[-_MAX_SUCCESSORS:]:
-            is_readable = _is_gzip(file) or not _is_compressed(file)
-            if is_readable and file.inode not in self._known and file.status.st_mtime > self._stopped:
-                self._link(file)
+    def _is_unmoved(self, position: Position) -> bool:
+        file = _inspect(os.path.realpath(position.name))
+        return file is not None and file.inode == position.inode and not self._downtime.has_created(file.path)
+
+    def _follow(self, position: Position, matched: Mapping[int, File]) -> Optional[File]:
+        """Move a position to the file that has its inode now, and return that file."""
+        self._database.execute("UPDATE in_tail_files SET rotated = 0 WHERE inode = ?", [position.inode])
+        self._database.execute("DELETE FROM in_tail_files WHERE inode = ?", [position.inode])
+        self._known.discard(position.inode)
+        renamed = self._directories.find_renamed(position)
+        file = renamed or matched.get(position.inode)
+        if file is None or self._downtime.has_created(file.path) or not position.fits(file):
+            return None
+        if renamed:
+            self._continue(file, position)
+        else:
+            self._insert(position._replace(name=file.path))
+        return file
+
+    def _link_successors(self, position: Position) -> list[File]:
+        """Link and return the files that a later rotation has moved away, before Fluent Bit ever saw them."""
+        rotated = self._directories.list_rotated(position.name)[-_MAX_SUCCESSORS:]
+        readable = [file for file in rotated if _is_gzip(file) or not _is_compressed(file)]
+        successors = [
+            file for file in readable if file.inode not in self._known and file.status.st_mtime > self._stopped
+        ]
+        for file in successors:
+            self._link(file)
+        return successors
 
     def _continue_earlier_copy(self, event: Event) -> None:
         """If Fluent Bit was running at this truncation, no start has looked for its copy."""
@@ -249,36 +385,37 @@ class _Start:
             # Not through base/: a script of its own, in Fluent Bit's storage directory.
             os.unlink(self._links.pop(copies[-1].inode))
 
-    def _continue_copy(self, position: Position) -> bool:
-        """Continue in the oldest new copy. Return whether there are copies, and all their new lines are shipped."""
+    def _continue_copy(self, position: Position) -> Optional[File]:
+        """Continue in the oldest new copy that has the position's content, and return that copy."""
         rotated = self._directories.list_rotated(position.name)
         copies = [file for file in rotated if file.status.st_ctime >= self._stopped - _SHUTDOWN_SECONDS]
-        recent = [file for file in copies if file.status.st_mtime >= self._stopped - _SHUTDOWN_SECONDS]
-        linked = [file for file in recent if file.inode in self._links and file.inode not in self._known]
-        is_shipped = bool(copies) and all(file.inode in self._links or file.inode in self._known for file in recent)
-        for file in linked:
-            if _is_gzip(file):
-                if self._unpack(file, position):
-                    break
-            elif position.fits(file):
+        for file in copies:
+            if file.inode not in self._links or file.inode in self._known:
+                continue
+            if _is_gzip(file) and self._unpack(file, position):
+                return file
+            # Every file fits the position 0, so the file can as well be a successor.
+            is_copy = position.offset or "renamecopy" in (self._downtime.source.find_rule(position.name) or ())
+            if not _is_compressed(file) and is_copy and position.fits(file):
                 self._continue(file, position._replace(created=0))
-                break
-        return is_shipped
+                return file
+        # A gzip file without new lines has no link.
+        return next((file for file in copies if _is_gzip(file) and _has_unpacked_size(file, position.offset)), None)
 
     def _unpack(self, file: File, position: Position) -> bool:
-        """Replace the link to a gzip file with a link to its unread lines, and return whether that was possible."""
+        """Link the unread lines of a gzip file in its place, and return False if it has other content."""
         with suppress(OSError, EOFError, zlib.error), _open(file) as packed, gzip.open(packed) as stream:
             start = position.offset - position.marker_size
             for step in range(0, start, _MAX_UNPACKED_BYTES):
                 if time.monotonic() > self._deadline:
-                    return False
+                    return True
                 stream.seek(step)
             stream.seek(start)
             if not position.follows(stream.read(position.marker_size)):
                 return False
             unread = stream.read(_MAX_UNPACKED_BYTES)
             if stream.read(1):
-                return False
+                return True
             path = f"{self._state}.unpacked.{time.time_ns()}"
             # Not through base/: a script of its own, in Fluent Bit's storage directory.
             with open(path, "xb") as target:
@@ -322,9 +459,21 @@ def _inspect(path: str) -> Optional[File]:
     return None
 
 
-def _has_inode(path: str, inode: int) -> bool:
-    file = _inspect(os.path.realpath(path))
-    return file is not None and file.inode == inode
+def _read_birth(path: str) -> float:
+    """Return the Unix time at which a file was created, or 0 if that is unknown. See statx(2)."""
+    current_directory, birth_mask, birth_offset = -100, 0x800, 80
+    status = ctypes.create_string_buffer(256)
+    _LIBC.statx(current_directory, os.fsencode(path), 0, birth_mask, status)
+    seconds, nanoseconds = struct.unpack_from("qI", status, birth_offset)
+    return float(seconds + nanoseconds / 1e9)
+
+
+def _has_unpacked_size(file: File, size: int) -> bool:
+    """A gzip file ends with that size. See RFC 1952."""
+    with suppress(OSError), _open(file) as stream:
+        stream.seek(-4, os.SEEK_END)
+        return stream.read(4) == struct.pack("<I", size % 2**32)
+    return False
 
 
 def _open(file: File) -> IO[bytes]:
@@ -356,20 +505,25 @@ def _is_compressed(file: File) -> bool:
     return bool(_COMPRESSED.fullmatch(file.path))
 
 
-def main(state: str, patterns: str, *old_directories: str) -> None:
-    """Prepare the start of the input whose state files begin with `state`. Commas separate its `patterns`."""
+def main(state: str, settings: str) -> None:
+    """Prepare the start of the input whose state files begin with `state`. `settings` is an `Input` in JSON."""
     path = f"{state}.db"
     changes = [file.status for file in map(_inspect, (path, f"{path}-wal")) if file and file.status.st_size]
     stopped = max((status.st_mtime for status in changes), default=time.time())
+    # While the files are quiet, only the queue of the heartbeat shows that Fluent Bit runs.
+    heartbeats = glob.glob(f"{glob.escape(os.path.dirname(state))}/dummy.*")
+    downtime = _Downtime(max([stopped, *map(os.path.getmtime, heartbeats)]), Input(**json.loads(settings)))
     with closing(sqlite3.connect(path)) as database:
         database.text_factory = bytes
+        if (read_format(database) or 0) > FORMAT:
+            raise SystemExit(f"Cannot continue the rotated files of {path}: a newer release has written its events.")
         database.executescript(_TABLES)
         for column in ("offset_marker", "offset_marker_size"):
             with suppress(sqlite3.OperationalError):
                 database.execute(f"ALTER TABLE in_tail_files ADD COLUMN {column} INTEGER DEFAULT 0")
         database.executescript(_TRIGGERS.format(stopped=stopped, started=time.time() + _STARTUP_SECONDS))
         with database:
-            _Start(database, state, stopped, Directories(old_directories)).prepare(patterns.split(","))
+            _Start(database, state, stopped, downtime).prepare()
 
 
 if __name__ == "__main__":

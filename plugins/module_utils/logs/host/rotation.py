@@ -16,6 +16,7 @@ from __future__ import annotations
 
 import glob
 import inspect
+import json
 import os
 import re
 import shlex
@@ -31,7 +32,7 @@ from ...base.errors import FileError
 from ...report.model import Note
 from ...report.risks import Risk
 from ..config import file_patterns, inputs
-from . import logrotate, positions, resume
+from . import logrotate, namespaces, positions, resume
 
 SCRIPT = "custodes-rotated.sh"
 ROTATED_SUFFIX = "[.-][0-9]*"
@@ -41,6 +42,8 @@ MAX_EXCLUSIONS = 400
 MAX_LINKS = 500
 """Limit for one input and one start. Any user who can write to a log directory can create files with rotated names."""
 
+_DIRECTIVES = ("olddir", "create", "renamecopy", "start", "dateext")
+"""The directives of logrotate that resume.py needs."""
 _TOKEN = re.compile(r"\[!?\]?[^\]]*\]|.", re.DOTALL)
 _MAGIC = re.compile(r"[*?\[]")
 _SAFE = re.compile(r"[\w ./@+=:~*?!\[\]-]{1,1000}(?<! )")
@@ -54,6 +57,7 @@ _SCRIPT = """\
 # Fluent Bit excludes rotated files. This script links the files that were rotated while Fluent Bit was down, so that it
 # reads their last lines. Run it without an argument before the start, and with the process ID after the start.
 # Before the start, it also makes Fluent Bit keep its position in a renamed file that is not excluded.
+# It gives each journal namespace an input. With --restart, it only restarts a Fluent Bit that lacks such an input.
 IFS=,
 pid=$1
 seconds=20
@@ -237,13 +241,18 @@ def keep_positions(options: Mapping[str, Any], installed: str) -> tuple[dict[str
     return {**options, "inputs": specs}, risks
 
 
-def render_script(options: Mapping[str, Any]) -> Optional[str]:
+def render_script(options: Mapping[str, Any], root: str = "/") -> Optional[str]:
     """Return the script that the systemd unit runs around each start, or None if no input needs it.
 
-    Fluent Bit identifies a file by its inode, so it continues a renamed file at the stored position.
+    Fluent Bit identifies a file by its inode, so it continues a renamed file at the stored position. The script uses
+    `root` as "/" for the journal.
     """
-    calls, updates = [], []
+    journal, calls, updates = [], [], []
     for spec in options["inputs"]:
+        if spec["type"] == "journal":
+            arguments = [root, inputs.get_storage_path(options), "on" if spec.get("read_from_tail") else "off"]
+            journal.append(f"namespaces={shlex.quote(inspect.getsource(namespaces))}\n\n")
+            journal.append(f'python3 -I -c "$namespaces" "$pid" {shlex.join(arguments)}\n')
         if spec["type"] != "files":
             continue
         state = spec.get("state") or inputs.get_state_path(spec["path"], options)
@@ -255,18 +264,26 @@ def render_script(options: Mapping[str, Any]) -> Optional[str]:
             excluded = [*inputs.UNREADABLE, *file_patterns.split(spec.get("exclude"))]
             arguments = [f"{state}.db", f"{state}.rotated.", ",".join(names), ",".join(excluded), str(MAX_LINKS)]
             calls.append(f"catch_up {shlex.join(arguments)}\n")
-            old_directories = sorted(
-                {rule.directives["olddir"] for rule, _names in rules if "olddir" in rule.directives}
-            )
-            arguments = [state, ",".join(file_patterns.split(spec["path"])), *old_directories]
+            settings = {
+                "paths": file_patterns.split(spec["path"]),
+                "excluded": [*excluded, *inputs.exclude_gzip(spec["path"]), *spec["rotated"]],
+                "rules": [
+                    (
+                        _resolve(rule.pattern),
+                        {key: rule.directives[key] for key in _DIRECTIVES if key in rule.directives},
+                    )
+                    for rule, _names in rules
+                ],
+            }
+            arguments = [state, json.dumps(settings)]
             updates.append(f'[ -n "$pid" ] || python3 -I -c "$resume" {shlex.join(arguments)}\n')
         if command := positions.render_command(f"{state}.db", file_patterns.split(spec["path"])):
             updates.append(f'[ -n "$pid" ] || {command}\n')
-    if not updates:
+    if not updates and not journal:
         return None
-    program = f"resume={shlex.quote(inspect.getsource(resume))}\n\n"
+    program = f"resume={shlex.quote(inspect.getsource(resume))}\n\n" if calls else ""
     # The updates come last, because catch_up needs the time at which Fluent Bit last changed a database.
-    return "".join([_SCRIPT, program, *calls, *updates])
+    return "".join([_SCRIPT, *journal, '[ "$pid" != --restart ] || exit 0\n', program, *calls, *updates])
 
 
 def overlap(first: str, second: str) -> bool:

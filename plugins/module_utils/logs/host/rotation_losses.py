@@ -4,37 +4,30 @@
 """Find the rotations and truncations at which lines may have left a file before Fluent Bit read them.
 
 Such lines are in no local copy, so no comparison with a backend can miss them. resume.py records the events.
+`describe` adds the losses of journal_losses.py.
 """
 
 from __future__ import annotations
 
 import sqlite3
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import closing
 from pathlib import Path
-from typing import NamedTuple
 
 from ...base.errors import LogsError
 from ...base.text import count
 from ...base.times import format_utc
 from ..config.formats import Section
-from . import resume
+from . import journal_losses, resume
+from .journal_losses import Loss
 
 _MAX_SHOWN = 20
 _CAUSES = {
     resume.TRUNCATED: "was truncated",
     resume.VANISHED: "was rotated away or deleted while Fluent Bit was down",
+    resume.UNSEEN: "may have had a file that came and went while Fluent Bit was down",
     resume.CLOSED: "was rotated, and has lines after the point at which Fluent Bit closed it",
 }
-
-
-class Loss(NamedTuple):
-    """An event between the Unix times `earliest` and `latest`. `cause` continues a sentence that starts with `path`."""
-
-    earliest: float
-    latest: float
-    path: str
-    cause: str
 
 
 def find(sections: Iterable[Section], start: float, end: float) -> list[Loss]:
@@ -44,17 +37,19 @@ def find(sections: Iterable[Section], start: float, end: float) -> list[Loss]:
     return sorted({loss for loss in losses if loss.latest >= start and loss.earliest <= end})
 
 
-def describe(sections: Iterable[Section], start: float, end: float) -> list[str]:
-    """Return the text of an open point for each result of `find`, or for the reason why there is no result."""
-    try:
-        losses = find(sections, start, end)
-    except LogsError as error:
-        return [str(error)]
-    texts = [f"{_format_time(loss)}, {loss.path:.300} {loss.cause}. Lines may be lost." for loss in losses]
-    if later := losses[_MAX_SHOWN:]:
-        last = format_utc(later[-1].latest)
-        rest = f"{count(len(later), 'later rotation')} may have lost lines too, the last at {last}."
-        return [*texts[:_MAX_SHOWN], rest]
+def describe(sections: Sequence[Section], start: float, end: float) -> list[str]:
+    """Return the text of an open point for each loss, or for the reason why the losses are unknown."""
+    texts = []
+    for search in (find, journal_losses.find):
+        try:
+            losses = search(sections, start, end)
+        except LogsError as error:
+            texts.append(str(error))
+            continue
+        texts += [f"{_format_time(loss)}, {loss.cause}. Lines may be lost." for loss in losses[:_MAX_SHOWN]]
+        if later := losses[_MAX_SHOWN:]:
+            last = format_utc(max(loss.latest for loss in later))
+            texts.append(f"{count(len(later), 'other event')} may have lost lines too, the last at {last}.")
     return texts
 
 
@@ -67,8 +62,13 @@ def _read(path: Path) -> list[Loss]:
     try:
         with closing(sqlite3.connect(f"{path.absolute().as_uri()}?mode=ro", uri=True)) as database:
             database.text_factory = bytes
-            has_events = database.execute("SELECT 1 FROM sqlite_master WHERE name = 'custodes_events'").fetchone()
-            return list(_iter_losses(database)) if has_events else []
+            version = resume.read_format(database)
+            if version is not None and version > resume.FORMAT:
+                raise LogsError(
+                    f"Cannot read the rotations in {path}: they have format {version}, but the newest format that "
+                    f"this release reads is {resume.FORMAT}. Upgrade custodes.security_dr."
+                )
+            return list(_iter_losses(database)) if version else []
     except sqlite3.Error as error:
         raise LogsError(f"Cannot read the rotations in {path}: {error}.") from error
 
@@ -76,12 +76,12 @@ def _read(path: Path) -> list[Loss]:
 def _iter_losses(database: sqlite3.Connection) -> Iterator[Loss]:
     for event in resume.read_events(database):
         if event.kind != resume.CLOSED:
-            yield Loss(event.earliest, event.latest, _show(event.position.name), _CAUSES[event.kind])
+            yield Loss(event.earliest, event.latest, _explain(event.position.name, event.kind))
     for event, file in resume.list_closed(database, resume.Directories()):
         if file.status.st_size > event.position.offset:
             latest = max(event.latest, file.status.st_mtime)
-            yield Loss(event.earliest, latest, _show(file.path), _CAUSES[event.kind])
+            yield Loss(event.earliest, latest, _explain(file.path, event.kind))
 
 
-def _show(path: str) -> str:
-    return path.encode(errors="replace").decode()
+def _explain(path: str, kind: str) -> str:
+    return f"{path.encode(errors='replace').decode():.300} {_CAUSES[kind]}"

@@ -154,6 +154,7 @@ def test_check_install_and_remove(host: Host) -> None:
     result = host.configure()
     assert result["changed_files"] == preview["changed_files"]
     assert set(host.files()) == {
+        "/etc/fluent-bit/custodes-rotated.sh",
         "/etc/fluent-bit/custodes.yaml",
         "/etc/fluent-bit/custodes.env",
         "/etc/systemd/system/fluent-bit.service",

@@ -152,7 +152,7 @@ def test_the_module_installs_the_exclusions_and_removes_an_unused_script(tmp_pat
     )
     assert "/l/app-[0-9]" not in manifest["config_map"]
     create(tmp_path, "")
-    options["inputs"] = [{"type": "journal"}]
+    options["inputs"] = [{"type": "containers"}]
     pipeline.configure(options, host.run, host.consent, check_mode=False, root=str(tmp_path))
     assert not (directory / rotation.SCRIPT).exists()
 

@@ -16,7 +16,6 @@ FILES = [{"type": "files", "path": "/l/*.log"}]
 DEFAULTS = default_inputs.choose({}, []).inputs
 RULES = "etc/logrotate.conf"
 UNIT = "usr/lib/systemd/system/app.service"
-DROP_IN = "etc/systemd/system/app.service.d/override.conf"
 XZ = "compress\ncompresscmd /usr/bin/xz\n"
 
 
@@ -28,12 +27,8 @@ XZ = "compress\ncompresscmd /usr/bin/xz\n"
         (FILES, {RULES: "copytruncate\n/l/app.log {\nnocopytruncate\n}"}, []),
         (FILES, {RULES: XZ + "/l/app.log {}"}, ["unreadable_rotation"]),
         (FILES, {RULES: XZ + "delaycompress\n/l/app.log {}"}, []),
-        (FILES, {UNIT: "[Service]\nLogNamespace=app\n"}, []),
-        (DEFAULTS, {RULES: "/var/log/postgresql/*.log {\ncopytruncate\n}", UNIT: "#LogNamespace=app\n"}, []),
-        (DEFAULTS, {UNIT: "[Service]\nLogNamespace=app\n"}, ["journal_namespace:app"]),
-        (DEFAULTS, {UNIT: "", DROP_IN: "[Service]\r\nLogNamespace = other\r\n"}, ["journal_namespace:other"]),
-        (DEFAULTS, {UNIT: "LogNamespace=app\n", DROP_IN: "LogNamespace=\n"}, []),
-        (DEFAULTS, {"run/systemd/journal.job/socket": ""}, ["journal_namespace:job"]),
+        (DEFAULTS, {RULES: "/var/log/postgresql/*.log {\ncopytruncate\n}"}, []),
+        (DEFAULTS, {UNIT: "[Service]\nLogNamespace=app\n"}, []),
     ],
 )
 def test_only_a_setting_that_affects_an_input_is_a_risk(tmp_path, inputs, files, risks):

@@ -117,7 +117,7 @@ def test_a_healthy_pipeline_has_a_good_headline(hosts, run):
 
 @pytest.mark.parametrize(("age", "is_in_period"), [(600, True), (2 * HOUR // SECOND, False)])
 def test_a_truncation_in_the_period_is_an_open_point(hosts, tmp_path, age, is_in_period):
-    resume.main(str(tmp_path / "tail"), "/l/app.log")
+    resume.main(str(tmp_path / "tail"), '{"paths": ["/l/app.log"], "excluded": [], "rules": []}')
     with closing(sqlite3.connect(tmp_path / "tail.db")) as database, database:
         statement = "INSERT INTO custodes_events VALUES (1, '/l/app.log', 7, 500, 0, 0, 1, 'truncated', :time, :time)"
         database.execute(statement, {"time": NOW - age})

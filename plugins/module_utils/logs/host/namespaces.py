@@ -1,0 +1,85 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Give each journal namespace (LogNamespace=) an input of its own, on Fluent Bit's command line.
+
+The script of the unit contains this file. It may import only the standard library.
+
+The systemd input of Fluent Bit 5.1.1 reads either the default namespace or one directory, and libsystemd ignores the
+namespaces below that directory. One input could not serve two namespaces anyway: it has one cursor, and would skip the
+entries that the other journald stores a moment later. A namespace never moves its entries from /run to /var, so each of
+the two directories has its own cursor.
+
+The inputs are not in the configuration, because Fluent Bit does not start if a directory is missing.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import sys
+from contextlib import suppress
+from pathlib import Path
+from typing import NamedTuple
+
+ENVIRONMENT = "run/custodes-fluent-bit/namespaces.env"
+"""The unit's EnvironmentFile. systemd removes its directory when Fluent Bit stops."""
+
+
+class Namespace(NamedTuple):
+    """One directory of a namespace. `area` is var or run."""
+
+    name: str
+    area: str
+    directory: Path
+
+    def get_database(self, storage: str) -> str:
+        """Return the path of the file with the input's cursor."""
+        return f"{storage}/journal-{self.area}-{self.name}.db"
+
+
+def find(root: str) -> list[Namespace]:
+    """Return the namespaces of this machine that have a journal. `root` is used as "/"."""
+    found = []
+    with suppress(FileNotFoundError):
+        machine = Path(root, "etc/machine-id").read_text(encoding="ascii").strip()
+        for area in ("var", "run"):
+            for directory in sorted(Path(root, area, "log/journal").glob(f"{machine}.*")):
+                name = directory.name.partition(".")[2]
+                if re.fullmatch(r"[\w:.@-]+", name, re.ASCII) and directory.is_dir():
+                    found.append(Namespace(name, area, directory))
+    return found
+
+
+def _list_arguments(namespace: Namespace, storage: str, from_tail: str) -> list[str]:
+    options = {
+        "path": namespace.directory,
+        # An administrator's copy of the default journal can have such a directory name too.
+        "systemd_filter": f"_NAMESPACE={namespace.name}",
+        "db": namespace.get_database(storage),
+        "read_from_tail": from_tail,
+        "tag": "journal",
+        "alias": f"journal.{namespace.area}.{namespace.name}",
+        "storage.type": "filesystem",
+        "mem_buf_limit": 1,
+    }
+    return ["-i systemd", *(f"-p {name}={value}" for name, value in options.items())]
+
+
+def main(step: str, root: str, storage: str, read_from_tail: str) -> None:
+    """Write the inputs, or restart a Fluent Bit that lacks one. `step` is the argument of the unit's script."""
+    environment = Path(root, ENVIRONMENT)
+    if step == "--restart" and environment.exists():
+        words = environment.read_text(encoding="utf-8").split()
+        if any(f"path={namespace.directory}" not in words for namespace in find(root)):
+            os.execvp("systemctl", ["systemctl", "--no-block", "try-restart", "fluent-bit.service"])  # noqa: S606
+    elif not step and environment.parent.exists():
+        # A namespace that appears after the first start is read from its beginning.
+        from_tail = "off" if Path(storage, "journal.db").exists() else read_from_tail
+        words = [word for namespace in find(root) for word in _list_arguments(namespace, storage, from_tail)]
+        # Not through base/: a script of its own, in the unit's runtime directory.
+        environment.write_text(f"JOURNAL_NAMESPACES={' '.join(words)}\n", encoding="utf-8")
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
