@@ -133,8 +133,9 @@ def _recover(estate, trial, bucket):
     recovery.settings = replace(recovery.settings, accept_risks=["moved_backups"])
     recovery.typed["state"] = "older"
     plan = recovery.run(check=True, key_shares=estate.ledger.choose_keys(trial))
-    if older := re.search(r"older_state:\S+", plan.output):
-        recovery.settings = replace(recovery.settings, accept_risks=["moved_backups", older[0]])
+    expected = "older_state|possible_copy" if estate.ledger.is_suspect else "older_state"
+    if risks := re.findall(rf"(?:{expected}):[^\s,]+", plan.output):
+        recovery.settings = replace(recovery.settings, accept_risks=["moved_backups", *risks])
         plan = recovery.run(check=True, key_shares=estate.ledger.choose_keys(trial))
     if not plan.rc:
         trial.planned = _date_choice(estate, trial, recovery.facts["chosen"])

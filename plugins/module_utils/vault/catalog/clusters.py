@@ -112,14 +112,14 @@ class Neighbors:
         others = [copy for copy in copies if copy.entry.name != chosen.copy.entry.name]
         recent = [copy for copy in others if copy.entry.taken_at > self._since]
         self._closest = [*others[: candidates - 1], *(job[0] for job in _group_by_job(recent))]
-        self._sample = self._read_sample(others)
+        self._with_manifest = [copy for copy in (chosen.copy, *others) if copy.entry.has_manifest]
+        self._sample = self._read_sample()
         self.line = Line(chosen.identity, [one.identity for one in (*self._sample, *read_sample(rejected, 1))])
 
-    def _read_sample(self, others: Sequence[Copy]) -> list[Seen]:
-        with_manifest = [copy for copy in (self._chosen.copy, *others) if copy.entry.has_manifest]
+    def _read_sample(self) -> list[Seen]:
         # Each of these costs the start of a download.
         foreign = [copy for copy in self._closest if not copy.entry.has_manifest]
-        sample = [*read_sample(with_manifest, MAX_COMPARED), *_read(foreign)]
+        sample = [*read_sample(self._with_manifest, MAX_COMPARED), *_read(foreign)]
         if foreign or not self._chosen.identity.cluster_id:
             return [add_passport(one) if one.copy in self._closest else one for one in sample]
         return sample
@@ -145,19 +145,34 @@ class Neighbors:
         still_runs = self.line.list_snapshots_of(other.identity)[-1].taken_at > self._since
         return still_runs or not self.line.began_before(other.identity)
 
-    def describe_predecessor(self) -> list[str]:
-        """Return a doubt if the source changed recently. Until the old one writes again, a copy looks the same."""
-        for one in self._sample:
-            # Only the nodes of production have the note of a recovery.
-            was_replaced = one.identity.taken_at.timestamp() < self._chosen.identity.restored_at
-            is_recent = one.identity.taken_at > self._since
-            if is_recent and not was_replaced and self.line.relate(one.identity) is Relation.CHANGED:
-                doubt = (
-                    f"{_describe(self._chosen)} counts as the same cluster as {_describe(one)}. If it is from a "
-                    "copy, request the right snapshot by name."
-                )
-                return [doubt]
-        return []
+    def describe_possible_copy(self) -> str:
+        """Return why the chosen snapshot may be from a copy, or "".
+
+        Until the original stores its next snapshot, a copy with the same name or the same nodes looks like a successor.
+        """
+        line = [one for one in self._sample if self.line.relate(one.identity).is_one_line]
+        for newer, older in zip([self._chosen, *line], line):
+            if before := self._find_unconfirmed_change(newer, older):
+                return f"{_describe(self._chosen)} may be from a copy of the cluster of {_describe(before)}."
+        return ""
+
+    def _find_unconfirmed_change(self, newer: Seen, older: Seen) -> Seen | None:
+        """Return the last snapshot before a sudden change of the name or of all nodes, between these two.
+
+        Nodes that were replaced one by one leave snapshots in between, each of which shares a node with the next one.
+        """
+        new, old = newer.identity, older.identity
+        # Only the nodes of production have the note of a recovery.
+        was_replaced = old.taken_at.timestamp() < max(new.restored_at, self._chosen.identity.restored_at)
+        if relate(new, old) is not Relation.CHANGED or was_replaced or old.name in new.former_names:
+            return None
+        between = [copy for copy in self._with_manifest if old.taken_at < copy.entry.taken_at < new.taken_at]
+        for middle in _read(between[len(between) // 2 :][:1]):
+            if self.line.relate(middle.identity).is_one_line:
+                return self._find_unconfirmed_change(newer, middle) or self._find_unconfirmed_change(middle, older)
+        # New nodes and a restart both need an election. Without a higher term, a restore has created the cluster.
+        was_restored = 0 < (newer.manifest.get("term") or 0) <= (older.manifest.get("term") or 0)
+        return older if was_restored or old.taken_at > self._since else None
 
 
 def describe_rivals(one: Seen, other: Seen) -> str:

@@ -141,6 +141,7 @@ class FetchResult:
         tampering: note that the copy is an earlier version of a deleted or overwritten snapshot.
         keyring, vouched_by: the keys of the run, and whether one of them authenticates the state.
         unauthentic: note that the copy may be forged. Only the lack of any other usable copy leads to that choice.
+        possible_copy: why the snapshot may be from a copy of the cluster. A job that restores it makes that a risk.
         replay, base: set if `path`, `manifest` and `info` describe the copy together with its archived Raft log.
         log_notes: the items of `doubts` that are about that log.
         keys: the keys after a replay in check mode, which keeps no file.
@@ -167,6 +168,7 @@ class FetchResult:
     keyring: Keyring = NO_KEYS
     vouched_by: Voucher = Voucher.STORE
     unauthentic: str = ""
+    possible_copy: str = ""
     replay: Replay | None = None
     base: FetchResult | None = None
     log_notes: list[str] = field(default_factory=list)

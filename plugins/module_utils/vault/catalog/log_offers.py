@@ -101,7 +101,7 @@ def list_offers(
 
 
 def check_rival_log(found: FetchResult) -> None:
-    """Add a doubt if only the log shows a copy of the cluster. Raise MixedClustersError if it has later writes."""
+    """Set `possible_copy` if only the log shows a copy. Raise MixedClustersError if the other has later writes."""
     archive, chosen, rival = open_archive(found.copy.store), describe_chosen(found), None
     if archive.is_authenticated:
         # The replay reports a log that cannot be read.
@@ -113,11 +113,12 @@ def check_rival_log(found: FetchResult) -> None:
     message = (
         f"Two clusters with one name have archived their logs in {found.copy.store.label} simultaneously. One wrote "
         f"from {format_time(rival.began_at)} to {format_time(rival.ended_at)}. {chosen.name} is from the other, which "
-        "began later. Request the right snapshot by name, or move the snapshots of the copy out of the store."
+        "began later."
     )
     if rival.ended_at > chosen.taken_at:
-        raise found.refuse(MixedClustersError(f"Cannot choose a snapshot. {message}"))
-    found.doubts.append(message)
+        advice = "Request the right snapshot by name, or move the snapshots of the copy out of the store."
+        raise found.refuse(MixedClustersError(f"Cannot choose a snapshot. {message} {advice}"))
+    found.possible_copy = message
 
 
 def _has_notes(archive: Archive) -> bool:

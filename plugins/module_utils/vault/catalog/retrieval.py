@@ -101,11 +101,13 @@ def require_one_cluster(found: FetchResult, candidates: int) -> FetchResult:
         )
         raise found.refuse(error)
     _refuse_abandoned(found)
+    found.possible_copy = neighbors.describe_possible_copy()
     if edition.READS_LOG:
         from .log_offers import check_rival_log  # noqa: PLC0415 - the agent for pods lacks this file
 
         check_rival_log(found)
-    found.doubts += neighbors.describe_predecessor()
+    if found.possible_copy:
+        found.doubts.append(f"{found.possible_copy} If it is a copy, request the right snapshot by name.")
     found.alternatives = [copy for copy in found.alternatives if not neighbors.line.is_named_like_copy(copy.entry.name)]
     return found
 

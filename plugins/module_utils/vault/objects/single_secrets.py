@@ -257,13 +257,15 @@ def run_comparison(job: Job, request: Request, selection: Selection, *, allow_ot
 
 
 def _refuse_other_cluster(snapshot: FetchResult, cluster: Mapping[str, Any]) -> None:
-    """Raise RiskError for a snapshot of another cluster, and for one of a copy that has another name."""
+    """Raise RiskError for a snapshot of another cluster, and for one that may be from a copy."""
     name, origin = snapshot.copy.entry.name, identify(snapshot.manifest or {})
     relation = relate(origin, identify_cluster(cluster["id"], cluster["name"]))
     if relation is Relation.OTHER:
         text = f"{name} is from the cluster {origin.cluster_id}, but the live cluster is {cluster['id']}."
     elif relation is Relation.COPY:
         text = f"{name} is from {origin.name}, but the live cluster is named {cluster['name']}. One may be a copy."
+    elif snapshot.possible_copy:
+        text = snapshot.possible_copy
     else:
         return
     Consent().require(replace(OTHER_CLUSTER, text=text, fix=Fix("Check the address and the store.")))

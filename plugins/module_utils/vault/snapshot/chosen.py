@@ -110,6 +110,7 @@ class ChosenSnapshot(TypedDict, total=False):
     tampering: str
     vouched_by: str
     unauthentic: str
+    possible_copy: str
     escrow: str
     replay: Replay
     dropped_leases: DroppedLeases

@@ -16,6 +16,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     MixedClustersError,
     ProtectionError,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import RiskError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import restore_note
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.sites.staging import (
     list_staged,
@@ -27,6 +28,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.lineage import describe_source
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.retrieval import choose_in_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.single_secrets import (
+    _refuse_other_cluster,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.observation import _read_history
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import StoreSpec
@@ -46,16 +50,16 @@ class Prefix(World):
     def shared(self):
         return open_store(str(self.directory / "store"))
 
-    def back_up(self, cluster, index, hours=1, retention=None, result="success", **options):
-        name, host = cluster
+    def back_up(self, cluster, index, hours=1, retention=None, result="success", term=3, **options):
+        name, hosts = cluster
         self.now += timedelta(hours=hours)
         self.vault.clear("GET", "sys/health", URL).on("GET", "sys/health", {**HEALTH, "cluster_name": name}, at=URL)
-        servers = {"Servers": [{"ID": "node1", "Address": f"{host}:8201"}]}
-        meta = archives.meta_json(len(STATE), Index=index, Configuration=servers)
+        servers = {"Servers": [{"ID": "node1", "Address": f"{host}:8201"} for host in hosts.split()]}
+        meta = archives.meta_json(len(STATE), Index=index, Term=term, Configuration=servers)
         serve(self.vault, archives.archive(archives.members(STATE, meta)))
         store = {"type": "filesystem", "path": self.shared.label, "retention": retention}
         self.report = self.run(
-            destinations=[store], state_directory=str(self.directory / f"{name}-{host}"), metrics_file=None, **options
+            destinations=[store], state_directory=str(self.directory / f"{name}-{hosts}"), metrics_file=None, **options
         )
         assert self.report.result == result, self.report
         return self.report.snapshot["name"]
@@ -131,6 +135,32 @@ def test_a_successor_continues_the_backups(prefix, moves):
     assert {prefix.back_up(moves[-1], 200, hours=31 * 24, retention=SHORT)} == prefix.names()
 
 
+@pytest.mark.parametrize("copy", [SAME_NAME, SAME_NODES], ids="-".join)
+@pytest.mark.parametrize(("hours", "term", "is_doubted"), [(1, 4, True), (24, 3, True), (24, 4, False)])
+def test_a_sudden_change_may_be_a_copy_while_it_is_new_or_shows_a_restore(prefix, copy, hours, term, is_doubted):
+    prefix.back_up(PROD, 90)
+    last = prefix.back_up(PROD, 100)
+    for index in range(500, 525):
+        prefix.back_up(copy, index, hours, term=term)
+    prefix.choose()
+    assert (last in prefix.chosen.possible_copy) == is_doubted
+
+
+@pytest.mark.parametrize("later", [1, 25])
+def test_nodes_that_were_replaced_one_by_one_are_no_copy(prefix, later):
+    for index, hosts in enumerate(["a b c", "b c d", "c d e", *["d e f"] * later], 100):
+        newest = prefix.back_up(("prod", hosts), index)
+    assert (prefix.choose(), prefix.chosen.doubts) == (newest, [])
+
+
+@pytest.mark.parametrize("copy", [SAME_NAME, SAME_NODES], ids="-".join)
+def test_single_secrets_do_not_come_from_a_possible_copy(prefix, copy):
+    own, _theirs = prefix.back_up(PROD, 100), prefix.back_up(copy, 500)
+    prefix.choose()
+    with pytest.raises(RiskError, match=own):
+        _refuse_other_cluster(prefix.chosen, {"id": CLUSTER_ID, "name": copy[0]})
+
+
 def test_a_successor_with_another_name_needs_one_confirmation(prefix):
     prefix.back_up(PROD, 100)
     prefix.back_up(STAGING, 200, hours=100)
@@ -138,6 +168,7 @@ def test_a_successor_with_another_name_needs_one_confirmation(prefix):
         prefix.choose()
     prefix.back_up(STAGING, 210, accept_flagged=True)
     assert prefix.back_up(STAGING, 220) == prefix.choose()
+    assert not prefix.chosen.possible_copy
     # The confirmation was wrong if the old cluster still runs.
     prefix.back_up(PROD, 110)
     prefix.back_up(STAGING, 230)

@@ -69,6 +69,20 @@ def test_an_upgrade_within_the_log_is_the_version_of_the_result(cluster):
     assert cluster.fetch(cluster.times[2]).manifest["vault_version"] is None
 
 
+def test_a_copy_that_has_outlived_the_log_of_the_original_is_in_doubt(cluster):
+    copy = Cluster(cluster.path, cluster.time)
+    for _write in range(9):
+        copy.apply(copy.put("logical/staging"))
+    copy.back_up()
+    copy.chain.details["earlier_until"] = cluster.time
+    cluster.ship()
+    cluster.ship()
+    copy.time = cluster.time
+    copy.ship()
+    name = copy.back_up()
+    assert name in cluster.fetch().possible_copy
+
+
 def test_the_log_shows_a_copy_with_the_same_name_and_nodes(cluster):
     copy = Cluster(cluster.path, cluster.time)
     for _write in range(9):

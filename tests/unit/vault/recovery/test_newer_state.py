@@ -28,6 +28,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from lab.recovery_settings import make_terminal
 from unit.vault.catalog.test_roll_forward import SECRETS, Cluster
+from unit.vault.catalog.test_two_events import amend
 from unit.vault.raft_log.simulated_server import delete
 from unit.vault_api.fake import URL
 
@@ -160,6 +161,20 @@ def test_a_newer_state_that_only_lacks_its_key_is_a_risk(recover, keyless):
         preflight_steps.judge_risks(context, [])
     for options in ({"accept_risks": [f"older_state:{name}"]}, {"snapshot": name}, {"takeover": False}):
         preflight_steps.judge_risks(recover(**keyless, **options)[0], [])
+
+
+@pytest.mark.parametrize("cluster", [False], indirect=True)
+@pytest.mark.parametrize("is_directory", [False, True])
+def test_a_snapshot_that_may_be_from_a_copy_is_a_risk(recover, tmp_path, is_directory):
+    shared = Cluster(tmp_path / "shared")
+    own, theirs = shared.back_up(named=False), shared.back_up(named=False)
+    amend(shared, own, cluster_name="prod", passport={"nodes": ["p"]})
+    source = {"snapshot": str(shared.path)} if is_directory else {"store": shared.options}
+    with pytest.raises(RiskError, match=f"(?s){own}.*custodes_accept_risks=possible_copy:{theirs}"):
+        preflight_steps.judge_risks(recover(**source)[0], [])
+    for options in ({"accept_risks": [f"possible_copy:{theirs}"]}, {"takeover": False}):
+        preflight_steps.judge_risks(recover(**source, **options)[0], [])
+    preflight_steps.judge_risks(recover(store=shared.options, snapshot=own)[0], [])
 
 
 def test_the_result_has_a_command_that_restores_the_newer_state_on_the_same_nodes(recover, cluster):

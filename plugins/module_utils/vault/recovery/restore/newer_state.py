@@ -60,10 +60,11 @@ def _describe_risk(settings: Settings, older: ChosenSnapshot) -> Risk:
 
 
 def find_obstacles(context: Context) -> list[Risk]:
-    """Return the same risk if the run cannot use a newer state, and another if the chosen one may be forged."""
+    """Return the same risk if the run cannot use a newer state, and others if the chosen one is in doubt."""
     risks = _find_forgery(context.state["chosen"])
     # A rehearsal or a copy loses no write.
     if context.takes_over is not False:
+        risks += _find_copy(context.state["chosen"])
         risks += _find_unauthentic(context) or _find_missing_keys(context) or _find_unreadable(context)
     return risks
 
@@ -73,6 +74,13 @@ def _find_forgery(chosen: ChosenSnapshot) -> list[Risk]:
         return []
     advice = "If the key has changed, use the newest kit. Otherwise, find out who has written to the store."
     return [Risk(f"unauthentic_snapshot:{chosen['name']}", chosen["unauthentic"], Fix(advice))]
+
+
+def _find_copy(chosen: ChosenSnapshot) -> list[Risk]:
+    if "possible_copy" not in chosen:
+        return []
+    advice = "If it is not from production, name the right snapshot in vault_recovery_snapshot."
+    return [Risk(f"possible_copy:{chosen['name']}", chosen["possible_copy"], Fix(advice))]
 
 
 def _find_unauthentic(context: Context) -> list[Risk]:

@@ -82,6 +82,8 @@ def describe_found(context: Context, found: FetchResult) -> ChosenSnapshot:
     chosen = found.to_dict()
     if found.vouched_by is Voucher.STORE and context.settings.request.is_exact:
         chosen["vouched_by"] = Voucher.OPERATOR.value
+    if found.possible_copy:
+        chosen["possible_copy"] = found.possible_copy
     # The restored cluster may store a newer snapshot, which has no leases to drop.
     may_lose_flood = context.settings.restore.drop_leases and context.settings.request.kind is not Kind.FILE
     unusable = passed_over.list_needing_key(chosen) + passed_over.list_unauthentic(chosen)
