@@ -69,6 +69,7 @@ def test_written_snapshot_is_stored(options: dict[str, Any], size: int) -> None:
     assert store.checksum_matches(NAME, sha256) is (None if options["type"] in ("filesystem", "azure") else True)
     assert [(one.name, one.size, one.has_manifest) for one in store.list_snapshots()] == [(NAME, size, False)]
     assert store.look_up(NAME) == store.list_snapshots()[0]
+    assert store.look_up(NAME).stored_at > store.look_up(NAME).taken_at
     assert store.look_up(NAME).taken_at == datetime(2026, 11, 24, 5, 30, tzinfo=timezone.utc)
     assert store.check_protection(NAME) == []
 

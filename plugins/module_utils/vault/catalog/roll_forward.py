@@ -17,7 +17,7 @@ from ...base.disk.files import write_json
 from ...base.disk.paths import discard_tree, make_directory, make_temporary_directory, remove_file, rename
 from ...base.errors import CustodesError, SnapshotError
 from ...base.text import escape_line
-from ...base.times import format_exact_time
+from ...base.times import format_exact_time, parse_time
 from ..raft_log.entries import Entry
 from ..snapshot.archive import SnapshotInfo
 from ..snapshot.authentication import NO_KEYS, Voucher
@@ -34,6 +34,7 @@ from .log_offers import Findings, Offer, describe_chosen, list_flagged, list_off
 from .request import Request
 from .timeline import Reach, find_unreached, find_upgrade, is_enough
 from .trials.restore_tests import describe_damage
+from .wrong_dates import find_earlier_upload
 
 ACCEPT_VARIABLE = "vault_recovery_accept_unauthenticated_log"
 MAX_KEY_LOSS_PERCENT = 50.0
@@ -282,6 +283,8 @@ def _replay(base: FetchResult, offer: Offer, dest: Path, goal: Goal, findings: F
         path, info, uncertain_at = dest, replayed.info, replayed.uncertain_at
     moment = _date_result(base, offer, end)
     facts = _make_facts(base, info, offer, moment)
+    if stored_at := find_earlier_upload(offer.archive.segments.store, offer.reading.newest.name, parse_time(moment)):
+        facts["stored_at"] = stored_at
     if uncertain_at is not None:
         facts["uncertain_at"] = format_exact_time(uncertain_at)
         findings.notes.append(describe_uncertainty(facts))

@@ -47,7 +47,7 @@ JOB_SPEC: dict[str, dict[str, Any]] = {
     "max_requests_per_second": {"type": "float", "default": 500.0},
 }
 
-_SNAPSHOT = {"taken_at": str, "manifest": dict, "replay": {"recovered_to": str}}
+_SNAPSHOT = {"taken_at": str, "stored_at": str, "manifest": dict, "replay": {"recovered_to": str, "stored_at": str}}
 _STEP = {"name": str, "started_at": str, "seconds": float}
 _RECOVERY = {"started_at": str, "cluster_id": str, "snapshot": _SNAPSHOT, "failover": dict, "steps": [_STEP]}
 

@@ -35,6 +35,7 @@ class Reading:
         problem: after a full iteration, sentences that say why the entries ended early, or "".
         complete_until: after a full iteration, the entries give the state at this time.
         archived_until: after a full iteration, the time of the newest segment that was listed.
+        newest: after a full iteration, the object with the latest time among those that gave `complete_until`.
     """
 
     def __init__(
@@ -46,6 +47,7 @@ class Reading:
         self._began_at = note.time if note.time <= horizon else 0
         self.problem = ""
         self.complete_until = self.archived_until = self._began_at
+        self.newest = note
 
     def __iter__(self) -> Iterator[Entry]:
         self.problem, self.complete_until = "", self._began_at
@@ -112,11 +114,13 @@ class Reading:
                     continue
                 if segment.start.raft_index >= self._note.end.raft_index:
                     self._check_fork(segment, entries, by_start[segment.start])
+                self.newest = max(self.newest, segment)
                 for entry, _after in entries:
                     if entry.index > position.raft_index:
                         yield entry.index, entry.appended_at, entry
                 position, failure = segment.end, None
             if segment.end == position:
+                self.newest = max(self.newest, segment)
                 yield position.raft_index, segment.time, None
         if any(segment.end.raft_index > position.raft_index for segment in plan):
             raise failure or self._missing(position.raft_index)

@@ -24,6 +24,7 @@ class RestoreTest(TypedDict):
 
 class _Uncertainty(TypedDict, total=False):
     uncertain_at: str
+    stored_at: str
 
 
 class Replay(_Uncertainty):
@@ -35,6 +36,7 @@ class Replay(_Uncertainty):
         store: the store of the log.
         changes_seal: whether the result has another seal key than the base.
         uncertain_at: the time of a transaction that the server may have decided otherwise than the replay.
+        stored_at: see `get_earlier_upload`.
     """
 
     recovered_to: str
@@ -101,6 +103,7 @@ class ChosenSnapshot(TypedDict, total=False):
     name: str
     store: str
     taken_at: str | None
+    stored_at: str
     verified: bool
     problem: str | None
     manifest: Manifest | None
@@ -143,7 +146,13 @@ def describe_content(info: SnapshotInfo) -> ChosenSnapshot:
     }
 
 
+def get_earlier_upload(snapshot: Mapping[str, Any]) -> str | None:
+    """Return the time at which the store got a state that a wrong clock has dated later. Its true date is unknown."""
+    stored_at: str | None = (snapshot.get("replay") or snapshot).get("stored_at")
+    return stored_at
+
+
 def get_moment(snapshot: Mapping[str, Any]) -> str | None:
     """Return the time after which a chosen or a recorded snapshot has no writes, if it is known."""
     moment: str | None = (snapshot.get("replay") or {}).get("recovered_to") or snapshot.get("taken_at")
-    return moment
+    return get_earlier_upload(snapshot) or moment

@@ -193,8 +193,8 @@ class AzureStore(SdkStore):
 
     def describe(self, key: str) -> Properties:
         blob = self._container.get_blob_client(key).get_blob_properties()
-        policy = blob.immutability_policy
-        return Properties(int(blob.size), blob.encryption_scope, policy.policy_mode, policy.expiry_time)
+        policy, stored_at = blob.immutability_policy, blob.last_modified
+        return Properties(int(blob.size), blob.encryption_scope, policy.policy_mode, policy.expiry_time, stored_at)
 
     def set_retention(self, key: str, mode: str, until: datetime) -> None:
         from azure.storage.blob import ImmutabilityPolicy  # noqa: PLC0415

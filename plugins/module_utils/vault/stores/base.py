@@ -18,7 +18,7 @@ from ...base.errors import StoreError
 from ...base.times import parse_retry_after
 from ...report.model import Remark
 from ..snapshot.manifest import Manifest
-from ..snapshot.names import SUFFIX, is_snapshot_name, taken_at
+from ..snapshot.names import LOG_FOLDER, SUFFIX, is_snapshot_name, taken_at
 
 MANIFEST_SUFFIX = ".json"
 LOCK = "recovery-lock-{}" + SUFFIX
@@ -51,6 +51,7 @@ class StoredSnapshot:
             snapshot without a manifest was never verified in this store.
         has_restore_test: True if the result of a restore test exists, see `get_restore_test_name`.
         index: Raft index, or 0 if it was not read.
+        stored_at: The modification time by the store's clock, or None. Only `Store.look_up` reads it.
     """
 
     name: str
@@ -59,6 +60,7 @@ class StoredSnapshot:
     has_manifest: bool
     has_restore_test: bool = False
     index: int = 0
+    stored_at: datetime | None = field(default=None, compare=False)
 
 
 @dataclass
@@ -248,7 +250,8 @@ def check_name(name: str, *, reading: bool = False) -> None:
             f"spaces, numbers in parentheses and the characters {_NAME_PUNCTUATION.strip()}. It must not start with a "
             "dot, and no word after a space may start with a hyphen. Rename the snapshot and its manifest."
         )
-    if len(name.encode()) > MAX_NAME_BYTES:
+    # The path of a segment grows with its Raft index, and it has no manifest.
+    if len(name.encode()) > MAX_NAME_BYTES and not name.startswith(f"{LOG_FOLDER}/"):
         raise StoreError(
             f"{name!r} is too long for a snapshot name: the limit is {MAX_NAME_BYTES} bytes, to leave room for the "
             "manifest suffix. Rename it, or use another snapshot."
@@ -282,9 +285,12 @@ def get_retry_delay(headers: Mapping[str, str], attempts: int) -> float:
     return float(min(max(1, parse_retry_after(headers.get("Retry-After", "")) or 2**attempts), 90))
 
 
-def describe_object(name: str, size: int, has_manifest: bool, has_test: bool = False) -> StoredSnapshot:
+def describe_object(
+    name: str, size: int, has_manifest: bool, has_test: bool = False, stored_at: datetime | None = None
+) -> StoredSnapshot:
     """Return the snapshot for an object in a bucket. The size in bytes comes from the service, and may be absurd."""
-    return StoredSnapshot(name, taken_at(name), min(max(size, 0), 2**63 - 1), has_manifest, has_test)
+    size = min(max(size, 0), 2**63 - 1)
+    return StoredSnapshot(name, taken_at(name), size, has_manifest, has_test, stored_at=stored_at)
 
 
 def has_neighbors(name: str, names: Container[str]) -> tuple[bool, bool]:

@@ -13,7 +13,7 @@ import shutil
 import stat
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
-from datetime import datetime, timedelta
+from datetime import datetime, timedelta, timezone
 from itertools import islice
 from pathlib import Path
 from typing import IO, Any, ClassVar
@@ -152,7 +152,8 @@ class FilesystemStore(StoreType):
         if not stat.S_ISREG(status.st_mode):
             raise StoreError(f"Cannot read {path}: it is not a regular file.")
         has_manifest = os.path.lexists(self._path(name, MANIFEST_SUFFIX, reading=True))
-        return StoredSnapshot(name, taken_at(name), status.st_size, has_manifest)
+        stored_at = datetime.fromtimestamp(status.st_mtime, timezone.utc)
+        return StoredSnapshot(name, taken_at(name), status.st_size, has_manifest, stored_at=stored_at)
 
     @contextmanager
     def reader(self, name: str) -> Iterator[Iterator[bytes]]:

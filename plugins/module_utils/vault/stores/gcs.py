@@ -228,7 +228,8 @@ class GcsStore(SdkStore):
 
     def describe(self, key: str) -> Properties:
         blob = self._load(key)
-        return Properties(int(blob.size), blob.kms_key_name, blob.retention.mode, blob.retention.retain_until_time)
+        lock = blob.retention
+        return Properties(int(blob.size), blob.kms_key_name, lock.mode, lock.retain_until_time, blob.time_created)
 
     def set_retention(self, key: str, mode: str, until: datetime) -> None:
         blob = self._bucket.blob(key)

@@ -211,7 +211,8 @@ class S3Store(VersionedStore):
             if error.status not in (403, 404):
                 raise
             self._without_manifest.add(name)
-        return describe_object(name, head.get("ContentLength", 0), name not in self._without_manifest)
+        has_manifest = name not in self._without_manifest
+        return describe_object(name, head.get("ContentLength", 0), has_manifest, stored_at=head.get("LastModified"))
 
     def read_manifest(self, name: str) -> Manifest | None:
         try:

@@ -33,12 +33,13 @@ _Item = TypeVar("_Item")
 
 
 class Properties(NamedTuple):
-    """The size in bytes, the encryption key and the retention that a service reports for an object."""
+    """The size in bytes, the encryption key, the retention and the time that a service reports for an object."""
 
     size: int
     key: Optional[str]
     lock_mode: Optional[str]
     locked_until: Optional[datetime]
+    stored_at: Optional[datetime] = None
 
 
 class SdkStore(VersionedStore):
@@ -159,8 +160,8 @@ class SdkStore(VersionedStore):
 
     def look_up(self, name: str) -> StoredSnapshot:
         with self.explain(f"read {name}"):
-            size = self.describe(self._key(name, reading=True)).size
-        return describe_object(name, size, self.read_manifest(name) is not None)
+            found = self.describe(self._key(name, reading=True))
+        return describe_object(name, found.size, self.read_manifest(name) is not None, stored_at=found.stored_at)
 
     def checksum_matches(self, name: str, sha256: str) -> Optional[bool]:  # noqa: ARG002 - Store interface
         """Return None, so that the caller reads the copy back."""

@@ -12,6 +12,8 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log.archive import open_archive
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log.chain import Member
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import filesystem, open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.base import StoredSnapshot
 
@@ -222,3 +224,12 @@ def test_listing_has_a_limit(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) ->
     put(store, NEW_NAME)
     with pytest.raises(FileError, match="more than 1 entries"):
         store.list_snapshots()
+
+
+def test_a_segment_with_a_high_raft_index_is_read(tmp_path):
+    store = open_store({"type": "filesystem", "path": str(tmp_path / "store"), "log_key": "5c" * 32})
+    archive = open_archive(store)
+    archive.begin(Member("prod-20270104T194600Z.snap", "ab" * 32, 10**6, 1799091960), 3, 10)
+    assert archive.read_head().index == 10**6
+    [segment] = archive.iter_backward(archive.read_head().name, 0)
+    assert store.look_up(segment.name).stored_at

@@ -15,7 +15,7 @@ from ....base.host.user import user_name
 from ....base.times import parse_datetime
 from ....report.model import Remark
 from ....vault_api.products import VAULT, name_product
-from ...snapshot.chosen import ChosenSnapshot, describe_uncertainty, get_moment
+from ...snapshot.chosen import ChosenSnapshot, describe_uncertainty, get_earlier_upload, get_moment
 from ...snapshot.manifest import known_product
 from ..engine.facts import PostcheckResult
 from ..engine.journal import Journal
@@ -68,7 +68,8 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> Reco
     moment = get_moment(snapshot)
     failover = data.get("failover") or {}
     last_write = _find_last_write(data, snapshot)
-    rpo = _measure_age(parse_datetime(moment), last_write, data["steps"]) if moment else None
+    is_misdated = bool(get_earlier_upload(snapshot))
+    rpo = _measure_age(parse_datetime(moment), last_write, data["steps"]) if moment and not is_misdated else None
     # A planned failover takes its snapshot after the last write.
     rpo = 0.0 if failover.get("stopping") else rpo
     rpo_objective = run_result.rpo_objective
@@ -125,6 +126,8 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> Reco
     }
     if replay := snapshot.get("replay"):
         record["snapshot"]["replay"] = replay
+    if stored_at := snapshot.get("stored_at"):
+        record["snapshot"]["stored_at"] = stored_at
     if snapshot.get("rekey") and not snapshot.get("has_replayed_rekey"):
         record["snapshot"]["is_before_rekey"] = True
     if log_notes:

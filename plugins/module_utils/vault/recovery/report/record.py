@@ -34,6 +34,7 @@ class _Changes(TypedDict, total=False):
     passed_over: list[PassedOver]
     dropped_leases: DroppedLeases
     is_before_rekey: bool
+    stored_at: str
 
 
 class RecordedSnapshot(_Changes):
@@ -131,7 +132,8 @@ class RecoveryRecord(TypedDict, total=False):
     log, also ``replay`` (``recovered_to``, ``base_sha256``, ``authenticated``) and ``log_notes``. With
     ``vault_recovery_drop_leases``, also ``dropped_leases`` (``leases`` by path, ``tokens``, ``child_tokens``,
     ``secret_leases``, ``source_sha256``). If the stores have newer states, also ``passed_over``. See
-    docs/reference/passed-over.md. If a later snapshot has other keys, also ``is_before_rekey``.
+    docs/reference/passed-over.md. If a later snapshot has other keys, also ``is_before_rekey``. If the store got the
+    data before its date, the snapshot or its ``replay`` has that time in ``stored_at``, and ``rpo_seconds`` is null.
     """
     rejected_snapshots: list[dict[str, str]]
     """Flagged and unusable snapshots, each with ``path`` and ``problem``, also if the choice has failed."""

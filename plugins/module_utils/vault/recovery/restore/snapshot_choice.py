@@ -24,6 +24,7 @@ from ...catalog.fetch import FetchResult, fetch, find
 from ...catalog.request import Kind, Request
 from ...catalog.retrieval import choose_in_stores, require_one_cluster
 from ...catalog.roll_forward import ACCEPT_VARIABLE, Goal, roll_forward
+from ...catalog.wrong_dates import find_earlier_upload
 from ...snapshot.authentication import Keyring, Voucher
 from ...snapshot.chosen import ChosenSnapshot
 from ...snapshot.passport import get_passport
@@ -84,6 +85,10 @@ def describe_found(context: Context, found: FetchResult) -> ChosenSnapshot:
         chosen["vouched_by"] = Voucher.OPERATOR.value
     if found.possible_copy:
         chosen["possible_copy"] = found.possible_copy
+    # Other tools may set any modification time, and a replay has checked its own date.
+    needs_check = found.manifest and not found.replay
+    if needs_check and (time := find_earlier_upload(found.copy.store, chosen["name"], found.moment.timestamp())):
+        chosen["stored_at"] = time
     # The restored cluster may store a newer snapshot, which has no leases to drop.
     may_lose_flood = context.settings.restore.drop_leases and context.settings.request.kind is not Kind.FILE
     unusable = passed_over.list_needing_key(chosen) + passed_over.list_unauthentic(chosen)

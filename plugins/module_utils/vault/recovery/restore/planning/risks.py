@@ -26,7 +26,7 @@ from .....vault_api.mounts.dead import format_mounts, predict_dead
 from .....vault_api.products import detect_product
 from ....node.checks import is_official
 from ....node.server.config import has_key
-from ....snapshot.chosen import ChosenSnapshot, get_moment
+from ....snapshot.chosen import ChosenSnapshot, get_earlier_upload, get_moment
 from ....snapshot.key_check import shares_match
 from ....snapshot.manifest import known_dependencies
 from ....snapshot.passport import Passport, get_passport, secret_leases
@@ -100,6 +100,7 @@ def find_risks(
         *_check_plugins(passport, dependencies, hosts),
         *_check_seal_key(passport, hosts),
         *_check_clocks(clocks, hosts, snapshot.get("store_clock_offset"), taken_at - now, name_data(snapshot)),
+        *_check_date(snapshot),
         *(() if restored else leases),
         *_check_static_roles(dependencies),
         *_check_access(passport, dependencies, node_time),
@@ -224,6 +225,14 @@ def _check_seal_key(passport: Passport, hosts: Hosts) -> Iterator[Finding]:
             yield Note(f"{host} cannot reach the KMS of its {passport['seal_type']} seal: {problem}.")
     if key_id and unchecked:
         yield Note(f"Not checked on {', '.join(unchecked)}: the seal needs access to the key {key_id}.")
+
+
+def _check_date(snapshot: ChosenSnapshot) -> Iterator[Finding]:
+    if stored_at := get_earlier_upload(snapshot):
+        yield Note(
+            f"The store got the {name_data(snapshot)} at {stored_at}, before its own date, so a clock was wrong. "
+            "The exact loss is unknown: it begins at that time, or shortly before."
+        )
 
 
 def _check_clocks(
