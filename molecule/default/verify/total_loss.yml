@@ -39,7 +39,7 @@
       ansible.builtin.raw: |
         systemctl disable --now vault && userdel vault &&
           rm -r /opt/vault /etc/vault.d /etc/custodes /usr/local/bin/vault /usr/local/lib/vault-* /etc/systemd/system/vault.service &&
-          rm -rf /var/log/vault
+          rm -r /etc/vault-environment && rm -rf /var/log/vault
       changed_when: true
 
 # The second inventory has only the hosts, and none of the variables of vault_server.

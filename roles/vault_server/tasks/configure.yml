@@ -19,6 +19,7 @@
     config: "{{ lookup('ansible.builtin.template', 'vault.hcl.j2') }}"
     validation_config: "{{ lookup('ansible.builtin.template', 'vault.hcl.j2', template_vars={'__vault_server_stage': '@STAGE@'}) }}"
     environment_file: "{{ __vault_server_environment_file }}"
+    former_environment_file: "{{ __vault_server_former_environment_file }}"
     environment_content: "{{ lookup('ansible.builtin.template', 'vault.env.j2') }}"
     unit_file: "{{ __vault_server_unit_file }}"
     unit: "{{ lookup('ansible.builtin.template', 'vault.service.j2') }}"
@@ -43,6 +44,7 @@
       # Other programs, such as the snapshot agent, read the CA certificate in this directory.
       - {path: "{{ vault_server_config_directory }}", mode: "0755"}
       - {path: "{{ vault_server_config_directory }}/tls", mode: "0750"}
+      - {path: "{{ __vault_server_environment_file | dirname }}", mode: "0700"}
       - {path: "{{ vault_server_data_path }}", mode: "0700", user_owned: true}
       - {path: "{{ vault_server_log_directory }}", mode: "0750", user_owned: true}
     protect_data: "{{ vault_server_protect_data | bool and __vault_server_has_data }}"

@@ -98,6 +98,7 @@
     port: "{{ vault_server_listen_address | regex_search('[0-9]+$') }}"
     config_file: "{{ __vault_server_config_file }}"
     environment_file: "{{ __vault_server_environment_file }}"
+    former_environment_file: "{{ __vault_server_former_environment_file }}"
     data_path: "{{ vault_server_data_path }}"
     node_id: "{{ vault_server_node_id | string }}"
     seal_types: >-

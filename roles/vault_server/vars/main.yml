@@ -30,7 +30,10 @@ __vault_server_extra_settings: "{{ (vault_server_extra_config | default('', true
   | custodes.security_dr._call('server.settings.read_settings', 'vault_server_extra_config') }}"
 
 __vault_server_config_file: "{{ vault_server_config_directory }}/{{ vault_server_product }}.hcl"
-__vault_server_environment_file: "{{ vault_server_config_directory }}/{{ vault_server_product }}.env"
+# The vendor's package gives the configuration directory to Vault's user at each upgrade. That user must never choose the
+# environment, because the unit runs a command as root with it.
+__vault_server_environment_file: /etc/vault-environment/{{ vault_server_service }}.env
+__vault_server_former_environment_file: "{{ vault_server_config_directory }}/{{ vault_server_product }}.env"
 __vault_server_ca_file: "{{ vault_server_config_directory }}/ca.pem"
 __vault_server_unit_file: /etc/systemd/system/{{ vault_server_service }}.service
 __vault_server_certificate_files: ["{{ __vault_server_ca_file }}", "{{ vault_server_tls_cert_file }}", "{{ vault_server_tls_key_file }}"]

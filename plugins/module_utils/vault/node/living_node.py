@@ -29,6 +29,7 @@ class Deployment:
     port: int
     config_file: str
     environment_file: str
+    former_environment_file: str
     data_path: str
     node_id: str
     seal_types: list[str]
@@ -58,7 +59,7 @@ def check(run: Run, wanted: Deployment) -> None:
 def _iter_present(run: Run, wanted: Deployment) -> Iterator[_Present]:
     """The running server may have other files than those that the role replaces."""
     path = wanted.config_file
-    environment = parse_environment(_read_text(wanted.environment_file))
+    environment = parse_environment(_read_text(wanted.environment_file) or _read_text(wanted.former_environment_file))
     stopped = ServerProcess(0, 0, [], [], environment, "/")
     yield _Present(path, Configuration.parse(_read_text(path), path), stopped)
     try:

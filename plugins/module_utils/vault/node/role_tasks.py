@@ -54,6 +54,7 @@ class Server:
     certificates: Sequence[Certificate] = ()
     directories: Sequence[Directory] = ()
     backup_directory: FilePath = ""
+    former_environment_file: FilePath = ""
 
 
 @on_host
@@ -91,6 +92,7 @@ def configure(task: HostTask, server: Flat[Server], started_file: FilePath, prot
         validation_config=server.validation_config,
         unit=files.TextFile(server.unit_file, server.unit),
         backup_directory=server.backup_directory,
+        former_environment=server.former_environment_file,
     )
     on_disk = files.ServerFiles(desired, run, check=task.check_mode)
     outcome = on_disk.apply(protect_data)

@@ -22,7 +22,7 @@ def check(tmp_path, monkeypatch):
     (tmp_path / "data/vault.db").touch()
     (tmp_path / "link").symlink_to("data")
 
-    def check(installed=STORAGE, environment="", running=None, data_path="data", **wanted):
+    def check(installed=STORAGE, environment="", former="", running=None, data_path="data", **wanted):
         def find_server(_pid, _port):
             if running is None:
                 raise RecoveryError("Cannot find the server process.")
@@ -30,10 +30,12 @@ def check(tmp_path, monkeypatch):
             return ServerProcess(os.getpid(), os.geteuid(), [os.getegid()], arguments, {}, str(tmp_path))
 
         monkeypatch.setattr(living_node, "find_server", find_server)
-        for name, text in {"vault.hcl": installed, "vault.env": environment, "other.hcl": running}.items():
+        texts = {"vault.hcl": installed, "vault.env": environment, "former.env": former, "other.hcl": running}
+        for name, text in texts.items():
             if text:
                 (tmp_path / name).write_text(text.replace("ROOT", str(tmp_path)))
         files = {"config_file": f"{tmp_path}/vault.hcl", "environment_file": f"{tmp_path}/vault.env"}
+        files["former_environment_file"] = f"{tmp_path}/former.env"
         defaults = {"service": "vault", "port": 8200, "node_id": "a", "seal_types": ["shamir"], "protects_seal": True}
         try:
             fields = {**files, **defaults, "data_path": f"{tmp_path}/{data_path}", **wanted}
@@ -57,9 +59,10 @@ def test_the_data_directory_is_compared_by_identity(check, path, is_refused):
     [
         {"installed": STORAGE + TRANSIT},
         {"environment": "VAULT_SEAL_TYPE=transit\nVAULT_TOKEN=s3cret"},
+        {"former": "VAULT_SEAL_TYPE=transit\nVAULT_TOKEN=s3cret"},
         {"running": STORAGE + TRANSIT},
     ],
-    ids=["in the file", "in the environment", "in another file of the running server"],
+    ids=["in the file", "in the environment", "former environment", "in another file of the running server"],
 )
 def test_a_seal_cannot_be_lost(check, node):
     refusal = check(**node)

@@ -43,7 +43,7 @@ _SECURITY_FILES = tuple(f"/etc/{name}" for name in ("shadow", "shadow-", "gshado
 _PRIVATE = (
     *("/boot", "/run/secrets", "/run/log", "/opt/vault/tls", "/opt/openbao/tls", "/etc/custodes/credentials"),
     *(f"/etc/{name}" for name in ("ssh", "credstore", "ssl/private", "pki/tls/private", "letsencrypt")),
-    *("/etc/vault.d", "/etc/openbao"),
+    *("/etc/vault.d", "/etc/openbao", "/etc/vault-environment"),
 )
 _RAFT_LOG_LIMITS = (
     *("CPUQuota=50%", "CPUWeight=20", "Nice=10", "MemoryMax=1G", "MemorySwapMax=0", "OOMScoreAdjust=500"),

@@ -106,6 +106,8 @@ class DesiredState(NamedTuple):
         validation_config: configuration for the validation, with `STAGE` as the path of the temporary directory.
         unit: systemd unit.
         backup_directory: gets a private copy of each replaced file, unless it is empty.
+        former_environment: the environment file of a package or of an earlier release. It describes the installed
+            server until `environment` exists, and is removed if the role has written it.
     """
 
     program: str
@@ -117,6 +119,7 @@ class DesiredState(NamedTuple):
     validation_config: str
     unit: TextFile
     backup_directory: str = ""
+    former_environment: str = ""
 
 
 class Outcome(NamedTuple):
@@ -140,7 +143,7 @@ class ServerFiles:
         self._desired, self._run, self._root, self._check = desired, run, root, check
 
     def apply(self, protect_data: bool = False) -> Outcome:
-        """Validate everything, then write the files that differ. The systemd unit is written last.
+        """Validate everything, then write the files that differ. The systemd unit is written after its files.
 
         If `protect_data` is set, refuse changes that would harm a node with data.
         Raises VaultConfigError and FileError.
@@ -160,8 +163,11 @@ class ServerFiles:
         for directory in self._desired.directories:
             self._check_exposure(directory, set(files))
         changes = [Change(path, read(path, MAX_FILE_BYTES), content) for path, content in files.items()]
+        former = read(self._desired.former_environment, MAX_FILE_BYTES) if self._desired.former_environment else None
         if protect_data:
-            self._check_changes(changes)
+            self._check_changes(changes, _decode(former))
+        if former and former.data.startswith(_MARKER):
+            changes.append(Change(self._desired.former_environment, former, None))
         # The group of a user that check mode has not created is -1, which must count as a difference here.
         pending = [change for change in changes if change.before != change.after]
         if self._desired.user.uid >= 0 and os.path.exists(self._desired.program):
@@ -181,7 +187,7 @@ class ServerFiles:
 
     def _keep_replaced(self, changes: Sequence[Change]) -> None:
         """The files may have the only copy of a seal's token or of a key."""
-        replaced = {path: old.data for path, old, new in changes if old and new and old.data != new.data}
+        replaced = {path: old.data for path, old, new in changes if old and (not new or old.data != new.data)}
         if not (replaced and self._desired.backup_directory):
             return
         now = datetime.now(timezone.utc).strftime("%Y%m%dT%H%M%S.%fZ")
@@ -233,7 +239,7 @@ class ServerFiles:
     def _diff(self, change: Change) -> dict[str, str]:
         path, old, new = change
         if new is None or path not in (self._desired.config.path, self._desired.unit.path):
-            return build_diff(path, HIDDEN if old else "", f"{HIDDEN}new\n")
+            return build_diff(path, HIDDEN if old else "", f"{HIDDEN}new\n" if new else "")
         hide = hide_secrets if path == self._desired.config.path else hide_in_text
         # Hide a file that this collection did not write, because it may have secrets that `hide_secrets` does not know.
         if old and (old.uid != new.uid or (_MARKER in new.data and _MARKER not in old.data)):
@@ -286,16 +292,15 @@ class ServerFiles:
                 put(f"{stage}/{name}", Content(text.encode(), mode, self._root[0], gid))
             yield stage
 
-    def _check_changes(self, files: Sequence[Change]) -> None:
+    def _check_changes(self, files: Sequence[Change], former_environment: str) -> None:
         config, environment = self._desired.config, self._desired.environment
         old = {file.path: _decode(file.before) for file in files}
         try:
             before = Configuration.parse(old[config.path], "the installed file")
             after = Configuration.parse(config.content, "the new file")
             recorded = load_json(_decode(read(self._key_record, MAX_FILE_BYTES)) or "{}", {str: str})
-            problems = " ".join(
-                find_harmful_changes(before, old[environment.path], after, environment.content, recorded)
-            )
+            installed = old[environment.path] or former_environment
+            problems = " ".join(find_harmful_changes(before, installed, after, environment.content, recorded))
         except DataError as error:
             problems = f"Cannot read {self._key_record}: {error}."
         except VaultConfigError as error:

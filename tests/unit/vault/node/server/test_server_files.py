@@ -78,11 +78,12 @@ class Host:
             user=self.user,
             directories=[*directories, Directory(self.path("data"), 0o700, True)],
             certificates=certificates,
-            environment=TextFile(self.path("etc/vault.env"), SECRET),
+            environment=TextFile(self.path("etc/vault.env"), overrides.get("environment", SECRET)),
             config=TextFile(self.path("etc/vault.hcl"), overrides.get("config", "ui = false\n")),
             validation_config=f'path = "{STAGE}/data"\n',
             unit=TextFile(self.path("vault.service"), "[Unit]\n"),
             backup_directory=overrides.get("backups", ""),
+            former_environment=self.path("former.env"),
         )
         return ServerFiles(desired, self.run, (os.geteuid(), os.getegid()), check=check)
 
@@ -367,6 +368,29 @@ def test_file_that_is_replaced_during_the_validation_is_written_again(host: Host
     files._run = replace_environment
     files.apply()
     assert environment.read_text() == SECRET
+
+
+def test_the_unit_takes_no_environment_from_a_directory_that_a_package_gives_away() -> None:
+    role = Path(__file__).resolve().parents[5] / "roles/vault_server"
+    variables = yaml.safe_load((role / "vars/main.yml").read_text())
+    directory = Path(variables["__vault_server_environment_file"]).parent
+    assert directory.parent == Path("/etc")
+    assert directory not in [Path(one["config_directory"]) for one in variables["__vault_server_products"].values()]
+
+
+@pytest.mark.parametrize("is_ours", [False, True])
+def test_the_former_environment_protects_the_seal_key_and_goes_if_it_is_ours(host: Host, is_ours: bool) -> None:
+    seal = 'seal "static" { current_key_id = "1", current_key = "env://KEY" }\n'
+    header = "# Managed by Ansible (role custodes.security_dr.vault_server).\n" if is_ours else ""
+    host.apply(config=seal, environment=f'{header}KEY="first"\n')
+    former = (host.root / "etc/vault.env").rename(host.root / "former.env")
+    with pytest.raises(VaultConfigError, match="static seal key would be replaced"):
+        host.files(config=seal, environment='KEY="second"\n').apply(protect_data=True)
+    assert former.exists()
+    files = host.files(config=seal, environment='KEY="first"\n', backups=host.path("backups"))
+    assert "first" not in str(files.apply(protect_data=True).diff)
+    assert (former.exists(), len(list(host.root.glob("backups/*/*former.env")))) == (not is_ours, is_ours)
+    assert files.apply(protect_data=True) == Outcome([], [])
 
 
 def test_a_key_file_may_change_only_in_a_rotation(host: Host) -> None:
