@@ -40,8 +40,7 @@
       {{ ({'key_shares': vault_key_shares
       | custodes.security_dr._call('inputs.logins.key_shares', 'vault_key_shares')} if vault_key_shares | default(none) else {})
       | combine(vault_secrets_node | default({})) }}
-    __vault_diff_audit: >-
-      {{ vault_lost_window_sources if vault_lost_window_sources is defined else lookup('custodes.security_dr._call', 'logs.audit_sources.list_sources') }}
+    __vault_diff_audit: "{{ lookup('custodes.security_dr._call', 'logs.audit_sources.list_sources') }}"
   tasks:
     - name: List what the intrusion has left open
       custodes.security_dr._call:
@@ -98,11 +97,7 @@
 
     - name: Show the differences
       ansible.builtin.debug:
-        msg: >-
-          {{ result.differences | to_nice_json if vault_diff_json | default(false) | bool
-          else ['From ' ~ result.snapshots | join(' to ') ~ ':'] + result.table }}
-      vars:
-        result: "{{ __vault_diff if __vault_diff.table is defined else __vault_diff_opened }}"
+        msg: "{{ [__vault_diff, __vault_diff_opened] | custodes.security_dr._call('sandbox.reports.render_diff', vault_diff_json | default(false) | bool) }}"
       when: vault_diff_intrusion is undefined
 
 - name: Report the open points and the notes

@@ -55,8 +55,7 @@
     __vault_lost_window_repairs: >-
       {{ not ansible_check_mode and vault_lost_window_until is defined and __vault_lost_window_review.counts.planned > 0
       and __vault_lost_window_review.record.has_entries }}
-    __vault_lost_window_sources: >-
-      {{ vault_lost_window_sources if vault_lost_window_sources is defined else lookup('custodes.security_dr._call', 'logs.audit_sources.list_sources') }}
+    __vault_lost_window_sources: "{{ lookup('custodes.security_dr._call', 'logs.audit_sources.list_sources') }}"
     __vault_lost_window_page: "{{ __vault_lost_window_directory }}/lost-window.html"
     __vault_lost_window_vault: >-
       {{ vault_lost_window_vault | default({}) | combine(__vault_pod_route | default({})) | custodes.security_dr._call('inputs.paths.controller_connection')

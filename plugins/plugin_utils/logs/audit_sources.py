@@ -25,10 +25,15 @@ from ..kit.locked_kit import choose_directory
 from ..terminal.reports import list_inventories
 from .audit_shipping import read_shipping
 
+_SOURCES = "vault_lost_window_sources"
+
 
 @as_lookup
 def list_sources(variables: Mapping[str, Any], templar: Templar) -> list[Any]:
-    """Return the default of vault_lost_window_sources."""
+    """Return vault_lost_window_sources, or else the sources that the inventory and the kit imply."""
+    if _SOURCES in variables:
+        given: list[Any] = evaluate(templar, _SOURCES)
+        return given
     shipping = _add_kit(read_shipping(variables)[0], variables, templar)
     backends = audit_sources.list_sources(shipping)
     return [*_list_copies(variables, has_backends=bool(backends)), *backends]

@@ -5,7 +5,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import json
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -17,7 +18,7 @@ from ...module_utils.report.page import render_page
 from ...module_utils.vault.lost_window import summary
 from ...module_utils.vault.objects import report
 from ...module_utils.vault.objects.confirmation import obtain_confirmation
-from ..ansible_core import Result
+from ..ansible_core import Result, to_plain
 from ..door.task import Task
 from ..terminal.reports import conclude, show
 
@@ -48,6 +49,15 @@ def show_comparison(task: Task, result: dict[str, Any], footer: str, is_plan: bo
 def show_restore(result: dict[str, Any], footer: str) -> Result:
     """Show the restored objects, and end the job."""
     return _conclude(report.build_restore(result), footer)
+
+
+@as_filter
+def render_diff(results: Sequence[Mapping[str, Any]], as_json: bool) -> str | list[str]:
+    """Return the differences between two snapshots, from the one task that has compared them."""
+    [result] = [one for one in to_plain(results) if "table" in one]
+    if as_json:
+        return json.dumps(result["differences"], indent=4, sort_keys=True)
+    return [f"From {' to '.join(result['snapshots'])}:", *result["table"]]
 
 
 @as_filter

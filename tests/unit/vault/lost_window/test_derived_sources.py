@@ -7,12 +7,15 @@ from dataclasses import asdict
 from types import SimpleNamespace
 
 import pytest
+from ansible.parsing.dataloader import DataLoader
+from ansible.template import Templar
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.audit_sources import (
     KIT_VARIABLE,
     list_sources,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import PUBLIC_VARIABLES
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window.sources import build_sources
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.logs import audit_sources as lookups
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.logs.audit_shipping import read_shipping
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.logs.audit_sources import advise_on_kit
 from unit.vault.kit.test_current_kit import kit, variables  # noqa: F401
@@ -90,3 +93,9 @@ def test_a_kit_keeps_the_backends_and_the_names_of_lost_nodes(kit, variables, tm
     assert loki["ca_cert"] == str(kit.path / "log-ca.pem")
     assert {"vault-1", "new"} <= set(search["match"]["hostname"])
     assert FILE in search["match"]["file"]
+
+
+@pytest.mark.parametrize("given", [[], [{"name": "mine", "type": "audit_file", "url": "/audit"}]])
+def test_the_variable_replaces_the_derived_sources_even_if_it_is_empty(given):
+    known = {"vault_lost_window_sources": given, "vault_kit_url": "https://vault:8200"}
+    assert lookups.list_sources(known, Templar(DataLoader(), known)) == given
