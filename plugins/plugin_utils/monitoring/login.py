@@ -47,6 +47,14 @@ _UNKNOWN_SENDERS = Risk(
     "Alertmanager gets alerts from a server that is not in the inventory. It will reject those without the login.",
     Fix("Add that server to the group prometheus. Alertmanager then waits until the server has the login."),
 )
+_CLEAR_TEXT = Risk(
+    "clear_text_login",
+    "The login of Prometheus and Alertmanager will cross the network in clear text. Its reader can silence all alerts.",
+    Fix(
+        "Keep the ports 9090 and 9093 in a trusted network. Or set monitoring_rules_login and "
+        "alertmanager_routes_login to false, and give the servers TLS and a login of your own."
+    ),
+)
 
 
 class _Estate:
@@ -61,6 +69,7 @@ class _Estate:
             "prometheus": self._inventory.prometheus_hosts,
             "alertmanager": self._inventory.select("monitoring_alertmanager_hosts", "alertmanager"),
         }
+        self.watchdogs = self._inventory.select("monitoring_watchdog_hosts", "watchdog")
         if role_kind:
             self.servers[role_kind] = sorted({*self.servers[role_kind], *variables["ansible_play_hosts_all"]})
 
@@ -98,7 +107,7 @@ class _Estate:
 
     def list_clients(self) -> list[str]:
         """Return the further hosts whose agents query the servers."""
-        hosts = self._inventory.select("monitoring_watchdog_hosts", "watchdog")
+        hosts = list(self.watchdogs)
         for host in self._inventory.machines:
             # The secrets of host detection may not be loaded.
             with suppress(AnsibleError):
@@ -284,6 +293,16 @@ def is_open(kind: str, *, variables: Mapping[str, Any]) -> bool:
     """Return whether the server of this host lacks the login that its kind has, so that its clients must be read."""
     own = _read_hosts(variables).get(variables["inventory_hostname"], order.Host())
     return kind in _list_kinds(variables) and not own.is_guarded.get(kind)
+
+
+@on_controller
+def confirm_clear_text(task: Task, kind: Kind) -> Result:
+    """Raise RiskError if another host will send the login to the server of this host, which has no TLS."""
+    estate, host = _Estate(task.templar, task.variables, kind), task.variables["inventory_hostname"]
+    senders = {*estate.servers["prometheus"], *estate.watchdogs} - {host}
+    if senders and estate.wants_login(host, kind) and estate.read(host, kind, "state") != "absent":
+        task.consent.require(_CLEAR_TEXT)
+    return {"changed": False}
 
 
 @on_controller

@@ -17,6 +17,12 @@
   vars:
     __alertmanager_routes_invalid_peers: "{{ alertmanager_routes_peers | reject('match', __alertmanager_routes_peer_pattern) }}"
 
+- name: Ask before the login of Alertmanager crosses the network
+  custodes.security_dr._call:
+    on_controller: monitoring.login.confirm_clear_text
+    kind: alertmanager
+  when: alertmanager_routes_install | bool
+
 - name: Install Alertmanager
   ansible.builtin.package:
     name: "{{ __alertmanager_routes_package }}"

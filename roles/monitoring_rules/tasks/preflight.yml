@@ -5,6 +5,12 @@
   register: __monitoring_rules_derived
   when: monitoring_rules_install | bool
 
+- name: Ask before the login of Prometheus crosses the network
+  custodes.security_dr._call:
+    on_controller: monitoring.login.confirm_clear_text
+    kind: prometheus
+  when: monitoring_rules_install | bool
+
 - name: Find the login of the monitoring
   ansible.builtin.import_tasks: ../../../playbooks/tasks/read_monitoring_login.yml
   vars:

@@ -6,9 +6,12 @@
 import json
 import os
 from dataclasses import replace
+from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
+from ansible.parsing.dataloader import DataLoader
+from ansible.template import Templar
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.api import Alertmanager
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.config import (
@@ -17,6 +20,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.al
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.delivery import DeliveryTest
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.login import clients, order, units
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.login.order import Host
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring import login
 
 PASSWORD, OTHER = "a" * 48, "b" * 48
@@ -118,6 +122,33 @@ def test_alerts_without_a_known_prometheus_have_an_unknown_sender():
     assert order.has_unknown_senders({"a": server})
     assert not order.has_unknown_senders({"a": server, "b": Host(is_sender=True)})
     assert not order.has_unknown_senders({"a": replace(server, has_alerts=False)})
+
+
+@pytest.mark.parametrize(
+    ("kind", "groups", "settings", "is_risk"),
+    [
+        ("prometheus", {}, {}, False),
+        ("alertmanager", {"alertmanager": ["m1", "m2"]}, {}, False),
+        ("prometheus", {"prometheus": ["m1", "m2"]}, {}, True),
+        ("alertmanager", {"prometheus": ["m2"]}, {}, True),
+        ("alertmanager", {"watchdog": ["dog"]}, {}, True),
+        ("alertmanager", {"watchdog": ["dog"]}, {"alertmanager_routes_login": False}, False),
+        ("alertmanager", {"watchdog": ["dog"]}, {"alertmanager_routes_state": "absent"}, False),
+        ("prometheus", {"watchdog": ["dog"]}, {"monitoring_rules_username": "ada"}, False),
+    ],
+)
+def test_a_login_that_another_host_sends_is_a_risk(monkeypatch, kind, groups, settings, is_risk):
+    groups = {"prometheus": ["m1"], "alertmanager": ["m1"], **groups}
+    inventory = SimpleNamespace(
+        prometheus_hosts=groups["prometheus"], select=lambda _name, group: groups.get(group, []), read=lambda *_: None
+    )
+    monkeypatch.setattr(login, "open_inventory", lambda *_: inventory)
+    variables = {"inventory_hostname": "m1", "ansible_play_hosts_all": ["m1"], **settings}
+    variables.update(monitoring_rules_install=True, alertmanager_routes_install=True)
+    consent = Mock(Consent)
+    task = SimpleNamespace(templar=Templar(DataLoader(), variables), variables=variables, consent=consent)
+    login.confirm_clear_text(task, kind)
+    assert [call.args[0].name for call in consent.require.call_args_list] == ["clear_text_login"] * is_risk
 
 
 @pytest.mark.parametrize(("agent", "kinds"), [("custodes 1.5.0", ["alertmanager"]), ("custodes 2.0.0", [])])
