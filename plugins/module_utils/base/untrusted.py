@@ -169,7 +169,8 @@ def check_value_count(data: bytes | str) -> None:
 
     Use this if a MemoryError would hide the responses of other servers. Commas and brackets in strings count too.
     """
-    count = sum(map(data.count, "[{,")) if isinstance(data, str) else sum(map(data.count, b"[{,"))
+    content = data.encode(errors="replace") if isinstance(data, str) else data
+    count = len(content) - len(content.translate(None, b"[{,"))
     if count > MAX_VALUES:
         raise DataError(f"it has more than {MAX_VALUES} values")
 

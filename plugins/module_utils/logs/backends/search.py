@@ -353,8 +353,13 @@ def call_api(backend: Backend, method: str, path: str, body: Any = None, pauses:
 
     `pauses` has the seconds to wait before each retry while the backend is overloaded.
     """
+    return parse_response(backend, fetch_response(backend, method, path, body, pauses))
+
+
+def fetch_response(backend: Backend, method: str, path: str, body: Any = None, pauses: Sequence[float] = ()) -> bytes:
+    """Return the response of `call_api` before it is parsed. Raises LogsError."""
     try:
-        return _fetch_json(backend, backend.url.rstrip("/") + path, body, method, pauses)
+        return _fetch(backend, backend.url.rstrip("/") + path, body, method, pauses)
     except HttpError as error:
         if error.reason and error.status != 401 and backend.type != "loki":
             error.args = (
@@ -373,16 +378,20 @@ def _read_reason(body: bytes, backend: Backend) -> str:
         while isinstance(cause, dict) and cause.get("caused_by"):
             cause = cause["caused_by"]
         reason = str(cause if isinstance(cause, str) else cause["reason"])
+        if cause["type"] == "index_closed_exception":
+            reason = f"the index {cause['index']} is closed. Open it, or leave it out of the option query"
     # Hide the credentials first. A module cannot recognize them after they are cut.
     redactor = Redactor({"token": backend.token, "password": backend.password})
     return " ".join(redactor.text(reason).split())[:300].rstrip(".")
 
 
-def _fetch_json(
-    backend: Backend, address: str, body: Any = None, method: Optional[str] = None, pauses: Sequence[float] = ()
-) -> Any:
+def _fetch_json(backend: Backend, address: str, body: Any = None) -> Any:
+    return parse_response(backend, _fetch(backend, address, body))
+
+
+def parse_response(backend: Backend, content: bytes) -> Any:
+    """Return the value of a response. Raises LogsError."""
     try:
-        content = _fetch(backend, address, body, method, pauses)
         if len(content) >= MAX_RESPONSE:
             raise ResponseTooLargeError(f"{_describe_backend(backend)} returned more than {MAX_RESPONSE} bytes.")
         _check_size(backend, content)
