@@ -47,6 +47,6 @@
       register: __log_proof_decision
       when: __log_pipeline_tasks in ['prove_logs_directly', 'prove_logs_through_host']
 
-    - name: Refill the backends that lack lines
-      ansible.builtin.include_tasks: tasks/refill_logs.yml
-      when: __log_proof_decision.ends is defined
+    - name: Refill the backends that lack lines, if the operator agrees
+      ansible.builtin.include_tasks: "tasks/{{ __log_proof_decision.tasks }}.yml"
+      when: __log_proof_decision.tasks is defined

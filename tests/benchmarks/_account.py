@@ -31,6 +31,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.logs.account.
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.search import Backend
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host.installed import Installed
 
+Json = dict[str, Any]
+
 MINUTES = 240
 GAPS = 4
 LINES_PER_FILE = 450_000
@@ -125,32 +127,38 @@ class GeneratedBackend:
 
 
 def account(
-    directory: Path, lines: Lines, case: str, url: str, gaps: Sequence[Span] = (), *, refills: bool = False
-) -> dict[str, Any]:
-    """Return the account of the index `case` at `url`, or of a generated backend if `url` is empty."""
-    period = lines.period._replace(gaps=gaps)
+    directory: Path, lines: Lines, case: str, url: str, first: Json | None = None, *, refills: bool = False
+) -> Json:
+    """Return the account of the index `case` at `url`, or of a generated backend if `url` is empty.
+
+    With the `first` account of a run, this reads only its gaps.
+    """
+    period = lines.period._replace(gaps=join_gaps([first], lines.end) if first else ())
     outputs = {"primary": {}, "local": {"path": str(directory / "local"), "file": "all.log", **ROTATION}}
     installed = Installed("", [], outputs, service={"storage.path": str(directory)})
-    local = HostAccount(installed, period, "run").count(time.time())
+    on_host = HostAccount(installed, period, "run")
+    if not first:
+        on_host.discard()
+    senders = (first or on_host.count())["senders"]
+    on_host.note_queue(time.time())
     keys = directory / "keys"
     with keys.open("wb") as file:
         if url:
-            request = {**local, "period": period, "host_label": "", "retention": 0}
+            request = {"senders": senders, "period": period, "host_label": "", "retention": 0}
             search = search_backend(Backend("primary", "opensearch", url, case), request, file)
         else:
             search = read_lines(GeneratedBackend(lines, case), period, 0, file)
-    search.update(keys=str(keys), may_wait=False, refills=refills, is_index=True, hidden_before=0)
-    return HostAccount(installed, period, "run").compare({"primary": search})["primary"]
+    search.update(keys=str(keys), may_wait=False, is_index=True, hidden_before=0)
+    return {**on_host.compare({"primary": search}, refills=refills)["primary"], "senders": senders}
 
 
-def account_and_refill(directory: Path, lines: Lines, case: str, url: str) -> dict[str, Any]:
+def account_and_refill(directory: Path, lines: Lines, case: str, url: str) -> Json:
     """Run the three stages of the playbook. The sending is simulated, so the check finds the same gaps."""
     first = account(directory, lines, case, url)
-    gaps = join_gaps([first], lines.end)
     with mock.patch.object(host, "Sender") as sender, mock.patch.object(Installed, "read_secrets"):
         sender.return_value.send = lambda _batches: (set(), "")
-        sent = account(directory, lines, case, url, gaps, refills=True)["refill"]["sent"]
-    return {**first, "missing": min(sent, account(directory, lines, case, url, gaps)["missing"])}
+        sent = account(directory, lines, case, url, first, refills=True)["refill"]["sent"]
+    return {**first, "missing": min(sent, account(directory, lines, case, url, first)["missing"])}
 
 
 def export(directory: Path, index: str, url: str) -> dict[str, Any]:

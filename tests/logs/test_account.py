@@ -120,6 +120,7 @@ def test_nothing_is_sent_without_a_terminal(estate):
     assert finished.rc != 0
     assert "No line was sent." in finished.flat_output
     assert count_offered(estate) == offered
+    assert list_leftovers(estate) == []
 
 
 def test_check_mode_accounts_and_changes_nothing(estate):
@@ -166,6 +167,22 @@ def test_a_query_host_accounts_and_refills_after_the_question(estate):
     assert finished.rc == 0
     assert offered_before_answer == offered
     assert count_offered(estate)["secondary"] == offered["secondary"]
+    check_complete(estate)
+    assert list_leftovers(estate) == []
+
+
+def test_of_two_simultaneous_refills_the_second_stops(estate):
+    estate.wipe("secondary")
+    gate = estate.gates["secondary"]
+    offered = gate.offered
+    with gate.hold:
+        first = estate.playbook("prove_log_pipeline").start(log_pipeline_since=estate.since, log_pipeline_refill="true")
+        wait_for("the first refill sends", lambda: first.has_ended or gate.offered > offered, 180)
+        second = estate.account("--limit", HOSTS[0], log_pipeline_refill="true")
+    finished = first.finish(300)
+    assert "Another refill is in progress" in second.flat_output, second.output
+    assert second.rc != 0
+    assert finished.rc == 0, finished.output
     check_complete(estate)
     assert list_leftovers(estate) == []
 

@@ -122,7 +122,8 @@ def _prove(task: Task, steps: Sequence[str]) -> Json:
         end,
         access.read_retentions() if start else {},
         refills=stage == "refill",
-        run=secrets.token_hex(8) if is_first else previous["run"],
+        run=secrets.token_hex(8) if is_first and stage == "first" else previous["run"],
+        is_last=stage == "check" or not _may_refill(task),
         refilled=_list_refilled(previous) if is_first else previous["refilled"],
         **narrowing,
     )
@@ -131,6 +132,15 @@ def _prove(task: Task, steps: Sequence[str]) -> Json:
         prover.run(step)
     has_sent = any(account.get("refill", {}).get("sent") for account in proof.accounts.values())
     return {"changed": has_sent, "proof": asdict(proof), "run": request.run, "refilled": request.refilled}
+
+
+def _read_consent(task: Task) -> bool | None:
+    setting = _open_reader(task).get("log_pipeline_refill")
+    return None if setting in (None, "") else to_bool(setting)
+
+
+def _may_refill(task: Task) -> bool:
+    return _read_consent(task) is not False and not task.check_mode
 
 
 def _list_refilled(previous: Json) -> list[str]:
@@ -155,21 +165,34 @@ def _describe_run(task: Task, *, can_refill: bool) -> report.Run:
 
 @on_controller
 def show_result(task: Task) -> Json:
-    """End the job with its report. If the operator wants a refill first, return the ``ends`` of its periods."""
+    """End the job with its report. If a refill can come first, ask, and return the next ``tasks``."""
     proofs = _collect_proofs(task)
-    final_report = report.build_report(proofs, _describe_run(task, can_refill=False))
     lacking = {host: proof for host, proof in proofs.items() if proof.missing}
-    setting = _open_reader(task).get("log_pipeline_refill")
-    is_set = setting not in (None, "")
-    is_refused = is_set and not to_bool(setting)
-    if not lacking or is_refused or task.check_mode:
-        return conclude(final_report)
+    if not lacking or not _may_refill(task):
+        return conclude(report.build_report(proofs, _describe_run(task, can_refill=False)))
     show(replace(report.build_report(proofs, _describe_run(task, can_refill=True)), remarks=()))
-    if not is_set and not confirm(run_state.ask_once, escape_line(report.offer_refill(lacking))):
-        run_state.report(Note("No line was sent."))
-        return conclude(final_report, render=render_brief)
+    if not _read_consent(task) and not confirm(run_state.ask_once, escape_line(report.offer_refill(lacking))):
+        return {"tasks": "decline_refill"}
     ends = {host: proof.period[1] // SECOND - max(0, proof.clock_offset) for host, proof in lacking.items()}
-    return {"ends": ends, "narrowings": {host: proof.narrow() for host, proof in lacking.items()}}
+    narrowings = {host: proof.narrow() for host, proof in lacking.items()}
+    return {"tasks": "refill_logs", "ends": ends, "narrowings": narrowings}
+
+
+@on_controller
+def discard(task: Task) -> None:
+    """Delete the notes that the host has kept for a refill."""
+    previous = to_plain(task.variables[_PROOF])
+    proof = HostProof(**previous["proof"])
+    if proof.missing:
+        _open_hosts(task).discard({"period": proof.period, "run": previous["run"]})
+
+
+@on_controller
+def show_result_without_refill(task: Task) -> Json:
+    """End the job with the summary of its report, which the question has already shown."""
+    run_state.report(Note("No line was sent."))
+    final_report = report.build_report(_collect_proofs(task), _describe_run(task, can_refill=False))
+    return conclude(final_report, render=render_brief)
 
 
 @on_controller

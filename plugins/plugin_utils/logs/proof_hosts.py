@@ -69,6 +69,10 @@ class TaskHosts:
                 # Not through base/: these are the temporary files of this run.
                 Path(path).unlink()
 
+    def discard(self, request: Json) -> None:
+        """Run `host.discard`. If that fails, a later account deletes the notes."""
+        self._attempt("logs.proof.host.discard", request)
+
     def search(self, backend: Json, request: Json) -> Json:
         """See `Hosts`."""
         checked = validate_options("the search", BACKEND_SPEC, backend)

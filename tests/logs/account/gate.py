@@ -24,6 +24,7 @@ class Gate(ThreadingHTTPServer):
         is_down: whether each connection ends without a response.
         allowance: how many more requests with the writer's lines may pass, or None for all. Marker lines always pass.
         copies: how often the backend gets each request with the writer's lines. With 0, they are lost unseen.
+        hold: while a test holds this lock, the requests with the writer's lines wait.
         offered: the number of the writer's lines in all requests.
         refused: the number of requests above the allowance.
     """
@@ -37,6 +38,7 @@ class Gate(ThreadingHTTPServer):
         self.copies = 1
         self.offered = 0
         self.refused = 0
+        self.hold = threading.Lock()
         self._lock = threading.Lock()
         super().__init__((address, free_port()), _Handler)
         threading.Thread(target=self.serve_forever, daemon=True).start()
@@ -76,6 +78,9 @@ class _Handler(BaseHTTPRequestHandler):
         if is_write and not self.server.admit(body.count(WORD.encode())):
             self._respond(503, b"{}")
             return
+        if is_write and WORD.encode() in body:
+            with self.server.hold:
+                pass
         copies = self.server.copies if is_write and WORD.encode() in body else 1
         responses = [self._forward(body) for _copy in range(copies if self.server.backend_port else 0)]
         self._respond(*(responses[0] if responses else (200, b'{"errors":false,"items":[]}')))

@@ -10,9 +10,11 @@ import os
 import socket
 import sqlite3
 import time
-from collections.abc import Iterator, Mapping
+from bisect import bisect_right
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import closing, contextmanager, suppress
 from dataclasses import asdict
+from itertools import starmap
 from typing import IO, Any
 
 from ...base.disk.directories import Directory
@@ -43,43 +45,47 @@ _OWN_TAGS = (b"files", b"containers", b"journal")
 
 
 class HostAccount:
-    """The account with the ID `run`. Each method raises CustodesError."""
+    """The account with the ID `run`. Its notes last until `discard`. Each method raises CustodesError."""
 
     def __init__(self, installed: Installed, period: Period, run: str) -> None:
         self._installed, self._period = installed, period
         self._copy = LocalCopy(local_copy.locate(installed))
         self._ledger_name = f"{run}.db"
-        self._unparsed = 0
 
-    def count(self, logged_at: float) -> Json:
-        """Note the lines of the period, and return what the search of a backend needs. `compare` deletes the notes."""
+    def count(self) -> Json:
+        """Note the lines of the period, and return what the search of a backend needs."""
         senders = _Senders()
-        backlog = Backlog(self._installed)
         with self._open() as (directory, ledger):
             _remove_stale(directory)
-            lines = ledger.add_local(senders.note(line, record) for line, record in self._read())
-            # A line that has left the queue by now is in the backend before the search begins.
-            ledger.add_queued(backlog.read_keys(self._period, logged_at))
-        unparsed = [f"{self._unparsed} lines of the local copy are not JSON."] if self._unparsed else []
-        return {
-            **self._describe_copy(),
-            "lines": lines,
-            "damaged": [*self._copy.damaged, *unparsed, *(f"{path} is damaged." for path in sorted(backlog.damaged))],
-            "senders": senders.describe(),
-        }
+            lines = ledger.add_local(starmap(senders.note, self._parse(self._copy.read(self._period))))
+        return {**self._describe_copy(), "lines": lines, "senders": senders.describe()}
 
-    def compare(self, searches: Mapping[str, Json]) -> dict[str, Json]:
-        """Return the account of each backend, and refill those that have ``refills``.
+    def note_queue(self, logged_at: float) -> list[str]:
+        """Note the waiting lines before a search, which finds all that have left. Return the damaged files."""
+        backlog = Backlog(self._installed)
+        with self._open() as (_directory, ledger):
+            ledger.set_queued(backlog.read_keys(self._period, logged_at))
+        return sorted(backlog.damaged)
+
+    def compare(self, searches: Mapping[str, Json], *, refills: bool) -> dict[str, Json]:
+        """Return the account of each backend, from before any refill.
 
         Args:
             searches: by output, the result of `search.search_backend`, with the path of its ``keys``, ``may_wait``,
                 ``is_index``, and ``hidden_before``, a time before which it may not show the lines that it has accepted.
         """
+        accounts = {}
         with self._open() as (directory, ledger):
-            try:
-                return {alias: self._compare(alias, search, directory, ledger) for alias, search in searches.items()}
-            finally:
-                directory.remove(self._ledger_name)
+            for alias, search in searches.items():
+                account = accounts[alias] = self._compare(search, ledger)
+                if refills and account["missing"]:
+                    account["refill"] = asdict(self._refill(alias, directory, ledger))
+        return accounts
+
+    def discard(self) -> None:
+        """Delete the notes."""
+        with self._open() as (directory, _ledger):
+            directory.remove(self._ledger_name)
 
     def export(self, file: IO[bytes]) -> Json:
         """Write the lines of the period as they are in the local copy, but compressed."""
@@ -93,23 +99,24 @@ class HostAccount:
 
     def _describe_copy(self) -> Json:
         is_full = archives.is_full(self._installed.outputs[LOCAL], self._installed.root)
-        return {**self._copy.describe(), "is_full": is_full}
+        copy = self._copy
+        return {"begins_at": copy.begins_at, "damaged": copy.damaged, "strays": copy.strays, "is_full": is_full}
 
-    def _compare(self, alias: str, search: Json, directory: Directory, ledger: Ledger) -> Json:
+    def _compare(self, search: Json, ledger: Ledger) -> Json:
+        spans = self._period.spans
         with open(search["keys"], "rb") as file:
-            counts = ledger.compare(read_keys(file), is_index=search["is_index"], may_wait=search["may_wait"])
+            counts = ledger.compare(read_keys(file), spans, is_index=search["is_index"], may_wait=search["may_wait"])
         counts["expired"] = ledger.forget_before(search["expired_before"])
         counts["hidden"] = ledger.forget_before(search["hidden_before"])
         account = {**counts, **ledger.describe_missing(), "lines": ledger.count_local(self._period[:2])}
-        account["arrived"] = account["lines"] - sum(counts.values()) - account["missing"]
-        if search["refills"] and account["missing"]:
-            account["refill"] = asdict(self._refill(alias, directory, ledger))
-        return account
+        return {**account, "arrived": account["lines"] - sum(counts.values()) - account["missing"]}
 
     def _refill(self, alias: str, directory: Directory, ledger: Ledger) -> Refill:
+        borders = [border for span in self._period.spans for border in span]
+        in_spans = (line for line in self._copy.read(self._period) if bisect_right(borders, line.time) % 2)
         lines = (
             (line.time, line.parse(restores_bytes=True))
-            for line, record in self._read()
+            for line, record in self._parse(in_spans)
             if ledger.take_missing(make_key(line.time, record))
         )
         installed = self._installed
@@ -120,12 +127,15 @@ class HostAccount:
         except CustodesError as error:
             return Refill(problem=str(error))
 
-    def _read(self) -> Iterator[tuple[Line, Json]]:
-        for line in self._copy.read(self._period):
+    def _parse(self, lines: Iterable[Line]) -> Iterator[tuple[Line, Json]]:
+        unparsed = 0
+        for line in lines:
             try:
                 yield line, line.parse()
             except (ValueError, RecursionError):
-                self._unparsed += 1
+                unparsed += 1
+        if unparsed:
+            self._copy.damaged.append(f"{unparsed} lines of the local copy are not JSON.")
 
     @contextmanager
     def _open(self) -> Iterator[tuple[Directory, Ledger]]:

@@ -8,7 +8,6 @@ A line is its time and its whole record, which names its host. A restart repeats
 
 from __future__ import annotations
 
-import json
 import re
 import struct
 from collections.abc import Iterable, Iterator, Mapping
@@ -38,8 +37,10 @@ _EXACT_TIME = re.compile(r"(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)\.(\d{9})Z")
 def make_key(time: int, record: Mapping[str, Any], known: frozenset[str] = frozenset()) -> Key:
     """Return the key of a record. If some fields are `known`, only those count. Raises RecursionError."""
     names, heading, is_named = _order(tuple(record), known)
-    values = [value if isinstance(value := record[name], str) else _format(value) for name in names]
-    text = heading + "\0".join(values)
+    try:
+        text = heading + "\0".join(map(record.__getitem__, names))
+    except TypeError:
+        text = heading + "\0".join([_format(record[name]) for name in names])
     if not text.isascii():
         text = _INVALID_BYTES.sub("", text)
     return time, int.from_bytes(sha256(text.encode(errors="ignore")).digest()[:7], "big") * 2 + is_named
@@ -76,18 +77,17 @@ def _parse_second(text: str) -> int:
 
 
 def _format(value: object) -> str:
-    return "\1" + json.dumps(_normalize(value), sort_keys=True, ensure_ascii=False, default=str)
-
-
-def _normalize(value: Any) -> Any:
     """OpenSearch gets keys without dots, and Fluent Bit's JSON rounds a float, or has it as an integer."""
+    if isinstance(value, str):
+        return value
     if isinstance(value, dict):
-        return {name.replace(".", "_"): _normalize(item) for name, item in value.items()}
+        fields = sorted(f"{name.replace('.', '_')}\0{_format(item)}" for name, item in value.items())
+        return "\2" + "\0".join(fields) + "\4"
     if isinstance(value, list):
-        return list(map(_normalize, value))
+        return "\3" + "\0".join(map(_format, value)) + "\4"
     if isinstance(value, float) or (isinstance(value, int) and value.bit_length() > 64):
-        return int(value) if abs(value) < 1e15 and value == int(value) else float(f"{value:.14g}")
-    return value
+        value = int(value) if abs(value) < 1e15 and value == int(value) else float(f"{value:.14g}")
+    return f"\1{value}"
 
 
 def write_keys(file: IO[bytes], keys: Iterable[Key]) -> None:

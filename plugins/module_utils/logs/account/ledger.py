@@ -8,7 +8,7 @@ from __future__ import annotations
 import os
 import shutil
 import sqlite3
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
 from .keys import Key
@@ -27,8 +27,8 @@ _TABLES = {
     "absent": "kept INTEGER,",
 }
 """`stamp` is the time that an index keeps of a line, or 0. `kept` is that time for the backend that is compared."""
-_ABSENT = """INSERT INTO absent SELECT time, digest, {kept} FROM local
-    WHERE NOT EXISTS (SELECT 1 FROM stored WHERE stored.time = local.{kept} AND stored.digest = local.digest)"""
+_ABSENT = """INSERT INTO absent SELECT time, digest, {kept} FROM local WHERE time >= ? AND time < ?
+    AND NOT EXISTS (SELECT 1 FROM stored WHERE stored.time = local.{kept} AND stored.digest = local.digest)"""
 _WAITING = """DELETE FROM absent WHERE EXISTS
     (SELECT 1 FROM queued WHERE queued.time = absent.time AND queued.digest = absent.digest AND (is_young OR ?))"""
 _UNKNOWN = """INSERT INTO unknown SELECT * FROM stored WHERE digest % 2
@@ -69,18 +69,20 @@ class Ledger:
         """Add the key and the stamp of each line of the local copy, and return their number. A repeat counts once."""
         return max(0, self._database.executemany("INSERT OR IGNORE INTO local VALUES (?, ?, ?)", lines).rowcount)
 
-    def add_queued(self, lines: Iterable[tuple[int, int, bool]]) -> None:
-        """Add the key of each line in the queue, and whether its chunk is so young that it waits for every output."""
+    def set_queued(self, lines: Iterable[tuple[int, int, bool]]) -> None:
+        """Note the key of each line in the queue, and whether its chunk is so young that it waits for every output."""
+        self._database.execute("DELETE FROM queued")
         self._database.executemany("INSERT OR IGNORE INTO queued VALUES (?, ?, ?)", lines)
 
     def count_local(self, span: Span) -> int:
         """Return the number of local lines in a span."""
-        return int(
-            self._database.execute("SELECT count(*) FROM local WHERE time >= ? AND time < ?", span).fetchone()[0]
-        )
+        (count,) = self._database.execute("SELECT count(*) FROM local WHERE time >= ? AND time < ?", span).fetchone()
+        return int(count)
 
-    def compare(self, present: Iterable[Key], *, is_index: bool, may_wait: bool) -> dict[str, int]:
-        """Keep the missing lines. Return how many others are ``waiting``, or ``changed`` by the backend.
+    def compare(
+        self, present: Iterable[Key], spans: Sequence[Span], *, is_index: bool, may_wait: bool
+    ) -> dict[str, int]:
+        """Keep the missing lines of some spans. Return how many others are ``waiting``, or ``changed`` by the backend.
 
         Lines count as changed if the backend has as many unknown lines of their host with their record, or in their
         millisecond. With fewer, one is lost, and a refill must send them all.
@@ -88,7 +90,7 @@ class Ledger:
         database, kept = self._database, "stamp" if is_index else "time"
         database.executescript("DELETE FROM absent; DELETE FROM stored; DELETE FROM unknown")
         database.executemany("INSERT OR IGNORE INTO stored VALUES (?, ?)", present)
-        if not database.execute(_ABSENT.format(kept=kept)).rowcount:
+        if not database.executemany(_ABSENT.format(kept=kept), spans).rowcount:
             return {"waiting": 0, "changed": 0}
         waiting = database.execute(_WAITING, (may_wait,)).rowcount
         database.executescript(_UNKNOWN.format(kept=kept))

@@ -13,6 +13,7 @@ import zlib
 from collections.abc import Iterator
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field
+from itertools import chain
 from typing import IO, Any, NamedTuple, Optional
 
 from ...base.disk.files import explain
@@ -87,21 +88,16 @@ class LocalCopy:
     damaged: list[str] = field(default_factory=list)
     strays: int = 0
 
-    def describe(self) -> dict[str, Any]:
-        """Return the attributes that `read` has set."""
-        return {"begins_at": self.begins_at, "damaged": self.damaged, "strays": self.strays}
-
     def read(self, period: Period, *, with_strays: bool = False) -> Iterator[Line]:
         """Yield the lines of a period, in the order in which they were written. Raises LogsError."""
-        self.strays = 0
-        has_begun, is_wanted = False, period.build_test()
+        self.strays, has_begun = 0, False
+        start, end = period.start, period.end
         for line in self._read_recent(period):
-            if period.start <= line.time < period.end:
+            if start <= line.time < end:
                 has_begun = True
-                if is_wanted(line.time):
-                    yield line
+                yield line
                 continue
-            is_early = has_begun and line.time < period.start - _DISORDER
+            is_early = has_begun and line.time < start - _DISORDER
             if is_early or line.time > time.time_ns() + _DISORDER:
                 self.strays += 1
                 if with_strays:
@@ -112,12 +108,10 @@ class LocalCopy:
         with ExitStack() as stack:
             for name, file in self._open_all(stack):
                 is_older = os.fstat(file.fileno()).st_mtime + _CLOCK_TOLERANCE < period.start / SECOND
-                for line in self._read_file(name, file):
-                    if self.begins_at is None:
-                        self.begins_at = line.time
-                    if is_older:
-                        break
-                    yield line
+                lines = self._read_file(name, file)
+                if first := next(lines, None):
+                    self.begins_at = self.begins_at or first.time
+                    yield from () if is_older else chain([first], lines)
 
     def _open_all(self, stack: ExitStack) -> list[tuple[str, IO[bytes]]]:
         """Return the files, oldest first. They are opened together, so that a rotation takes none away."""

@@ -5,8 +5,7 @@
 
 from __future__ import annotations
 
-from bisect import bisect_right
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import Any, NamedTuple
 
 MILLISECOND, SECOND = 10**6, 10**9
@@ -32,11 +31,6 @@ class Period(NamedTuple):
     def spans(self) -> Sequence[Span]:
         """The parts to read."""
         return self.gaps or [(self.start, self.end)]
-
-    def build_test(self) -> Callable[[int], int]:
-        """Return a function that says whether a time is in one of the spans."""
-        borders = [border for span in self.spans for border in span]
-        return lambda time: bisect_right(borders, time) % 2
 
 
 def join_gaps(accounts: Collection[Mapping[str, Any]], end: int) -> list[Span]:

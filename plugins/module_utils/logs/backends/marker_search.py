@@ -60,6 +60,8 @@ def search_marker(options: Mapping[str, Any]) -> dict[str, Any]:
         )
         if any(results[name]["problem"] for name in missing):
             reasons += f" {search.SEARCH_ADVICE}"
+        elif any(target.name in missing and target.type in ("elasticsearch", "opensearch") for target in targets):
+            reasons += " An index shows a line only after its refresh_interval, so log_pipeline_wait must be longer."
         error = LogsError(
             f"{', '.join(missing)} did not return the line {marker} within {options['wait']:g} seconds. {reasons} "
             "Check that the shipper runs, and read its log (systemctl status fluent-bit). See docs/guides/logs.md."

@@ -34,28 +34,55 @@ _LOOPBACK = re.compile(r"127\.[\d.]+|::1|localhost")
 
 
 @on_host
-def count(task: HostTask, period: Sequence[Any], run: str, logged_at: float) -> Json:
-    """Return the state of the ``pipeline``, and with a period the ``local`` lines."""
+def count(task: HostTask, period: Sequence[Any], run: str, logged_at: float, has_notes: bool) -> Json:
+    """Return the state of the ``pipeline``.
+
+    With a period, also return the ``damaged`` files of the queue, and the ``local`` lines unless the run `has_notes`.
+    """
     installed = _find_pipeline(task)
     if installed is None:
         return {"pipeline": {}}
-    answer = {"local": _open_account(installed, period, run).count(logged_at)} if period else {}
     backends = {alias: _describe_backend(alias, one, installed) for alias, one in installed.describe_backends().items()}
     pipeline = {
         "backends": backends,
         "backlog": Backlog(installed).describe(logged_at),
         "has_private_metrics": bool(_LOOPBACK.fullmatch(installed.service["http_listen"])),
     }
-    if period:
-        pipeline["rotation_losses"] = rotation_losses.describe(installed.inputs, period[0] / SECOND, period[1] / SECOND)
-    return {**answer, "pipeline": pipeline}
+    if not period:
+        return {"pipeline": pipeline}
+    pipeline["rotation_losses"] = rotation_losses.describe(installed.inputs, period[0] / SECOND, period[1] / SECOND)
+    account = _open_account(installed, period, run)
+    local = {} if has_notes else account.count()
+    return {"pipeline": pipeline, "local": local, "damaged": account.note_queue(logged_at)}
 
 
 @on_host
-def compare(task: HostTask, period: Sequence[Any], run: str, searches: Json, files: Mapping[str, str]) -> Json:
-    """Return the ``accounts`` of the backends. `files` has the keys of each one's lines."""
+def compare(
+    task: HostTask,
+    period: Sequence[Any],
+    run: str,
+    searches: Json,
+    files: Mapping[str, str],
+    refills: bool,
+    is_last: bool,
+) -> Json:
+    """Return the ``accounts`` of the backends. `files` has the keys of each one's lines.
+
+    The notes stay for a refill and its check, unless this comparison `is_last`.
+    """
     with_keys = {alias: {**search, "keys": files[alias]} for alias, search in searches.items()}
-    return {"accounts": _open_account(_find_pipeline(task), period, run).compare(with_keys)}
+    account = _open_account(_find_pipeline(task), period, run)
+    accounts = account.compare(with_keys, refills=refills)
+    may_continue = refills or any(one["missing"] for one in accounts.values())
+    if is_last or not may_continue:
+        account.discard()
+    return {"accounts": accounts}
+
+
+@on_host
+def discard(task: HostTask, period: Sequence[Any], run: str) -> None:
+    """Delete the notes that `compare` has kept."""
+    _open_account(_find_pipeline(task), period, run).discard()
 
 
 @on_host

@@ -20,6 +20,11 @@ from .result import LOKI_HIDES_AFTER, LOKI_HIDES_FOR, HostProof
 
 Json = dict[str, Any]
 
+_MAY_REFUSE = Fix(
+    "It accepts new lines. If these stay, it refuses them, as after a mapping conflict. On the host, read:",
+    "journalctl -u fluent-bit",
+)
+
 
 def merge_hosts(by_host: Mapping[str, Sequence[Remark]]) -> list[Remark]:
     """Return each remark once, with the names of the hosts that have it."""
@@ -82,7 +87,12 @@ def _iter_unproven(proof: HostProof) -> Iterator[Remark]:
 def _iter_of_accounts(proof: HostProof) -> Iterator[Remark]:
     for alias, account in proof.accounts.items():
         if account["waiting"]:
-            yield OpenPoint(f"The queue still has {count(account['waiting'], 'line')} of the period for {alias}.")
+            text = f"The queue still has {count(account['waiting'], 'line')} of the period for {alias}."
+            is_refusing = account["is_accepting"] and proof.outputs[alias]["retries"]
+            yield OpenPoint(text, _MAY_REFUSE) if is_refusing else OpenPoint(text)
+        if account["missing"] and account["is_refilled"] and account["is_index"]:
+            text = f"{alias} has accepted the refill, but does not return those lines."
+            yield Note(text, Fix("Look for an ingest pipeline that drops them, or that changes their time or host."))
         if account["changed"]:
             text = (
                 f"{count(account['changed'], 'line')} in {alias} are not checked: it has changed their time or fields."

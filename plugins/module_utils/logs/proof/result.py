@@ -72,12 +72,10 @@ class HostProof:
         return {alias: account["missing"] for alias, account in self.accounts.items() if account["missing"]}
 
     def narrow(self) -> Json:
-        """Return the ``gaps`` that a refill must read, and the ``lines`` of the period. Without gaps, it reads all."""
+        """Return the ``gaps`` that a refill must read, and the ``local`` lines. Without gaps, it reads all."""
         accounts = self.accounts.values()
         is_clear = not self.unchecked and all(one["arrived"] + one["missing"] == one["lines"] for one in accounts)
-        # An index cannot select the gaps of lines with their own @timestamp.
-        can_narrow = is_clear and not self.local["has_stamps"]
-        return {"gaps": join_gaps(accounts, self.period[1]) if can_narrow else [], "lines": self.local["lines"]}
+        return {"gaps": join_gaps(accounts, self.period[1]) if is_clear else [], "local": self.local}
 
     def list_failures(self) -> list[str]:
         """Return a sentence for each failure other than missing lines, which a refill may still repair."""

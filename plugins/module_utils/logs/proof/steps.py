@@ -22,6 +22,7 @@ STEPS = ("mark", "find", "count", "search", "compare")
 
 _SEARCH_TYPES = {"loki": ("loki",), "opensearch": ("opensearch", "elasticsearch")}
 """By Fluent Bit's plugin, the searches that return its lines with their exact times."""
+_SHOWN_OF_SEARCH = ("expired_before", "knows_retention", "notes", "is_index", "is_refilled", "is_accepting")
 _API_KEY = "the installed output has an API key and can lose lines, so run deploy_log_pipeline with a password"
 _NO_LOCAL_COPY = "the host has no pipeline of this collection, and so no local copy"
 
@@ -57,9 +58,10 @@ class Request:
         start, end: the Unix times of the period, or None. It ends at the latest when the marker is logged.
         retentions: by backend, the seconds for which it keeps lines.
         refills: whether the comparison sends the missing lines.
+        is_last: whether no refill and no check can follow.
         run: an ID for the temporary files of this account.
         refilled: the outputs that have just accepted all lines of a refill.
-        gaps, lines: the result of `HostProof.narrow`, for a refill and its check.
+        gaps, local: the result of `HostProof.narrow`, for a refill and its check.
     """
 
     read_searches: Callable[[], tuple[Sequence[Json], Mapping[str, str]]]
@@ -69,9 +71,10 @@ class Request:
     retentions: Mapping[str, float]
     refills: bool
     run: str
+    is_last: bool = True
     refilled: Sequence[str] = ()
     gaps: Sequence[Span] = ()
-    lines: int = 0
+    local: Optional[Json] = None
 
 
 class Prover:
@@ -122,8 +125,12 @@ class Prover:
             # The lines have the times of the host's clock, which may have been right at the start of the period.
             start = int(request.start) + min(0, proof.clock_offset)
             proof.period = [start * SECOND, max(start + 1, end) * SECOND]
-        answer = self._hosts.count({**self._identify(), "logged_at": logged_at})
-        proof.pipeline, proof.local = answer["pipeline"], answer.get("local", {})
+        answer = self._hosts.count({**self._identify(), "logged_at": logged_at, "has_notes": bool(request.local)})
+        proof.pipeline = answer["pipeline"]
+        if "local" in answer:
+            local = request.local or answer["local"]
+            damaged = {*local["damaged"], *(f"{path} is damaged." for path in answer["damaged"])}
+            proof.local = {**local, "damaged": sorted(damaged)}
 
     def _search(self) -> None:
         proof = self._proof
@@ -164,9 +171,10 @@ class Prover:
         # Fluent Bit updates the size of an output's queue only when a request ends.
         may_wait = proof.outputs[alias]["may_wait"] or backend["name"] not in proof.arrivals
         is_index = backend["type"] != "loki"
-        may_hide = not is_index and alias in self._request.refilled
-        options = {"may_wait": may_wait, "refills": self._request.refills, "is_index": is_index}
-        hidden_before = int(time.time() - LOKI_HIDES_AFTER) * SECOND if may_hide else 0
+        is_refilled = alias in self._request.refilled
+        options = {"may_wait": may_wait, "is_index": is_index, "is_refilled": is_refilled}
+        options["is_accepting"] = backend["name"] in proof.arrivals
+        hidden_before = int(time.time() - LOKI_HIDES_AFTER) * SECOND if is_refilled and not is_index else 0
         return {**self._hosts.search(backend, request), **options, "hidden_before": hidden_before}
 
     def _compare(self) -> None:
@@ -175,16 +183,12 @@ class Prover:
             return
         searches, proof.searches = proof.searches, {}
         files = {alias: search["keys"] for alias, search in searches.items()}
-        accounts = self._hosts.compare({**self._identify(), "searches": searches}, files)
+        stage = {"refills": self._request.refills, "is_last": self._request.is_last}
+        accounts = self._hosts.compare({**self._identify(), **stage, "searches": searches}, files)
+        if any(account["lines"] != proof.local["lines"] for account in accounts.values()):
+            raise LogsError("The notes of this account were deleted from the host meanwhile. Run it again.")
         for alias, search in searches.items():
-            retention = {name: search[name] for name in ("expired_before", "knows_retention", "notes", "is_index")}
-            account = proof.accounts[alias] = {**accounts[alias], **retention}
-            if self._request.gaps:
-                # All lines outside of the gaps have arrived.
-                account.update(
-                    lines=self._request.lines, arrived=account["arrived"] + self._request.lines - account["lines"]
-                )
-        proof.local["has_stamps"] = bool(proof.local.pop("senders")["stamps"])
+            proof.accounts[alias] = {**accounts[alias], **{name: search[name] for name in _SHOWN_OF_SEARCH}}
 
     def _identify(self) -> Json:
         return {"period": self._proof.period and [*self._proof.period, self._request.gaps], "run": self._request.run}

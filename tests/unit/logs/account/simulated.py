@@ -89,19 +89,15 @@ class Host:
         path.write_bytes(chunks.pack("files", records))
         return path
 
-    def account(self, backend, period=PERIOD, *, retention=0, **options):
+    def account(self, backend, period=PERIOD, *, retention=0, refills=False, **options):
         """Return the results of the count and of the comparison, as one dictionary."""
-        local = HostAccount(self.installed, period, "run").count(END // SECOND)
+        account = HostAccount(self.installed, period, "run")
+        local = account.count()
+        local["damaged"] += account.note_queue(END // SECOND)
         keys = self.directory / "keys"
         with keys.open("wb") as file:
             search = read_lines(backend, period, retention, file)
-        search |= {
-            "keys": str(keys),
-            "may_wait": True,
-            "refills": False,
-            "is_index": False,
-            "hidden_before": 0,
-            **options,
-        }
-        accounts = HostAccount(self.installed, period, "run").compare({"primary": search})
+        search |= {"keys": str(keys), "may_wait": True, "is_index": False, "hidden_before": 0, **options}
+        accounts = account.compare({"primary": search}, refills=refills)
+        account.discard()
         return {**local, **accounts["primary"]}

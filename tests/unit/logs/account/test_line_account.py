@@ -160,7 +160,6 @@ def test_the_gaps_of_both_backends_have_every_missing_line_also_beyond_the_liste
     accounts = list(map(host.account, backends))
     narrow = [host.account(backend, Period(START, END, join_gaps(accounts, END))) for backend in backends]
     assert [one["missing"] for one in narrow] == [one["missing"] for one in accounts]
-    assert narrow[0]["lines"] == 720 // step
 
 
 def test_more_lines_in_the_backend_do_not_hide_a_missing_line(host):

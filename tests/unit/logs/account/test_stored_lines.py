@@ -195,6 +195,12 @@ def test_a_missing_index_has_no_lines(index):
     assert index.search() == []
 
 
+def test_a_closed_index_is_named(index):
+    index.error = (400, {"error": {"type": "index_closed_exception", "reason": "closed", "index": "logs-000001"}})
+    with pytest.raises(LogsError, match="logs-000001 is closed"):
+        index.search()
+
+
 def test_a_missing_shard_is_an_error_and_not_a_loss(index):
     index.scroll_shards = {"total": 2, "successful": 1}
     with pytest.raises(LogsError, match="shards"):
@@ -244,4 +250,5 @@ def test_a_record_has_the_same_key_everywhere(monkeypatch, in_copy, packed, in_l
 
 def test_parsed_records_with_different_fields_have_different_keys():
     records = [{"status": 200}, {"status": 500}, {"code": 200}, {"status": True}, {"status": 1}]
+    records += [{"status": value} for value in ("1", [1], [[1]], ["1"], {"a": 1}, {"a": {}}, {}, [], None, "")]
     assert len({make_key(STAMP, record) for record in records}) == len(records)

@@ -50,10 +50,10 @@ class SimulatedHosts:
         self.logged = {"marker": "marker", "time": NOW, "inputs": [Row("app.log", 3, NOW - 5)._asdict()]}
         self.errors, self.calls = set(), []
 
-    def prove(self, run=PLAIN):
+    def prove(self, run=PLAIN, **stage):
         access = Access(self.variables.get, lambda options: options)
         start = START // SECOND if run.since else None
-        request = Request(access.find_searches, 0, start, None, {}, refills=False, run="run")
+        request = replace(Request(access.find_searches, 0, start, None, {}, refills=False, run="run"), **stage)
         proof = HostProof()
         for step in STEPS:
             Prover(proof, request, self).run(step)
@@ -162,6 +162,52 @@ def test_the_next_step_keeps_the_limit():
 def test_the_plain_proof_reads_no_lines(hosts):
     assert not hosts.prove().accounts
     assert hosts.calls == ["mark", "count"]
+
+
+def list_notes(hosts):
+    return list((hosts.host.queue.parent / ".account").glob("*.db"))
+
+
+@pytest.mark.parametrize(("lost", "is_last", "are_kept"), [(0, False, False), (1, False, True), (1, True, False)])
+def test_the_notes_stay_on_the_host_only_for_a_refill(hosts, lost, is_last, are_kept):
+    del hosts.backends["primary"].lines[:lost]
+    hosts.prove(ACCOUNT, is_last=is_last)
+    assert bool(list_notes(hosts)) is are_kept
+
+
+def test_the_check_of_a_refill_does_not_need_the_local_copy(hosts):
+    del hosts.backends["primary"].lines[10:20]
+    first = hosts.prove(ACCOUNT, is_last=False)
+    hosts.host.copy.unlink()
+    hosts.backends["primary"].lines += LINES[10:17]
+    account = hosts.prove(ACCOUNT, **first.narrow()).accounts["primary"]
+    assert (account["lines"], account["arrived"], account["missing"]) == (100, 97, 3)
+    assert not list_notes(hosts)
+
+
+def test_a_check_without_its_notes_fails(hosts):
+    del hosts.backends["primary"].lines[10:20]
+    first = hosts.prove(ACCOUNT)
+    check = hosts.prove(ACCOUNT, **first.narrow())
+    assert (check.accounts, "deleted" in check.problem) == ({}, True)
+
+
+def test_lines_that_an_index_accepts_and_does_not_return_lead_to_its_pipeline(hosts):
+    del hosts.backends["secondary"].lines[10:20]
+    shown = [
+        as_words(report.build_report({"web": hosts.prove(ACCOUNT, refilled=refilled)}, ACCOUNT))
+        for refilled in ([], ["secondary"])
+    ]
+    assert ["ingest pipeline" in text for text in shown] == [False, True]
+
+
+@pytest.mark.parametrize("retries", [0, 9])
+def test_lines_that_wait_for_a_working_backend_lead_to_its_refusal(hosts, retries):
+    del hosts.backends["secondary"].lines[10:20]
+    hosts.host.enqueue(LINES[10:20])
+    proof = hosts.prove(ACCOUNT)
+    proof.outputs["secondary"]["retries"] = retries
+    assert ("mapping conflict" in as_words(report.build_report({"web": proof}, ACCOUNT))) is bool(retries)
 
 
 def test_missing_lines_fail_the_account_and_the_report_offers_the_refill(hosts):
