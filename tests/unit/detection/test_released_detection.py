@@ -7,9 +7,9 @@ Each release wrote its samples as root, with simulated servers and a webhook tha
 
 - detection: `job.run` on the tree of the fixture `host`, again after /etc/cron.d/COMMIT was added, and `job.run_sweep`.
   The clock showed 2096, so that the files of a test are older than the baseline. For baseline-2023.json they are newer.
-- 32a75d5d and a6cb43ae, without a webhook: a baseline, the acceptance of a key and of a listener, and the finding
-  /etc/cron.d/open.
-- watchdog: one `run` of the watchdog while Alertmanager returned 503. a6cb43ae made two.
+- 32a75d5d, a6cb43ae and 7d3df535, without a webhook: a baseline, the acceptance of a key and of a listener, and the
+  finding /etc/cron.d/open.
+- watchdog: one `run` of the watchdog while Alertmanager returned 503. a6cb43ae and 7d3df535 made two.
 """
 
 from __future__ import annotations
@@ -178,6 +178,7 @@ def test_waiting_alerts_are_sent_once_and_resolved(host, received, commits):
         ["fec4a4d/watchdog/memory.json"],
         ["fec4a4d/watchdog/memory.json", "38bdca7f/watchdog/state.json"],
         ["a6cb43ae/watchdog/state.json"],
+        ["7d3df535/watchdog/state.json"],
     ],
 )
 def test_watchdog_continues_an_outage(tmp_path, received, samples):
@@ -210,7 +211,10 @@ def test_baseline_and_sweep_open(host, commit, findings):
 
 
 @as_root
-@pytest.mark.parametrize(("commit", "open_id"), [("32a75d5d", "f8fe5202b61ee99e"), ("a6cb43ae", "f3bb2ed77f4423cd")])
+@pytest.mark.parametrize(
+    ("commit", "open_id"),
+    [("32a75d5d", "f8fe5202b61ee99e"), ("a6cb43ae", "f3bb2ed77f4423cd"), ("7d3df535", "f3bb2ed77f4423cd")],
+)
 def test_acceptances_and_open_findings_outlast_the_upgrade(tmp_path, monkeypatch, commit, open_id):
     # Within the boot that wrote the state, the time since then would count as a gap in the scans.
     monkeypatch.setattr(job, "_read_boot_id", lambda: "a later boot")
@@ -234,13 +238,14 @@ def test_acceptances_and_open_findings_outlast_the_upgrade(tmp_path, monkeypatch
 
 
 @as_root
-def test_the_recorded_lines_show_what_has_changed_before_the_first_scan(tmp_path):
+@pytest.mark.parametrize("commit", ["a6cb43ae", "7d3df535"])
+def test_the_recorded_lines_show_what_has_changed_before_the_first_scan(tmp_path, commit):
     """The host no longer has the earlier content, so the removed lines can come only from lines.txt."""
     host = Host(tmp_path)
     host.now = NOW
     host.state.mkdir(mode=0o700)
     for name in ("baseline.json", "accepted.json", "lines.txt"):
-        install(host.state, f"a6cb43ae/detection/{name}")
+        install(host.state, f"{commit}/detection/{name}")
     write(host, "root/.ssh/authorized_keys", "ssh-ed25519 AAAA old\n")
     write(host, "etc/cron.d/backup", "0 4 * * * root backup\n")
     findings = [one for one in host.run()["findings"] if one["severity"] != "info"]
@@ -250,8 +255,9 @@ def test_the_recorded_lines_show_what_has_changed_before_the_first_scan(tmp_path
     }
 
 
-def test_the_log_of_alerts_gives_every_event():
-    directory = RELEASED / "a6cb43ae/detection"
+@pytest.mark.parametrize("commit", ["a6cb43ae", "7d3df535"])
+def test_the_log_of_alerts_gives_every_event(commit):
+    directory = RELEASED / commit / "detection"
     scanner = SimpleNamespace(log_directory=str(directory), state=scan_state.ScanState())
     events = list(history.iter_events(scanner, 0))
     assert [(event["state"], event["rule"], event.get("accepted_by")) for event in events] == [

@@ -198,3 +198,14 @@ def test_a_key_without_a_value_counts_as_deleted(answers):
 def test_an_invalid_plan_is_refused(plan, named):
     with pytest.raises(DrillError, match=named):
         read(plan)
+
+
+def test_the_plan_of_a_release_opens_whole():
+    """`write_plan` of 7d3df535 wrote the sample for the fixture `answers`. Its directory was replaced."""
+    plan = load((Path(__file__).parents[2] / "released/7d3df535/drill.yml.txt").read_text())["dr_drill_plan"]
+    given = read(plan)
+    values = {f"{part}_{name}": value for part in PARTS for name, value in plan[part].items()}
+    # The lookup _log_backends reads the backends.
+    del values["logs_backends"]
+    values.update({name: plan[name] for name in ("environment", "alertmanagers", "abort_labels")})
+    assert ({name: getattr(given, name) for name in values}, given.planned_parts) == (values, PARTS)

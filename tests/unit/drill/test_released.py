@@ -8,7 +8,7 @@ start, start_part, finish_part and finish) and signature.sign wrote drill-record
 Injector.inject (38bdca7f: FaultInjector.inject) wrote drill-faults with simulated systemctl and kubectl commands, and
 the real timer process wrote expired.undone. Drill.start and finish of 38bdca7f wrote drill-record-after-fec4a4d.
 vault_steps._save_state of 06d71445 wrote dr-cluster.restored. a6cb43ae has only drill-records, written like those of
-38bdca7f, with an approver and a participant.
+38bdca7f, with an approver and a participant. So are those of 7d3df535.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ ROOT = Path(__file__).parents[3]
 SCHEMA = json.loads((ROOT / "docs/reference/schemas/drill-record.schema.json").read_text())
 NOW = datetime(2026, 6, 1, tzinfo=timezone.utc)
 DETAILS = {"mode": "drill", "scope": ["monitoring"], "operator": "operator"}
-COMMITS = pytest.mark.parametrize("commit", ["fec4a4d", "38bdca7f", "a6cb43ae"])
+COMMITS = pytest.mark.parametrize("commit", ["fec4a4d", "38bdca7f", "a6cb43ae", "7d3df535"])
 
 
 def copy(commit, kind, tmp_path):

@@ -16,8 +16,10 @@ from types import SimpleNamespace
 import pytest
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import parse_exact_time
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager import receipts
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.counters import read_counters
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.routing import route_alert
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts import awaited
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.receivers import Receivers
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.stack import Notifier
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods.record import read_record
@@ -100,3 +102,24 @@ def test_the_receipt_of_a_delivery_test_counts_until_a_reload(reload_after, heal
     finding = receivers.judge(notifier, *route_alert(config, {}))
     assert finding.health.name == health
     assert evidence in finding.evidence
+
+
+@pytest.mark.parametrize(("reload_after", "counts"), [(0, True), (30, False)])
+def test_a_receipt_with_the_time_of_the_reload_counts_until_the_next(reload_after, counts):
+    """The sample is the request of `store_receipt` of 7d3df535, for simulated counters with the receiver's name."""
+    samples = RELEASED / "7d3df535/delivery_receipt"
+    counters = read_counters(lambda *_request: (200, (samples / "metrics.txt").read_text()), "")
+    counters = counters._replace(loaded_at=counters.loaded_at + reload_after)
+    silence = json.loads((samples / "silence.json").read_text())
+    found = receipts.find_receipt([silence], receipts.build_receipt("pager", "webhook", 1799091852.298, counters))
+    assert found == (parse_exact_time(silence["startsAt"]) if counts else 0)
+
+
+def test_the_deadlines_of_new_targets_open_whole_and_are_kept():
+    """`format_record` of 7d3df535 wrote the sample for a new target, a new backup and an optional scanner."""
+    text = (RELEASED / "7d3df535/deadlines.txt").read_text()
+    deadlines = awaited.read_record(text)
+    assert awaited.format_record(deadlines) == text.strip()
+    subjects = [awaited.Subject(awaited.TARGET, "vault", "vault-1:8200"), awaited.Subject(awaited.BACKUP)]
+    optional = [awaited.Subject(awaited.SCANNER, "node", "app-1:9100")]
+    assert awaited.plan(subjects, optional, deadlines, 1799000600) == deadlines

@@ -4,7 +4,8 @@
 """Open the files that the rollout and the assessment of released commits wrote.
 
 32a75d5d ran deploy_host_detection and assess_hosts on a real host with a new cron job, and an unreachable host. The
-code of a6cb43ae wrote its samples for the fixture `host`, with a cron job and a stopped timer. Nothing was replaced.
+code of a6cb43ae and of 7d3df535 wrote its samples for the fixture `host`, with a cron job and a stopped timer.
+Nothing was replaced.
 """
 
 import json
@@ -15,9 +16,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.host imp
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import health
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import installation, rollout
 from unit.detection.fleet.test_view import assess
-from unit.test_released_assessments import RELEASED, each_commit, list_fields, load
+from unit.test_released_assessments import RELEASED, list_fields, load
 
-pytestmark = [pytest.mark.slow, each_commit]
+pytestmark = [pytest.mark.slow, pytest.mark.parametrize("commit", ["32a75d5d", "a6cb43ae", "7d3df535"])]
 
 
 def install(host, commit, name, path):
