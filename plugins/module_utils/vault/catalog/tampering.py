@@ -1,7 +1,10 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Choose a snapshot although someone has deleted or overwritten it, if its store keeps earlier versions."""
+"""Choose a snapshot although someone has deleted or overwritten it, if its store keeps earlier versions.
+
+A lock protects only a version, so a thief with the backup's credentials can still hide it in these two ways.
+"""
 
 from __future__ import annotations
 

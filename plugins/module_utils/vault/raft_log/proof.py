@@ -3,6 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Prove that a snapshot and the archived log give the next snapshot.
 
+The servers do not promise the format of their files, so the leader runs this daily and after each upgrade.
+
 With age, a node cannot decrypt anything in a store. So it keeps two snapshots and the entries between them on its own
 disk. The running hash of the segments then shows that a store has exactly those entries.
 """

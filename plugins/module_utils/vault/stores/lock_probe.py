@@ -5,7 +5,7 @@
 
 No request shows the permissions of a key. The probe therefore writes one small object like a snapshot, and tries to
 lift its lock and to delete its version. It touches no other object. The result replaces that object, because the
-assessment only reads, and may have another key.
+assessment only reads, and may have another key. protect_vault and the first backup of each day run the probe.
 """
 
 from __future__ import annotations

@@ -1,7 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Derive the API addresses of the source cluster's members, of which a snapshot has only the cluster addresses."""
+"""Derive the API addresses of the source cluster's members, of which a snapshot has only the cluster addresses.
+
+Without a manifest, the search for a running source has only the inventory, the kit, and the port below each member's
+cluster port.
+"""
 
 from __future__ import annotations
 
