@@ -78,7 +78,7 @@ _SET_RAFT = 'sed -i "s/^ *performance_multiplier.*/$1/" /srv/secrets/conf/*'
 _PATHS = """
 cd /
 paths=$(ls -d etc/systemd/system etc/custodes* etc/vault.d etc/openbao opt/vault opt/openbao srv/secrets \\
-    var/lib/custodes* usr/local/bin/custodes 2> /dev/null || true)
+    etc/vault-environment var/lib/custodes* usr/local/bin/custodes 2> /dev/null || true)
 """
 _STOP = """
 systemctl stop 'custodes*.timer'
