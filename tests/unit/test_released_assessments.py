@@ -5,7 +5,7 @@
 
 The samples are from protect_vault with a real OpenBao, and from assess_monitoring with a real Prometheus and
 Alertmanager. The path of the inventory was replaced. a6cb43ae ran assess_vault and prove_vault in the kit, and its
-paths were replaced. Today's facts are simulated.
+paths were replaced. So were those of 7d3df535, which ran only assess_vault. Today's facts are simulated.
 """
 
 import json
@@ -26,6 +26,7 @@ from unit.vault.assessment.test_assessment import DAY, assess, issuer_until
 
 RELEASED = ROOT / "tests/released"
 each_commit = pytest.mark.parametrize("commit", ["32a75d5d", "a6cb43ae"])
+each_commit_of_vault = pytest.mark.parametrize("commit", ["32a75d5d", "a6cb43ae", "7d3df535"])
 
 
 def load(commit, name):
@@ -44,14 +45,14 @@ def list_fields(value, prefix=""):
     return fields
 
 
-@each_commit
+@each_commit_of_vault
 def test_the_assessment_of_vault_keeps_its_fields_and_disasters(commit):
     old, new = load(commit, "vault-assessment.json"), assess(pki=issuer_until(DAY))
     assert list_fields(old) <= list_fields(new)
     assert {one["id"] for one in old["disasters"]} <= {one["id"] for one in new["disasters"]}
 
 
-@each_commit
+@each_commit_of_vault
 def test_a_saved_assessment_of_vault_gives_a_whole_report(commit):
     old = load(commit, "vault-assessment.json")
     shown = as_words(report.build_report(old))

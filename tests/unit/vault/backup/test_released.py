@@ -10,6 +10,7 @@ and an encrypted snapshot. The key of the latter is that of the configuration sn
 Those of e9f57ceb are from protect_vault and its timers, with a real Vault.
 Those of 2a401dbb and 32a75d5d are too, with OpenBao.
 Those of a6cb43ae are from `custodes raft-log` and prove_vault, with OpenBao. The name of the host was replaced.
+Those of 7d3df535 are from its demo and from one restore test, with OpenBao. Its paths and its host were replaced.
 """
 
 from __future__ import annotations
@@ -37,7 +38,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.fetch import fetch as fetch_snapshot
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.lineage import Identity, Line
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import Request
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.trials.evidence import read_trials
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.retrieval import fetch_state
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.trials.evidence import (
+    read_record,
+    read_trials,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.trials.proven import judge
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import export
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import restore_test
@@ -48,7 +53,9 @@ from unit.vault.backup.test_job import world  # noqa: F401
 from unit.vault.backup.test_sites import estate  # noqa: F401
 
 RELEASED = Path(__file__).parents[3] / "released"
-each_commit = pytest.mark.parametrize("commit", ["fec4a4d", "38bdca7f", "e9f57ceb", "2a401dbb", "32a75d5d", "a6cb43ae"])
+each_commit = pytest.mark.parametrize(
+    "commit", ["fec4a4d", "38bdca7f", "e9f57ceb", "2a401dbb", "32a75d5d", "a6cb43ae", "7d3df535"]
+)
 
 
 def copy(commit, kind, tmp_path):
@@ -67,7 +74,9 @@ def make_newer(directory, pattern):
     path.write_text(json.dumps({**json.loads(path.read_text()), "format": 2}))
 
 
-@pytest.mark.parametrize("commit", ["fec4a4d", "38bdca7f", "06d71445", "e9f57ceb", "2a401dbb", "32a75d5d", "a6cb43ae"])
+@pytest.mark.parametrize(
+    "commit", ["fec4a4d", "38bdca7f", "06d71445", "e9f57ceb", "2a401dbb", "32a75d5d", "a6cb43ae", "7d3df535"]
+)
 def test_snapshot_is_fetched_with_its_manifest(capsys, tmp_path, commit):
     store = copy(commit, "snapshot_store", tmp_path)
     fetch = Runner(capsys, "vault_snapshot_fetch", stores=[options(store)], dest=str(tmp_path))
@@ -137,9 +146,9 @@ def test_a_newer_state_fails_the_run_and_is_kept(world):  # noqa: F811
     assert ((directory / "state.json").read_text(), world.store("a").changes()) == ('{"format": 2}', [])
 
 
-@pytest.mark.parametrize("commit", ["38bdca7f", "06d71445", "e9f57ceb", "32a75d5d"])
+@pytest.mark.parametrize("commit", ["38bdca7f", "06d71445", "e9f57ceb", "32a75d5d", "7d3df535"])
 def test_result_of_a_restore_test(capsys, tmp_path, commit):
-    store = copy(commit, "snapshot_store", tmp_path)
+    store = copy(commit, "tested_store" if commit == "7d3df535" else "snapshot_store", tmp_path)
     info = Runner(capsys, "vault_snapshot_store_info", stores=[options(store)])
     [file] = store.glob("*.restore-test.*")
     stored = json.loads(file.read_text())
@@ -151,7 +160,7 @@ def test_result_of_a_restore_test(capsys, tmp_path, commit):
     assert (result["result"], "format 2" in result["problem"]) == ("unknown", True)
 
 
-@pytest.mark.parametrize("commit", ["06d71445", "e9f57ceb"])
+@pytest.mark.parametrize("commit", ["06d71445", "e9f57ceb", "7d3df535"])
 def test_a_failed_restore_test_keeps_the_last_pass_of_the_state(tmp_path, commit):
     directory = copy(commit, "restore_test_state", tmp_path)
     old = json.loads((directory / "state.json").read_text())
@@ -162,6 +171,24 @@ def test_a_failed_restore_test_keeps_the_last_pass_of_the_state(tmp_path, commit
     report = restore_test.run(settings, {})
     assert (report["result"], report["last_passed"]) == ("failed", old["last_passed"])
     assert report["secrets"] == old["secrets"] != {}
+
+
+def test_the_evidence_of_a_restore_test_opens_whole(tmp_path):
+    directory = copy("7d3df535", "tested_store", tmp_path)
+    [old] = json.loads((directory / "restore-evidence.snap.json").read_text())["trials"]
+    [trial] = read_record(open_store(options(directory)))
+    assert {**old, "ended_at": datetime.fromisoformat(old["ended_at"]).timestamp()}.items() <= trial.items()
+
+
+def test_a_log_beside_an_unauthenticated_snapshot_gives_the_state_that_the_release_has_recovered(tmp_path):
+    samples = RELEASED / "7d3df535"
+    [record] = (samples / "recovery_record").iterdir()
+    recovered, key = json.loads(record.read_text())["snapshot"], (samples / "log_key.txt").read_text().strip()
+    store = open_store({**options(copy("7d3df535", "snapshot_store", tmp_path)), "log_key": key})
+    found = fetch_state([store], Request.parse("latest"), tmp_path, 3)
+    assert found.info.index > found.base.info.index
+    assert (found.info.index, found.info.key_counts) == (recovered["index"], recovered["manifest"]["key_counts"])
+    assert (found.replay["recovered_to"], found.doubts) == (recovered["replay"]["recovered_to"], [])
 
 
 def test_the_last_proof_is_evidence(tmp_path):

@@ -299,7 +299,7 @@ def test_the_files_of_a_script_and_a_run_without_a_key_meet_no_risk(estate, choo
     assert judge(choose(store={"type": "filesystem", "path": str(estate.path)})) == (authentic, "store", [])
 
 
-@pytest.mark.parametrize("commit", ["32a75d5d", "a6cb43ae", "fec4a4d"])
+@pytest.mark.parametrize("commit", ["32a75d5d", "a6cb43ae", "7d3df535", "fec4a4d"])
 def test_a_released_store_has_the_same_latest_snapshot_with_a_key(commit, tmp_path):
     path = shutil.copytree(Path(__file__).parents[3] / "released" / commit / "snapshot_store", tmp_path / "released")
     with_key, without = (read_history(open_store({"path": str(path), "log_key": key})) for key in (KEY, None))

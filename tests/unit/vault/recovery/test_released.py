@@ -9,7 +9,8 @@ lost window is from vault_lost_window_review. eaeefc41 and e99628c3 ran only the
 a second run, on a node without cluster_name, which restarts in step 7. e9f57ceb has only a record, from the kit of a
 cluster with a simulated KMS. Its paths and its operator were replaced. So were those of 2a401dbb and 32a75d5d, which
 have replayed the log of OpenBao onto a blank host. a6cb43ae has replayed it onto three empty nodes. Its paths, its
-operator and the name of its host were replaced.
+operator and the name of its host were replaced. So were those of 7d3df535, whose record is from its demo, and whose
+record of a lost window is from a review of a real audit log.
 """
 
 from __future__ import annotations
@@ -305,7 +306,7 @@ class TestRecord:
         snapshot = last_journal(commit)["snapshot"] if commit in COMMITS else record["snapshot"]
         assert plan(vault, clock, tmp_path, snapshot, now)["action"] == "nothing"
 
-    @pytest.mark.parametrize("commit", [*COMMITS, "e9f57ceb", "2a401dbb", "32a75d5d", "a6cb43ae"])
+    @pytest.mark.parametrize("commit", [*COMMITS, "e9f57ceb", "2a401dbb", "32a75d5d", "a6cb43ae", "7d3df535"])
     def test_gives_the_lost_window_unless_a_later_one_is_unreadable(self, tmp_path, commit):
         [source] = (RELEASED / commit / "recovery_record").iterdir()
         record = copy(source, tmp_path / source.name, status="failed")
@@ -353,6 +354,15 @@ def test_lock_of_a_node(tmp_path):
     assert node_lock.acquire(str(lock), {"id": "ff"}) == json.loads(file.read_text())
     copy(file, file, format=2)
     assert node_lock.acquire(str(lock), {"id": "ff"}) == {"id": file.name}
+
+
+def test_a_review_of_a_lost_window_keeps_its_whole_plan(tmp_path):
+    record = copy(RELEASED / "7d3df535/lost_window/lost-window.json", path := tmp_path / "lost-window.json")
+    planned = [row for row in record["withdrawals"] if row["status"] == "planned"]
+    options = {"review_id": record["review_id"], "confirm": f"{len(planned)} window"}
+    cluster = SimpleNamespace(identity=record["cluster"], own_token={})
+    assert planned
+    assert lost_window._load_plan(path, options, cluster) == (record, planned)
 
 
 def test_record_of_the_lost_window(tmp_path):
