@@ -23,6 +23,7 @@ from unittest.mock import patch
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.job import run_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.fetch import fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.listing import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from benchmarks._measure import BenchmarkError, Cost, Row, main, note, vault_version
@@ -30,6 +31,7 @@ from lab import Lab
 from lab.vault import VaultCluster
 
 SIZES = (96, 8640)
+LIST = "the list of all"
 QUARTER = timedelta(minutes=15)
 
 
@@ -58,7 +60,7 @@ def put_snapshots(directory: Path, count: int, manifest: dict[str, Any], now: da
 
 
 def measure_size(lab: Lab, cluster: VaultCluster, count: int) -> Iterator[tuple[str, int, Cost]]:
-    """Yield the number of requests for manifests, and the cost, of a backup and of ``latest``."""
+    """Yield the number of requests for manifests, and the cost, of a backup, of ``latest`` and of a full list."""
     directory, now = lab.directory / f"snapshots-{count}", datetime.now(timezone.utc).replace(microsecond=0)
     options = {"type": "filesystem", "path": str(directory)}
     put_snapshots(directory, count, back_up(lab, cluster, {**options, "path": f"{directory}-first"}, now), now)
@@ -66,6 +68,7 @@ def measure_size(lab: Lab, cluster: VaultCluster, count: int) -> Iterator[tuple[
     for title, step in (
         ("a backup", lambda: back_up(lab, cluster, {**options, "retention": retention}, now)),
         ("latest", lambda: fetch([store], NEWEST, lab.directory / f"{count}.snap", 3, now)),
+        (LIST, lambda: summarize_stores([store], count, now)),
     ):
         with patch.object(type(store), "read_manifest", autospec=True, side_effect=type(store).read_manifest) as read:
             start, cpu = time.perf_counter(), time.process_time()
@@ -81,7 +84,8 @@ def measure() -> Iterator[Row]:
         small, large = (list(measure_size(lab, cluster, count)) for count in SIZES)
     for (title, few, small_cost), (_title, many, cost) in zip(small, large, strict=True):
         yield Row(f"manifests for {title}, {SIZES[0]} snapshots", few, "requests", ours=small_cost)
-        yield Row(f"manifests for {title}, {SIZES[1]} snapshots", many, "requests", few, ours=cost)
+        goal = few + SIZES[1] - SIZES[0] if title == LIST else few
+        yield Row(f"manifests for {title}, {SIZES[1]} snapshots", many, "requests", goal, ours=cost)
 
 
 if __name__ == "__main__":

@@ -79,11 +79,17 @@ def describe_ignored(stores: Iterable[Store]) -> list[str]:
 
 @dataclass(frozen=True)
 class Copy:
-    """A snapshot in one of the stores. `listing` contains all snapshots in that store, newest first."""
+    """A snapshot in one of the stores.
+
+    Attributes:
+        listing: all snapshots in that store, newest first.
+        neighbors: the manifests that the copies of this listing have read for their comparisons, by name.
+    """
 
     store: Store
     entry: StoredSnapshot
     listing: Sequence[StoredSnapshot] = field(default=(), compare=False, repr=False)
+    neighbors: dict[str, Manifest | None] = field(default_factory=dict, compare=False, repr=False)
 
     def manifest(self) -> Manifest | None:
         """Return the manifest of the snapshot. Set ``flagged`` if the snapshot is older than the time in its name.
@@ -104,7 +110,7 @@ class Copy:
         requests, but it detects a duplicate even if its manifest was edited to match the new name. An authentic
         manifest was not edited, and forged neighbors must not get it flagged. Raises FileError.
         """
-        manifest = self.manifest()
+        manifest = self.neighbors.pop(self.entry.name, None) or self.manifest()
         keyring = keyring or Keyring.of([self.store])
         if manifest is None or manifest.get("flagged") or keyring.authenticates(manifest):
             return manifest
@@ -142,11 +148,12 @@ class Copy:
         )
         for entry in islice(older, MAX_COMPARED):
             try:
-                manifest = Copy(self.store, entry).manifest()
+                manifest = self.neighbors.get(entry.name) or Copy(self.store, entry).manifest()
             except FileError as error:
                 if affects_one_item(error):
                     continue
                 return
+            self.neighbors[entry.name] = manifest
             if manifest is not None and not manifest.get("flagged"):
                 yield entry, manifest
 
@@ -297,7 +304,8 @@ def list_store(store: Store, name: str | None = None, listings: dict[str, Listin
             for entry in _list_or_look_up(store, name, listings)
         ]
     entries.sort(key=lambda entry: (entry.taken_at, entry.index, entry.name), reverse=True)
-    return [Copy(store, entry, entries) for entry in entries]
+    neighbors: dict[str, Manifest | None] = {}
+    return [Copy(store, entry, entries, neighbors) for entry in entries]
 
 
 def list_copies(
