@@ -130,7 +130,8 @@ def load_json(
             parse_constant=parse_float,
             object_pairs_hook=_refuse_duplicates if unique else None,
         )
-        _check_depth(value)
+        if text.count("{") + text.count("[") > MAX_DEPTH:
+            _check_depth(value)
         if not surrogates and ("\\ud" in text or "\\uD" in text):
             json.dumps(value, ensure_ascii=False).encode()
     except RecursionError:
