@@ -1,53 +1,69 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Compare the first run of protect_vault on three nodes with that of a commit that sent the code for each call.
+"""Compare the first run of protect_vault on three nodes with a shell script that works on all nodes in parallel.
 
     python -m benchmarks.protect --repeats 1
 
-Each side gets a new cluster of OpenBao, an empty store, and a new copy of its collection.
+Each side gets a new cluster of OpenBao with a Shamir seal, and an empty store. Neither has key shares, so neither
+unseals a restored snapshot. The script assesses nothing, tests no permission of the store, and cannot roll back.
 """
 
 import argparse
+import os
 import statistics
 import sys
+import tempfile
 import time
-from functools import partial
+from pathlib import Path
 
-from benchmarks._measure import BenchmarkError, Cost, Row, main, note
-from lab.total_loss import start_world
-from tools import dist
+from benchmarks._measure import BenchmarkError, Cost, Row, main, note, run
+from lab.binaries import server
+from lab.sites import BUCKET, KIT_PASSWORD
+from lab.total_loss import World, start_world
 
-GOAL = 0.7
+GOAL = 1.5
 SIZE = 3
-BASELINE = "32a75d5d"
+SCRIPT = Path(__file__).with_name("protect.sh")
 
 
-def measure_side(export):
+def run_script(world):
+    directory = Path(tempfile.mkdtemp(prefix="run-", dir=world.lab.directory))
+    (directory / "vault").symlink_to(server().path)
+    environment = {
+        "PATH": f"{directory}{os.pathsep}{os.environ['PATH']}",
+        "HOME": str(directory),
+        "no_proxy": "*",
+        "NAMES": " ".join(host.name for host in world.hosts),
+        "ADDRESSES": " ".join(host.address for host in world.hosts),
+        "SSH_CONFIG": str(world.ssh_config),
+        "BUCKET": f"{world.s3.endpoint}/{BUCKET}",
+        "BUCKET_KEY": f"{world.s3.access_key}:{world.s3.secret_key}",
+        "KIT_PASSWORD": KIT_PASSWORD,
+        **{name: world.environment[name] for name in ("VAULT_ADDR", "VAULT_CACERT", "VAULT_TOKEN")},
+    }
+    run(["bash", str(SCRIPT)], environment, name="the shell script protect.sh", timeout=300)
+
+
+def measure_side(side):
     with start_world("openbao", SIZE) as world:
-        collections = world.home / ".ansible" / "collections"
-        # This link leads to the checkout.
-        collections.unlink()
-        namespace = collections / "ansible_collections" / "custodes"
-        namespace.mkdir(parents=True)
-        export(namespace / "security_dr")
         started = time.monotonic()
-        world.protect()
+        side(world)
         seconds = time.monotonic() - started
         if not world.list_snapshots():
-            raise BenchmarkError("protect_vault has stored no snapshot.")
+            raise BenchmarkError(f"{side.__name__} has stored no snapshot.")
     return seconds
 
 
 def measure(repeats):
     ours, theirs = [], []
     for _repeat in range(repeats):
-        theirs.append(measure_side(partial(dist.export_commit, commit=BASELINE)))
-        ours.append(measure_side(dist.copy_checkout))
-        note(f"protect: {ours[-1]:.1f} s, and {theirs[-1]:.1f} s at {BASELINE}")
+        theirs.append(measure_side(run_script))
+        ours.append(measure_side(World.protect))
+        note(f"protect: {ours[-1]:.1f} s, and {theirs[-1]:.1f} s for the script")
     ratio = statistics.median(one / other for one, other in zip(ours, theirs, strict=True))
     costs = {"ours": Cost(statistics.median(ours)), "theirs": Cost(statistics.median(theirs))}
-    yield Row(f"protect_vault on three nodes, vs the commit {BASELINE}", ratio, "x", GOAL, **costs)
+    yield Row("protect_vault on three nodes, vs a shell script", ratio, "x", GOAL, **costs)
 
 
 if __name__ == "__main__":
