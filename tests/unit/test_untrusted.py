@@ -100,7 +100,8 @@ def test_only_the_reader_parses_json() -> None:
             is_alias = isinstance(item, ast.alias) and item.name == "json" and item.asname
             if (is_parser or is_file_parser or is_import or is_alias) and ast.unparse(item) != "options.json":
                 found.append(f"{path.name}: {ast.unparse(item)}")
-    assert sorted(found) == ["untrusted.py: json.JSONDecoder", "untrusted.py: json.loads"]
+    # resume.py is a script of its own, which cannot import the reader. It parses only the settings that the role wrote.
+    assert sorted(found) == ["resume.py: json.loads", "untrusted.py: json.JSONDecoder", "untrusted.py: json.loads"]
 
 
 def test_reader_rejects_invalid_documents() -> None:

@@ -34,7 +34,7 @@ _LOOPBACK = re.compile(r"127\.[\d.]+|::1|localhost")
 
 
 @on_host
-def count(task: HostTask, period: Sequence[Any], run: str, logged_at: float, has_notes: bool) -> Json:
+def count(task: HostTask, period: Sequence[Any], run: str, logged_at: float, has_notes: bool = False) -> Json:
     """Return the state of the ``pipeline``.
 
     With a period, also return the ``damaged`` files of the queue, and the ``local`` lines unless the run `has_notes`.
