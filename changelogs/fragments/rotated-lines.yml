@@ -13,5 +13,5 @@ bugfixes:
     A copied or gzipped file is no longer shipped from its start.
   - >-
     prove_log_pipeline - the account has an open point with the time of each rotation, truncation, full queue disk,
-    discarded syslog message and rate limit of journald that may have lost lines.
+    discarded syslog message, rate limit of journald and removal of unread journal entries that may have lost lines.
     Run ``deploy_log_pipeline`` first, because the host records the rotations from then on.

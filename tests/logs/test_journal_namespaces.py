@@ -6,6 +6,8 @@
 from __future__ import annotations
 
 import os
+import shutil
+import signal
 import socket
 import subprocess
 import time
@@ -26,7 +28,7 @@ class Host:
     """`root` has the /run and /var/log that each program sees in its mount namespace."""
 
     def __init__(self, root, stack):
-        self.root, self._stack = root, stack
+        self.root, self._stack, self.journalds = root, stack, []
         for directory in ("etc", "var/log/journal", Path(namespaces.ENVIRONMENT).parent):
             (root / directory).mkdir(parents=True)
         (root / "etc/machine-id").write_text(Path("/etc/machine-id").read_text())
@@ -36,6 +38,7 @@ class Host:
     def start_journald(self, name="", **environment):
         command = [*self.enter, "unshare", "--net", JOURNALD, *filter(None, [name])]
         process = subprocess.Popen(command, env={**os.environ, "SYSTEMD_LOG_TARGET": "null", **environment})
+        self.journalds.append(process)
         self._stack.callback(process.wait)
         self._stack.callback(process.kill)
         wait_for("journald", lambda: list(self.root.glob(f"*/log/journal/*{name}/system.journal")))
@@ -118,3 +121,31 @@ def test_read_from_tail_skips_only_the_lines_before_the_first_start(tmp_path, ho
         shipper.start()
         shipper.wait(unread)
         assert old not in shipper.lines()
+
+
+@pytest.mark.parametrize("name", ["", "app"])
+def test_a_start_reports_that_the_journal_has_removed_unread_entries(tmp_path, host, capfd, name):
+    host.start_journald(name)
+    # Move the default journal to /var. journald itself deletes the rest only from a tmpfs.
+    host.journalds[0].send_signal(signal.SIGUSR1)
+    wait_for("the flush", lambda: list(host.root.glob("var/log/journal/*/system.journal")))
+    shutil.rmtree(host.root / "run/log/journal", ignore_errors=True)
+    shipper = Shipper(tmp_path, [{"type": "journal"}])
+    command = shipper.fluent_bit.command
+    shipper.start = lambda: host.start(shipper, command)
+
+    def list_archives():
+        return list(host.root.glob("*/log/journal/*/system@*"))
+
+    with shipper:
+        for is_vacuumed in (False, True):
+            shipper.wait([host.log(shipper, name)])
+            shipper.fluent_bit.stop()
+            host.log(shipper, name)
+            for process in host.journalds:
+                process.send_signal(signal.SIGUSR2)
+            wait_for("the rotation", lambda count=1 + is_vacuumed: len(list_archives()) == count)
+            for archive in list_archives() if is_vacuumed else ():
+                archive.unlink()
+            shipper.start()
+            assert (namespaces.REMOVED in capfd.readouterr().err) is is_vacuumed

@@ -105,6 +105,66 @@ def test_two_rotations_while_down_lose_no_line(tmp_path, config):
         assert list_paths(shipper) == {str(file) for file in files if file.parent.name == "copytruncate"}
 
 
+@pytest.mark.parametrize("scheme", ["delaycompress", "compress"])
+def test_a_rotation_just_before_a_downtime_and_one_in_it_ship_each_line_once(tmp_path, config, scheme):
+    """All files have the same bytes before a position. On ext4, the last file also gets the inode of the first."""
+    log = configure(config, {scheme: {**RENAMING, **COPYING}[scheme]})[0]
+
+    def write(count):
+        names = [f"line={len(shipper.written) + number:07}" for number in range(count)]
+        shipper.written += names
+        with log.open("a") as file:
+            file.writelines(f"{name} {'z' * 80}\n" for name in names)
+        return names
+
+    with ship(tmp_path, [log]) as shipper:
+        for _ in range(3):
+            shipper.wait(write(20))
+            run_logrotate(config)
+            shipper.wait(write(20))
+            shipper.fluent_bit.stop()
+            write(20)
+            run_logrotate(config)
+            write(70)
+            shipper.start()
+            shipper.wait(shipper.written)
+            restart(shipper, tmp_path)
+        assert shipper.duplicates() == []
+        assert list_losses(shipper) == []
+
+
+def test_a_new_file_does_not_get_the_position_of_a_closed_one_with_its_inode(tmp_path):
+    """Simulated: the event names the inode of the new file, as if the file system had reused it."""
+    log = tmp_path / "app.log"
+    resume.main(str(tmp_path / "tail"), '{"paths": [], "excluded": [], "rules": []}')
+    log.write_text("line\n")
+    found = []
+    for closed_at in (time.time() - 5, time.time() + 5):
+        with closing(sqlite3.connect(tmp_path / "tail.db")) as database:
+            database.text_factory = bytes
+            row = [f"{log}.1", log.stat().st_ino, resume.CLOSED, closed_at, closed_at]
+            database.execute("INSERT INTO custodes_events VALUES (1, ?, ?, 5, 0, 5, 1, ?, ?, ?)", row)
+            found.append(len(resume.list_closed(database, resume.Directories())))
+    assert found == [0, 1]
+
+
+def test_a_new_file_that_logrotate_may_have_pushed_out_while_down_is_named(tmp_path, config):
+    files = configure(config, {"full": "rotate 1\nnocreate", "roomy": "rotate 3\nnocreate"})[::2]
+    for file in files:
+        file.unlink()
+    config.write_text(f"missingok\n{config.read_text()}")
+    with ship(tmp_path, files) as shipper:
+        shipper.fluent_bit.stop()
+        for _ in range(2):
+            for file in files:
+                shipper.write(file)
+            run_logrotate(config)
+        unread = [name for file in files for name in shipper.write(file)]
+        shipper.start()
+        shipper.wait(unread)
+        assert list_paths(shipper) == {str(files[0])}
+
+
 def test_the_next_start_ships_what_a_busy_fluent_bit_has_missed(tmp_path, config):
     files = configure(config, {"copytruncate": "copytruncate", "numbered": ""})
     with ship(tmp_path, files) as shipper:

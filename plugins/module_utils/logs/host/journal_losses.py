@@ -26,8 +26,9 @@ _DISCARDED = {
     "no available chunk": "Fluent Bit could not write to its queue, for example because the disk was full",
     "incoming data exceed limit": "Fluent Bit closed a connection, because a syslog message was too long",
     "invalid octet-counting length": "Fluent Bit discarded syslog messages with the wrong framing",
+    namespaces.REMOVED: "Fluent Bit started, and the journal had removed entries that it may not have read",
 }
-"""Messages of Fluent Bit 5.1.1."""
+"""Messages of Fluent Bit 5.1.1, and of its unit's script."""
 _TIMEOUT = 120
 
 
@@ -59,7 +60,10 @@ def find(sections: Iterable[Section], start: float, end: float, root: str = "/")
                     times.setdefault(cause, []).extend([time - _RATE_INTERVAL, time])
         for journal in journals:
             if not os.path.exists(journal.get_database(os.path.dirname(str(section["db"])))):
-                cause = f"Fluent Bit did not read the journal namespace {journal.name}, and needs a restart to do so"
+                cause = (
+                    f"Fluent Bit did not read the journal namespace {journal.name}. It catches up after a restart, "
+                    "which the timer of the dead-letter queue does within a minute"
+                )
                 times[cause] = [start, end]
     return [Loss(min(found), max(found), cause) for cause, found in times.items()]
 

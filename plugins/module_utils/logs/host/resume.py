@@ -211,7 +211,8 @@ def list_closed(database: sqlite3.Connection, directories: Directories) -> list[
     closed = []
     for inode, event in by_inode.items():
         file = None if inode in open_inodes else directories.find_renamed(event.position)
-        if file:
+        # A later file can have the same inode, and even the same bytes before the position.
+        if file and _read_birth(file.path) <= event.latest:
             closed.append((event, file))
     return closed
 
@@ -243,6 +244,16 @@ class _Downtime(NamedTuple):
         # A rename sets the change time, so no file has left the path later than that.
         departures = [file.status.st_ctime for file in (first, *successors)]
         return any(birth > departure + _REOPEN_SECONDS for departure, birth in zip(departures, births))
+
+    def find_displaced(self, file: File) -> Optional[str]:
+        """Return the path of a new file that has the last number of its rule, and so may have replaced another."""
+        match = re.fullmatch(r"(.*)\.([0-9]+)(\.gz)?", file.path)
+        if match is None or file.status.st_mtime <= self.began:
+            return None
+        rule = self.source.find_rule(match[1]) or {}
+        start, count = rule.get("start", "1"), rule.get("rotate", "")
+        is_last = start.isdecimal() and count.isdecimal() and int(match[2]) == int(start) + int(count) - 1
+        return match[1] if is_last and self.has_created(file.path) else None
 
     def iter_traces(self, continued: set[str], shipped: set[int]) -> Iterator[str]:
         """Yield the paths and patterns at which a file may have been.
@@ -306,6 +317,7 @@ class _Start:
         files = (_inspect(os.path.realpath(path)) for one in self._downtime.source.paths for path in glob.glob(one))
         matched = {file.inode: file for file in files if file}
         unmoved = [position for position in self._positions if self._is_unmoved(position)]
+        self._skip_shipped_archives()
         retired = {inode for (inode,) in self._database.execute("SELECT inode FROM in_tail_files WHERE rotated = 1")}
         moved = {position: self._follow(position, matched) for position in sorted({*self._positions} - {*unmoved})}
         for event, file in list_closed(self._database, self._directories):
@@ -326,6 +338,9 @@ class _Start:
                 losses[position.name] = VANISHED
             elif is_current and first and self._downtime.has_gap(position.name, first, later):
                 losses[position.name] = UNSEEN
+        rotated = filter(None, (_inspect(os.path.realpath(link)) for link in self._links.values()))
+        displaced = set(filter(None, map(self._downtime.find_displaced, rotated)))
+        losses.update(dict.fromkeys(displaced - {position.name for position in self._positions}, UNSEEN))
         directories = set(map(os.path.dirname, losses))
         for path in self._downtime.iter_traces({position.name for position in unmoved}, shipped):
             if os.path.realpath(os.path.dirname(path)) not in directories:
@@ -341,6 +356,20 @@ class _Start:
             # Fluent Bit would store the name of the link, which does not last.
             if inode not in self._known:
                 self._insert(Position(os.path.realpath(link), inode, 0, 0, 0, 0))
+
+    def _skip_shipped_archives(self) -> None:
+        """A rotation also renames or compresses the earlier files, and the shell script takes them for new ones."""
+        events = read_events(self._database)
+        for inode, link in list(self._links.items()):
+            file = _inspect(os.path.realpath(link))
+            is_new_link = inode not in self._known and os.lstat(link).st_mtime > self._stopped
+            if not (file and is_new_link and _is_gzip(file)):
+                continue
+            ends = {event.position.offset % 2**32 for event in events if event.latest >= file.status.st_mtime}
+            was_read = file.status.st_mtime <= self._stopped and _read_unpacked_size(file) in ends
+            if was_read or 0 < _read_birth(file.path) <= self._stopped:
+                # Not through base/: a script of its own, in Fluent Bit's storage directory.
+                os.unlink(self._links.pop(inode))
 
     def _is_unmoved(self, position: Position) -> bool:
         file = _inspect(os.path.realpath(position.name))
@@ -400,7 +429,8 @@ class _Start:
                 self._continue(file, position._replace(created=0))
                 return file
         # A gzip file without new lines has no link.
-        return next((file for file in copies if _is_gzip(file) and _has_unpacked_size(file, position.offset)), None)
+        size = position.offset % 2**32
+        return next((file for file in copies if _is_gzip(file) and _read_unpacked_size(file) == size), None)
 
     def _unpack(self, file: File, position: Position) -> bool:
         """Link the unread lines of a gzip file in its place, and return False if it has other content."""
@@ -468,12 +498,12 @@ def _read_birth(path: str) -> float:
     return float(seconds + nanoseconds / 1e9)
 
 
-def _has_unpacked_size(file: File, size: int) -> bool:
-    """A gzip file ends with that size. See RFC 1952."""
+def _read_unpacked_size(file: File) -> Optional[int]:
+    """A gzip file ends with that size, modulo 2**32. See RFC 1952."""
     with suppress(OSError), _open(file) as stream:
         stream.seek(-4, os.SEEK_END)
-        return stream.read(4) == struct.pack("<I", size % 2**32)
-    return False
+        return int.from_bytes(stream.read(4), "little")
+    return None
 
 
 def _open(file: File) -> IO[bytes]:

@@ -42,7 +42,7 @@ MAX_EXCLUSIONS = 400
 MAX_LINKS = 500
 """Limit for one input and one start. Any user who can write to a log directory can create files with rotated names."""
 
-_DIRECTIVES = ("olddir", "create", "renamecopy", "start", "dateext")
+_DIRECTIVES = ("olddir", "create", "renamecopy", "start", "rotate", "dateext")
 """The directives of logrotate that resume.py needs."""
 _TOKEN = re.compile(r"\[!?\]?[^\]]*\]|.", re.DOTALL)
 _MAGIC = re.compile(r"[*?\[]")

@@ -7,7 +7,10 @@ import json
 from datetime import UTC, datetime, timedelta
 from unittest import mock
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.listing import describe_missing, summarize_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.listing import (
+    describe_missing,
+    summarize_stores,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 
 
