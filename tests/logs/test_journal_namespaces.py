@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 import os
-import shutil
 import signal
 import socket
 import subprocess
@@ -125,11 +124,10 @@ def test_read_from_tail_skips_only_the_lines_before_the_first_start(tmp_path, ho
 
 @pytest.mark.parametrize("name", ["", "app"])
 def test_a_start_reports_that_the_journal_has_removed_unread_entries(tmp_path, host, capfd, name):
+    # With this file, the default journal is in /var from the start.
+    (host.root / "run/systemd/journal").mkdir(parents=True)
+    (host.root / "run/systemd/journal/flushed").touch()
     host.start_journald(name)
-    # Move the default journal to /var. journald itself deletes the rest only from a tmpfs.
-    host.journalds[0].send_signal(signal.SIGUSR1)
-    wait_for("the flush", lambda: list(host.root.glob("var/log/journal/*/system.journal")))
-    shutil.rmtree(host.root / "run/log/journal", ignore_errors=True)
     shipper = Shipper(tmp_path, [{"type": "journal"}])
     command = shipper.fluent_bit.command
     shipper.start = lambda: host.start(shipper, command)
