@@ -10,7 +10,7 @@ bugfixes:
     fluent_bit - the ``journal`` input ships the units with ``LogNamespace=``, also the lines that their journals already have.
   - >-
     fluent_bit - after a rotation while Fluent Bit was down, the unread lines are shipped even if no path matches the rotated name.
-    A copied or gzipped file is no longer shipped from its start.
+    A copied or gzipped file continues at its position.
   - >-
     prove_log_pipeline - the account has an open point with the time of each rotation, truncation, full queue disk,
     discarded syslog message, rate limit of journald and removal of unread journal entries that may have lost lines.

@@ -46,6 +46,12 @@ def let_a_second_pass():
     time.sleep(1.2)
 
 
+def pause(shipper):
+    shipper.fluent_bit.pause()
+    threads = list(Path(f"/proc/{shipper.fluent_bit.pid}/task").glob("*/status"))
+    wait_for("the pause", lambda: all("(stopped)" in thread.read_text() for thread in threads))
+
+
 def restart(shipper, tmp_path):
     shipper.fluent_bit.stop()
     shipper.start()
@@ -118,7 +124,11 @@ def test_a_rotation_just_before_a_downtime_and_one_in_it_ship_each_line_once(tmp
         return names
 
     with ship(tmp_path, [log]) as shipper:
-        for _ in range(3):
+        for number in range(3):
+            if number:
+                run_logrotate(config)
+                shipper.wait(write(10))
+                restart(shipper, tmp_path)
             shipper.wait(write(20))
             run_logrotate(config)
             shipper.wait(write(20))
@@ -131,6 +141,26 @@ def test_a_rotation_just_before_a_downtime_and_one_in_it_ship_each_line_once(tmp
             restart(shipper, tmp_path)
         assert shipper.duplicates() == []
         assert list_losses(shipper) == []
+
+
+def test_a_file_that_a_stalled_fluent_bit_has_never_seen_is_named(tmp_path, config):
+    schemes = {name: {**RENAMING, **COPYING}[name] for name in ("numbered", "delaycompress", "compress", "renamecopy")}
+    files = configure(config, schemes)[::2]
+    with ship(tmp_path, files) as shipper:
+        for _ in range(2):
+            shipper.wait([name for file in files for name in shipper.write(file, 5)])
+            run_logrotate(config)
+        shipper.wait([name for file in files for name in shipper.write(file, 5)])
+        assert list_losses(shipper) == []
+        pause(shipper)
+        run_logrotate(config)
+        unseen = [name for file in files for name in shipper.write(file, 7)]
+        run_logrotate(config)
+        shipper.fluent_bit.resume()
+        shipper.wait([name for file in files for name in shipper.write(file)])
+        assert set(unseen).isdisjoint(shipper.lines())
+        # The copy of renamecopy looks like that of the directive copy.
+        assert {Path(path).parent for path in list_paths(shipper)} == {file.parent for file in files[:-1]}
 
 
 def test_a_new_file_does_not_get_the_position_of_a_closed_one_with_its_inode(tmp_path):
@@ -169,9 +199,7 @@ def test_the_next_start_ships_what_a_busy_fluent_bit_has_missed(tmp_path, config
     files = configure(config, {"copytruncate": "copytruncate", "numbered": ""})
     with ship(tmp_path, files) as shipper:
         shipper.wait([name for file in files for name in shipper.write(file)])
-        shipper.fluent_bit.pause()
-        threads = list(Path(f"/proc/{shipper.fluent_bit.pid}/task").glob("*/status"))
-        wait_for("the pause", lambda: all("(stopped)" in thread.read_text() for thread in threads))
+        pause(shipper)
         missed = shipper.write(files[0])
         began = time.time()
         run_logrotate(config)

@@ -26,13 +26,14 @@ import struct
 import sys
 import time
 import zlib
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing, suppress
 from fnmatch import fnmatchcase
 from typing import IO, NamedTuple, Optional
 
 FORMAT = 1
-"""The version of the table custodes_events, in the table custodes_format."""
+"""The version of the table custodes_events, in the table custodes_format. That also has the time of the last start."""
 CLOSED, TRUNCATED, VANISHED, UNSEEN = "closed", "truncated", "vanished", "unseen"
 """The kinds of events. Fluent Bit closes a renamed file after `rotate_wait`, and when it stops."""
 
@@ -64,7 +65,7 @@ CREATE TABLE IF NOT EXISTS in_tail_files (
   id INTEGER PRIMARY KEY, name TEXT NOT NULL, offset INTEGER, inode INTEGER, created INTEGER, rotated INTEGER DEFAULT 0
 );
 CREATE TABLE IF NOT EXISTS custodes_events (id INTEGER PRIMARY KEY, {_POSITION}, kind, earliest, latest);
-CREATE TABLE IF NOT EXISTS custodes_format AS SELECT {FORMAT} AS format;
+CREATE TABLE IF NOT EXISTS custodes_format AS SELECT {FORMAT} AS format, 0 AS started;
 """
 _RECORD = f"INSERT INTO custodes_events ({_POSITION}, kind, earliest, latest) VALUES"
 # A truncation that Fluent Bit notices at its start has happened while it was down.
@@ -215,6 +216,32 @@ def list_closed(database: sqlite3.Connection, directories: Directories) -> list[
         if file and _read_birth(file.path) <= event.latest:
             closed.append((event, file))
     return closed
+
+
+def iter_unseen(database: sqlite3.Connection, directories: Directories) -> Iterator[File]:
+    """Yield the files that have left a path since the last start, and that Fluent Bit has not read, as in a stall.
+
+    A compressed file has only its size in common with its position. A copy is younger than the file at its path.
+    """
+    (started,) = database.execute("SELECT started FROM custodes_format").fetchone()
+    positions, events = read_positions(database), read_events(database)
+    closed = (file.inode for _event, file in list_closed(database, directories))
+    inodes = {*closed, *(position.inode for position in positions)}
+    read = [*positions, *(event.position for event in events if event.latest >= started)]
+    sizes = Counter(position.offset % 2**32 for position in read)
+    files = {}
+    for position in positions:
+        born = _read_birth(position.name)
+        rotated = directories.list_rotated(position.name)
+        files.update({file.path: file for file in rotated if started < file.status.st_mtime <= born})
+    for file in files.values():
+        if file.inode in inodes or (_is_compressed(file) and not _is_gzip(file)):
+            continue
+        size = _read_unpacked_size(file) if _is_gzip(file) else file.status.st_size % 2**32
+        if size and sizes[size]:
+            sizes[size] -= 1
+        elif size:
+            yield file
 
 
 class _Downtime(NamedTuple):
@@ -554,6 +581,7 @@ def main(state: str, settings: str) -> None:
         database.executescript(_TRIGGERS.format(stopped=stopped, started=time.time() + _STARTUP_SECONDS))
         with database:
             _Start(database, state, stopped, downtime).prepare()
+            database.execute("UPDATE custodes_format SET started = ?", [time.time()])
 
 
 if __name__ == "__main__":

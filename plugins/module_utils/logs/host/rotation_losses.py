@@ -22,7 +22,9 @@ from . import journal_losses, resume
 from .journal_losses import Loss
 
 _MAX_SHOWN = 20
+_UNREAD = "unread"
 _CAUSES = {
+    _UNREAD: "got its last line, and was rotated before Fluent Bit had read it",
     resume.TRUNCATED: "was truncated",
     resume.VANISHED: "was rotated away or deleted while Fluent Bit was down",
     resume.UNSEEN: "may have had a file that came and went while Fluent Bit was down",
@@ -77,7 +79,10 @@ def _iter_losses(database: sqlite3.Connection) -> Iterator[Loss]:
     for event in resume.read_events(database):
         if event.kind != resume.CLOSED:
             yield Loss(event.earliest, event.latest, _explain(event.position.name, event.kind))
-    for event, file in resume.list_closed(database, resume.Directories()):
+    directories = resume.Directories()
+    for file in resume.iter_unseen(database, directories):
+        yield Loss(file.status.st_mtime, file.status.st_mtime, _explain(file.path, _UNREAD))
+    for event, file in resume.list_closed(database, directories):
         if file.status.st_size > event.position.offset:
             latest = max(event.latest, file.status.st_mtime)
             yield Loss(event.earliest, latest, _explain(file.path, event.kind))
