@@ -10,7 +10,8 @@ a second run, on a node without cluster_name, which restarts in step 7. e9f57ceb
 cluster with a simulated KMS. Its paths and its operator were replaced. So were those of 2a401dbb and 32a75d5d, which
 have replayed the log of OpenBao onto a blank host. a6cb43ae has replayed it onto three empty nodes. Its paths, its
 operator and the name of its host were replaced. So were those of 7d3df535, whose record is from its demo, and whose
-record of a lost window is from a review of a real audit log.
+record of a lost window is from a review of a real audit log. Its lock of a node is from `lock_node`, for a simulated
+operator. Its claims on a blank host are from `claim` and `start`, with a simulated systemd.
 """
 
 from __future__ import annotations
@@ -20,13 +21,14 @@ import shutil
 from datetime import datetime, timedelta, timezone
 from pathlib import Path
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, NewerFormatError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks import playbook_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window import job as lost_window
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import lock as node_lock
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.new_host import blank_host
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.new_host import blank_host, unused_server
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.context import Node
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.journal import Journal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.run import Run
@@ -68,6 +70,17 @@ RECOVERY_ACTIONS = {
 @pytest.fixture(autouse=True)
 def no_lock_keeper(monkeypatch):
     monkeypatch.setattr(playbook_lock, "_start_keeper", lambda *_arguments: None)
+
+
+@pytest.fixture
+def claim(tmp_path, monkeypatch):
+    """Return a function that puts a claim of 7d3df535 on a simulated host, whose server is installed and stopped."""
+    monkeypatch.setattr(blank_host, "MARKER", str(tmp_path / "rebuild.json"))
+    monkeypatch.setattr(blank_host, "_COMMAND_LINES", "")
+    monkeypatch.setattr(blank_host, "USUAL_DATA_PATHS", ())
+    monkeypatch.setattr(unused_server, "list_files", lambda _footprint: ["vault.service"])
+    monkeypatch.setattr(unused_server, "find_use", lambda _files: "the server is in use")
+    return lambda stage: copy(RELEASED / f"7d3df535/rebuild/{stage}.json", tmp_path / "rebuild.json")
 
 
 def copy(source, target, **changes):
@@ -228,6 +241,31 @@ def test_a_rebuilt_host_belongs_to_its_recovery(tmp_path, monkeypatch):
     assert blank_host._find_state({}, old["recovery_id"]) == (blank_host.HostState.BUILDING, "")
 
 
+@pytest.mark.parametrize(
+    ("stage", "fields", "state_for_others"),
+    [
+        ("clearing", {"is_clearing": True}, "blank"),
+        ("claimed", {}, "blank"),
+        ("started", {"has_started": True}, "stopped"),
+    ],
+)
+def test_a_claim_keeps_other_recoveries_away_once_its_server_has_started(claim, stage, fields, state_for_others):
+    claim(stage)
+    footprint = {"data_paths": []}
+    assert blank_host._read_marker() == {"recovery_id": "5c0e7a19", **fields}
+    assert blank_host._find_state(footprint, "5c0e7a19")[0].value == "building"
+    assert blank_host._find_state(footprint, "other")[0].value == state_for_others
+
+
+@pytest.mark.parametrize(("stage", "must_clear"), [("clearing", True), ("claimed", False), ("started", False)])
+def test_a_resumed_rebuild_moves_files_aside_only_if_that_was_interrupted(claim, monkeypatch, stage, must_clear):
+    claim(stage)
+    monkeypatch.setattr(unused_server, "set_aside", set_aside := Mock())
+    blank_host.claim(pytest.fail, {"footprint": {}}, {}, "5c0e7a19")
+    assert set_aside.called == must_clear
+    assert "is_clearing" not in blank_host._read_marker()
+
+
 def test_keys_that_an_earlier_recovery_did_not_create_are_kept(tmp_path):
     _started, _old, now = resume(RELEASED / "fec4a4d/recovery_journal/1.json", tmp_path)
     (tmp_path / "init.json").write_text("{}")
@@ -337,21 +375,27 @@ def test_an_unknown_journal_is_refused_and_kept(tmp_path, content, reason):
     assert (tmp_path / "journal.json").read_text() == content
 
 
-def test_marker(vault, tmp_path):
-    source = RELEASED / "38bdca7f/recovery_files/marker.json"
+@pytest.mark.parametrize("commit", ["38bdca7f", "e99628c3"])
+def test_marker(vault, tmp_path, commit):
+    source = RELEASED / commit / "recovery_files/marker.json"
     fake.node(vault, fake.URL, 200)
     vault.on("POST", "sys/wrapping/lookup", fake.errors("wrapping token is not valid or does not exist"), 400)
-    copy(source, tmp_path / "marker.json")
-    assert marker.check_marker([vault.client()], tmp_path, 0) == ""
+    old = copy(source, tmp_path / "marker.json")
+    assert marker.check_marker([vault.client()], tmp_path, old["reliable_until"]) == ""
+    assert [one.json for one in vault.sent("POST", "sys/wrapping/lookup")] == [{"token": old["token"]}]
+    assert "expired" in marker.check_marker([vault.client()], tmp_path, old["reliable_until"] + 1)
     copy(source, tmp_path / "marker.json", format=2)
     assert "format 2" in marker.check_marker([vault.client()], tmp_path, 0)
 
 
-def test_lock_of_a_node(tmp_path):
-    lock = Path(shutil.copytree(RELEASED / "38bdca7f/node_lock", tmp_path / "lock"))
+@pytest.mark.parametrize("commit", ["38bdca7f", "7d3df535"])
+def test_lock_of_a_node(tmp_path, commit):
+    lock = Path(shutil.copytree(RELEASED / commit / "node_lock", tmp_path / "lock"))
     lock.chmod(0o700)
     [file] = lock.iterdir()
-    assert node_lock.acquire(str(lock), {"id": "ff"}) == json.loads(file.read_text())
+    holder = json.loads(file.read_text())
+    holder.pop("format", None)
+    assert node_lock.acquire(str(lock), {"id": "ff"}) == holder
     copy(file, file, format=2)
     assert node_lock.acquire(str(lock), {"id": "ff"}) == {"id": file.name}
 
