@@ -11,6 +11,8 @@ Those of e9f57ceb are from protect_vault and its timers, with a real Vault.
 Those of 2a401dbb and 32a75d5d are too, with OpenBao.
 Those of a6cb43ae are from `custodes raft-log` and prove_vault, with OpenBao. The name of the host was replaced.
 Those of 7d3df535 are from its demo and from one restore test, with OpenBao. Its paths and its host were replaced.
+Its lock is from `lock_cluster`, for a simulated operator. Its vault-server.json is from the task of the role
+vault_server that records the options, with an invented inventory.
 """
 
 from __future__ import annotations
@@ -23,6 +25,7 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
+import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     ConfigurationError,
     NewerFormatError,
@@ -31,6 +34,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import state
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.pruning import select_expired
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.retention import Retention
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.servers import configuration_files
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.servers import (
     configuration_snapshots as configuration,
 )
@@ -48,6 +52,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node im
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import restore_test
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.cluster_lock import lock_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
+from tools.checkout import ROOT
 from unit.modules.runner import Runner
 from unit.vault.backup.test_job import world  # noqa: F401
 from unit.vault.backup.test_sites import estate  # noqa: F401
@@ -224,13 +229,17 @@ def test_staged_snapshots_serve_a_failover(tmp_path, monkeypatch):
     assert fetched.path.read_bytes() == (directory / plain).read_bytes()
 
 
-def test_lock_in_a_store(tmp_path):
-    directory = copy("38bdca7f", "snapshot_store", tmp_path)
+@pytest.mark.parametrize(("commit", "kind"), [("38bdca7f", "snapshot_store"), ("7d3df535", "locked_store")])
+def test_lock_in_a_store(tmp_path, commit, kind):
+    directory = copy(commit, kind, tmp_path)
     other = json.loads(next(directory.glob("recovery-lock-*")).read_text())
     now = datetime.fromisoformat(other["since"]) + timedelta(minutes=5)
     arguments = (open_store(options(directory)), {"id": "ff"}, other["nodes"], "", now)
-    with pytest.raises(RecoveryError, match=other["id"]):
+    with pytest.raises(RecoveryError, match=other["id"]) as refusal:
         lock_store(*arguments, writes=False)
+    assert [
+        name for name in ("user", "host", "since", "directory") if f" {other[name]}" not in str(refusal.value)
+    ] == []
     make_newer(directory, "recovery-lock-*")
     assert "format 2" in lock_store(*arguments, writes=False)
 
@@ -244,3 +253,29 @@ def test_configuration_snapshot(tmp_path):
     make_newer(directory, "configuration/*.json")
     with pytest.raises(ConfigurationError, match="format 2"):
         configuration.fetch(stores, "latest", tmp_path / "out")
+
+
+def test_the_options_of_a_server_name_the_files_of_its_configuration_snapshot(tmp_path, monkeypatch):
+    searched = set()
+    monkeypatch.setattr(configuration_files, "VARIABLES", str(RELEASED / "7d3df535/vault-server.json"))
+    monkeypatch.setattr(configuration_files, "_SERVER_DIRECTORIES", ())
+    monkeypatch.setattr(configuration_files, "_list_files", lambda patterns: searched.update(patterns) or [])
+    configuration_files.collect(str(tmp_path / "vault-1.tar.gz"), [], include_keys=False)
+    assert {"/etc/openbao", "/etc/openbao/tls/server.pem", "/etc/openbao/tls/server.key"} <= searched
+
+
+def test_the_options_of_a_server_open_whole_and_the_role_knows_them(tmp_path):
+    file = tmp_path / f"files{configuration_files.VARIABLES}"
+    file.parent.mkdir(parents=True)
+    shutil.copy(RELEASED / "7d3df535/vault-server.json", file)
+    (tmp_path / configuration_files.INDEX).write_text(json.dumps({"files": {configuration_files.VARIABLES: {}}}))
+    old = json.loads(file.read_text())
+    del old["environment_names"]
+
+    host = configuration._describe_host(tmp_path)
+
+    assert host["variables"] == {**old, "vault_product": "openbao"}
+    assert host["bring"].keys() == {"vault_server_environment", "vault_server_tls_cert", "vault_server_tls_key"}
+    assert "AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY" in host["bring"]["vault_server_environment"]
+    specs = yaml.safe_load((ROOT / "roles/vault_server/meta/argument_specs.yml").read_text())
+    assert old.keys() <= specs["argument_specs"]["main"]["options"].keys()
