@@ -115,7 +115,7 @@ class VaultSite:
         roots.mkdir(parents=True)
         root = self.pki.issuer("default").certificate
         (roots / "root-1.crt").write_text(root)
-        self.bundle(host).write_text(root)
+        write_private(self.bundle(host), root.encode())
         body = {"common_name": "localhost", "ip_sans": "127.0.0.1", "ttl": "24h"}
         issued = self.vault.request("POST", "pki/issue/servers", json=body)["data"]
         file = self.directory / host / "server.pem"
@@ -314,7 +314,7 @@ class FileCaSite:
             # The second bundle belongs to an application.
             bundles = [self.bundle(host), self.bundle(f"{host}-app")]
             for bundle in bundles:
-                bundle.write_bytes(old.ca_file.read_bytes())
+                write_private(bundle, old.ca_file.read_bytes())
             host_vars[host] = {
                 "ansible_connection": "local",
                 "ansible_python_interpreter": "{{ ansible_playbook_python }}",

@@ -21,13 +21,15 @@ import socket
 import subprocess
 import sys
 import tempfile
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cache, partial
 from pathlib import Path
 from types import TracebackType
 from typing import Any
+
+from packaging.markers import Marker
 
 from .cache import cache_directory, locked
 from .processes import LabError, UnavailableError, wait_for
@@ -303,16 +305,26 @@ def wheels(*locks: Path) -> Path:
     The wheels are downloaded on first use. Raises LabError.
     """
     locks = locks or (_AGENT_LOCK, _AGENT_LOCK.with_name("log.lock"))
-    wanted = hashlib.sha256(b"".join(map(Path.read_bytes, locks)) + _PYTHON.encode()).hexdigest()[:16]
+    requirements = "\n".join(sorted({line for lock in locks for line in _select_requirements(lock)}))
+    wanted = hashlib.sha256((requirements + _PYTHON).encode()).hexdigest()[:16]
     directory = cache_directory() / f"wheels-{wanted}"
     with locked("hosts-wheels"):
         if not directory.exists():
             unfinished = Path(tempfile.mkdtemp(prefix="wheels-", dir=cache_directory()))
             pip = (sys.executable, "-m", "pip", "download", "--quiet", "--disable-pip-version-check")
-            files = [f"--requirement={lock}" for lock in locks]
-            _run(*pip, f"--python-version={_PYTHON}", "--only-binary=:all:", "--dest", str(unfinished), *files)
+            target = (f"--python-version={_PYTHON}", "--only-binary=:all:", "--no-deps")
+            _run(*pip, *target, "--dest", str(unfinished), "--requirement=/dev/stdin", given=requirements)
             unfinished.rename(directory)
     return directory
+
+
+def _select_requirements(lock: Path) -> Iterator[str]:
+    """Yield the lines of a lock that apply to the hosts. pip would apply the markers to its own Python."""
+    for line in lock.read_text().replace("\\\n", "").splitlines():
+        text, option, hashes = line.partition("--hash=")
+        pin, _separator, marker = text.partition(";")
+        if not marker or Marker(marker).evaluate({"python_version": _PYTHON, "python_full_version": f"{_PYTHON}.0"}):
+            yield f"{pin} {option}{hashes}"
 
 
 def agent_venv() -> Path:

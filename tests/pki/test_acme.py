@@ -46,7 +46,7 @@ class AcmeSite:
         self.servers = []
         for host in HOSTS:
             (directory / host).mkdir()
-            self.bundle(host).write_bytes(self.ca.root_file.read_bytes())
+            write_private(self.bundle(host), self.ca.root_file.read_bytes())
             self.lego(host, "run").check_returncode()
             file = directory / host / "server.pem"
             write_private(file, (directory / host / "lego/certificates/localhost.pem").read_bytes())
