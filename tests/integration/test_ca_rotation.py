@@ -428,7 +428,7 @@ def test_a_server_with_its_own_client_cas_gets_the_new_root_first(tmp_path: Path
     inventory = json.loads((tmp_path / "inventory.json").read_text())
     inventory["all"]["vars"] = {"trust_store_roots": [{"name": "old", "content": site.old.ca_file.read_text()}]}
     (tmp_path / "inventory.json").write_text(json.dumps(inventory))
-    without_setting = {"trust_store_bundles": [{"path": str(site.bundle("here"))}]}
+    without_setting = {"trust_store_bundles": [{"path": str(site.bundle("here")), "mode": "0600"}]}
     with MutualTlsServer(tmp_path / "server.pem", site.bundle("here-app")) as server:
         endpoints = [{"host": "127.0.0.1", "port": server.port}]
         variables = {**site.rotate.variables, "ca_rotation_endpoints": endpoints}

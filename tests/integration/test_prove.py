@@ -113,7 +113,12 @@ def test_a_canary_in_a_namespace_is_proven_and_recovered(worlds, tmp_path):
     recovery = {"namespace": "team", "canaries": ["own/canary"]}
     checks = prove(world, login=login, recovery=recovery, key_shares=())[1]
     assert (checks["restore"]["result"], checks["login"]["result"]) == ("proven", "proven"), checks
-    assert world.recover(world.store, login, **recovery)
+    # The run fails, because this login cannot check the mounts of the other namespaces.
+    assert not world.recover(world.store, login, **recovery)
+    assert "RECOVERED. 1 open point." in world.outcome.output
+    assert [subject.partition(" (")[0] for subject in world.outcome.record["postcheck"]["unchecked"]] == [
+        "mounts in the child namespaces of the root namespace"
+    ]
 
 
 @pytest.mark.extra

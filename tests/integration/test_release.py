@@ -82,6 +82,7 @@ def test_another_user_recovers_with_the_installed_collection(artifact: Path, lab
         "vault_recovery_snapshot": "latest",
         "vault_recovery_store": {"type": "filesystem", "path": str(kit / "snapshots")},
         "vault_recovery_other_stores": [LOST_STORE],
+        "custodes_accept_risks": [f"older_state:{file.name}" for file in origin.snapshots.glob("*.snap")],
         "vault_recovery_auth": {"auth_method": "approle", "role_id": login.role_id, "secret_id": login.secret_id},
         "vault_recovery_canaries": [origin.seed.canary],
     }
@@ -119,7 +120,7 @@ def test_another_user_recovers_with_the_installed_collection(artifact: Path, lab
     assert secret["data"]["data"] == origin.seed.value
     assert f"task path: {home}/.ansible/collections/" in run.stdout
     assert f"{ROOT}/" not in run.stdout
-    assert "Skipped any newer snapshot" in run.stderr
+    assert "any newer snapshot in s3://lost" in " ".join(run.stdout.split())
     assert login.secret_id not in run.stdout + run.stderr
     (record,) = kit.glob("vault-recovery/recovery-*.json")
     assert record.stat().st_uid == user.pw_uid

@@ -363,7 +363,7 @@ def test_cronjob_has_the_same_agent_and_configuration(site: Site, tmp_path: Path
     pod_config = json.loads(config["data"]["snapshot.json"])
     host_config = site.config()
     # The CronJob does not mount the server's disk.
-    del host_config["data_directory"]
+    del host_config["data_directory"], host_config["program"]
     assert pod_config == {**host_config, "metrics_file": None, "only_on_leader": False}
     agent = base64.b64decode(config["binaryData"]["custodes"])
     host_agent = base64.b64decode(site.run("base64", "/usr/local/bin/custodes"))

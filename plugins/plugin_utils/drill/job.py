@@ -87,4 +87,4 @@ def conclude(task: Task, settings: Private[Json], results: Json) -> Result:
         outcome = replace(outcome, remarks=[*outcome.remarks, *run_state.end_job()])
     run_state.show_lines(Line(escape_line(line)) for line in summary)
     run_state.show_lines(render_remarks(outcome.remarks))
-    return {**to_result(outcome), "failure": outcome.explain()}
+    return to_result(outcome)
