@@ -30,18 +30,18 @@ def test_an_invalid_value_does_not_stop_a_failover(tmp_path, is_failover, expect
 
 
 @pytest.mark.extra
-@pytest.mark.parametrize("is_set", [True, False])
-def test_an_installed_agent_leaves_its_directory_only_if_the_play_says_so(tmp_path, is_set):
+@pytest.mark.parametrize("is_kept", [True, False])
+def test_an_installed_agent_keeps_its_directory_only_if_the_play_says_so(tmp_path, is_kept):
     """The facts of the host are simulated. The role refuses the relative path if it would use it."""
     configs = {"snapshot": {"destinations": ["/var/backups/vault"]}}
     facts = {"configs": configs, "added_stores": [], "problems": ["the end of the test"]}
     variables = {"vault_store": "relative/path", "vault_api_addr": "https://127.0.0.1:8200"}
     variables["vault_snapshot_admin"] = {"token": "unused"}
-    if is_set:
-        variables["vault_snapshot_destinations"] = "{{ vault_store }}"
+    if is_kept:
+        variables["vault_snapshot_destinations"] = ["/var/backups/vault"]
     tasks = [
         {"ansible.builtin.import_role": {"name": "custodes.security_dr.vault_snapshot"}, "when": False},
         {"ansible.builtin.set_fact": {"__vault_snapshot_inspection": {"host": facts}}},
         *yaml.safe_load((ROOT / "roles/vault_snapshot/tasks/main.yml").read_text())[1:],
     ]
-    assert ("it is not a URL" if is_set else "the end of the test") in run(tmp_path, variables, tasks)
+    assert ("the end of the test" if is_kept else "it is not a URL") in run(tmp_path, variables, tasks)
