@@ -281,9 +281,12 @@ def run_fix(world, command, text="", **env):
     return playbook.cwd, run.stdout
 
 
+def read_rows(directory):
+    return {row["id"]: row for row in json.loads((directory / "vault-assessment.json").read_text())["disasters"]}
+
+
 def read_verdicts(directory):
-    rows = json.loads((directory / "vault-assessment.json").read_text())["disasters"]
-    return {row["id"]: row["verdict"] for row in rows}
+    return {name: row["verdict"] for name, row in read_rows(directory).items()}
 
 
 @pytest.mark.extra
@@ -296,8 +299,11 @@ def test_the_printed_assessments_work(world):
     command = PLACEHOLDER.sub(lambda word: places[word[0]], row["fix"])
     assert read_verdicts(run_fix(world, command)[0])["site_lost"] == "survives"
 
+    # The shell has VAULT_ADDR, also for OpenBao, so a BAO_TOKEN would not be used.
+    command = read_rows(run_fix(world, command, VAULT_TOKEN="")[0])["cluster_lost"]["fix"]
+    assert command.startswith("VAULT_TOKEN=")
     # The client asks for a token only on a terminal. With a dash, it reads the token from its input.
-    command = world.assess("")["cluster_lost"]["fix"].replace("-token-only", "-token-only -")
+    command = command.replace("-token-only", "-token-only -")
     directory, _output = run_fix(world, command, world.origin.root_token, VAULT_TOKEN="")
     assert read_verdicts(directory)["cluster_lost"] == "survives"
 

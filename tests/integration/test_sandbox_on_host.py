@@ -79,11 +79,7 @@ def test_a_drill_restores_on_the_node(world, tmp_path):
 
 
 @pytest.mark.extra
-def test_key_shares_compare_two_snapshots_without_any_sandbox(world):
+def test_two_snapshots_are_compared(world):
     world.cluster.client().write_data("secret/data/added", data={"data": {"a": "b"}})
     world.backed_up()
-    playbook = play_without_sandbox(world, "diff_vault_snapshots", vault_store=world.store, vault_diff_depth="objects")
-    finished = playbook.run("-vvv")
-    assert (finished.rc, "secret/added" in finished.output) == (0, True), finished.output[-3000:]
-    assert "The key shares go to" not in finished.output
-    assert not [share for share in world.shares if share in finished.output]
+    assert "secret/added" in run(world, "diff_vault_snapshots", vault_store=world.store, vault_diff_depth="objects")

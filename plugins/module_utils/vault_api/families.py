@@ -52,6 +52,12 @@ def select_family_of(environ: Environment, url: str, read_product: Callable[[], 
     return _keep(environ, product)
 
 
+def find_addressed_family(environ: Environment) -> str:
+    """Return the only product whose variables have an address, or "". A token of the other one is not used."""
+    products = [product for product in _PREFIXES if _get_address(environ, product)]
+    return products[0] if len(products) == 1 else ""
+
+
 def describe_other_family(environ: Environment) -> str:
     """Return a sentence, after a blank, that names the variables which `select_family` leaves out, or ""."""
     selected = select_family(environ)

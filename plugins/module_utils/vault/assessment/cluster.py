@@ -32,6 +32,7 @@ from ...pki.vault_deadlines import read_deadlines
 from ...vault_api import own_objects
 from ...vault_api.client import VaultClient
 from ...vault_api.connection import Connection
+from ...vault_api.families import find_addressed_family
 from ...vault_api.login import auth, generate_root
 from ...vault_api.login.refusals import find_token_refusal
 from ...vault_api.nodes.health import NodeHealth, read_health
@@ -68,7 +69,7 @@ def observe_cluster(
     except VaultConfigError as error:
         # An expired certificate is a result of the assessment.
         health = NodeHealth(connection.url, reachable=False, problem=str(error))
-    cluster = _describe(health)
+    cluster = replace(_describe(health), family=find_addressed_family(environ))
     urls = [connection.url]
     if not cluster.problem:
         cluster = replace(cluster, generates_root=_generates_root(client))

@@ -183,6 +183,7 @@ class Cluster:
         keys: the passport that a snapshot of today would have, as far as it describes the keys.
         is_local: whether the assessment runs on a node of the cluster.
         applied_index: the Raft index at the start of the assessment, or 0 if it is not known.
+        family: the product whose environment variables have an address, which need not be the server's, or empty.
     """
 
     url: str
@@ -206,6 +207,7 @@ class Cluster:
     audit_devices: Sequence[AuditDevice] = ()
     pki: Deadlines | Unknown = field(default_factory=Deadlines)
     applied_index: int = 0
+    family: str = ""
     pods: Pods | None = None
 
     @property

@@ -134,7 +134,8 @@ class Fixes:
 
     def log_in(self) -> str:
         """Return the assessment with another token, for which the product's client asks."""
-        variable = f"{'BAO' if self.cluster.product == OPENBAO else 'VAULT'}_TOKEN"
+        family = self.cluster.family or self.cluster.product
+        variable = "BAO_TOKEN" if family == OPENBAO else "VAULT_TOKEN"
         command = self.assess() if self.store else self._run("assess_vault", (), {})
         if self.cluster.pods:
             return f"printf 'Token: ' && read -rs {variable} && {variable}=${variable} {command}"
