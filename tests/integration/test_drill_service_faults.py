@@ -24,8 +24,8 @@ CALL = """
 import json, sys
 sys.path.insert(0, "/lab")
 from module_utils.base.errors import DrillError
-from module_utils.drill.fault import FaultInjector
-from module_utils.drill.fault_commands import Fault, systemd_fault
+from module_utils.drill.faults.fault import FaultInjector
+from module_utils.drill.faults.fault_commands import Fault, systemd_fault
 method, target, arguments = json.loads(sys.argv[1])
 fault = systemd_fault("test", target) if isinstance(target, str) else Fault("test", "commands", *target)
 try:

@@ -6,6 +6,7 @@
 import hashlib
 import json
 import math
+import re
 import secrets
 import time
 
@@ -13,7 +14,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import format_utc
 from lab.faulty import FaultyS3
 from lab.playbook import make_origin
-from lab.processes import wait_for
+from lab.processes import LabError, wait_for
 from lab.raft_log import Agents, create_store, create_writer, list_lost, list_segments, prepare, recover
 
 pytestmark = pytest.mark.both_products(extra_on_vault=True)
@@ -152,7 +153,9 @@ def test_a_recovery_stops_before_a_forged_segment(lab, origin):
         agents.wait_archived()
     key = min(list_segments(lab.moto, store).keys() - genuine)
     forge(lab.moto.s3(), store, key)
-    outcome = recover(origin, store)
+    with pytest.raises(LabError, match="damaged or forged") as refusal:
+        recover(origin, store)
+    outcome = recover(origin, store, accept_risks=re.findall(r"custodes_accept_risks=(\S+)", str(refusal.value))[:1])
     assert list_lost(origin, before) == []
     assert list_lost(origin, in_forgery) == in_forgery.writes
     assert list_lost(origin, after) == after.writes

@@ -59,11 +59,11 @@ def list_lost(origin, writer):
     return writer.list_lost(listing["data"]["keys"] if listing else [])
 
 
-def recover(origin, store, moment="latest"):
+def recover(origin, store, moment="latest", **settings):
     """Replace the nodes with empty ones, and run the recovery. Return its outcome. Raises LabError if it fails."""
     origin.cluster.wipe_and_start()
     directory = origin.cluster.directory / secrets.token_hex(4)
-    outcome = Recovery.of(origin, directory, store=store, snapshot=moment).run()
+    outcome = Recovery.of(origin, directory, store=store, snapshot=moment).run(**settings)
     if outcome.rc:
         raise LabError(f"The recovery failed:\n{outcome.output}")
     return outcome
