@@ -315,7 +315,7 @@ def test_playbooks_take_list_and_compare_snapshots(cluster: VaultCluster, tmp_pa
     cluster.client().sys.delete_policy("between-snapshots")
     assert run.rc == 0, run.output
     [new] = set(store.glob("*.snap")) - {old}
-    taken, listed, compared = re.split(r"PLAY \[(?:List|Compare) ", run.output)
+    taken, listed, compared = re.split(r"PLAY \[(?:List|Compare) ", run.output, maxsplit=2)
     assert (new.name in taken, new.name in listed, old.name in listed) == (True, True, True)
     assert "between-snapshots" in compared
     assert (", authentic" in listed, "5c" * 32 in run.output) == (True, False)
