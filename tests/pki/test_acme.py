@@ -197,4 +197,6 @@ def test_incomplete_chain_reaches_only_the_first_batch(site: AcmeSite) -> None:
     leaf_only = read_task_file("reissue-with-lego.yml").replace("['run']", "['run', '--no-bundle']")
     broken = site.run(ROTATE, ca_rotation_reissue_tasks=site.task_file(leaf_only))
     assert connect(site.bundle(HOSTS[0]), site.servers[1].port) == "old intermediate"
-    assert_refused(broken, f"after the renewal: 127.0.0.1:{site.servers[0].port}:")
+    assert_refused(broken, f"fail now: clients accept 127.0.0.1:{site.servers[0].port} ", "were not repeated")
+    # No search has found this server's file, so the run could not put it back.
+    assert "works as before" not in broken.flat_output

@@ -79,7 +79,7 @@ def test_a_renewal_that_breaks_a_listener_is_undone(tmp_path, start, machine, re
         watcher, record = start(file, identities=[], servers=[Server("127.0.0.1", server.port)])
         file.write_bytes(renewed.key_pem + renewed.pem + intermediate.pem)
         assert bool(watcher.compare(record, 0)) == is_broken
-        assert watcher.undo(record, 0).endswith("The host works as before.")
+        assert watcher.undo(record, 0).endswith("Those from the controller were not repeated.")
     finally:
         server.stop()
     assert (file.read_bytes(), file.stat().st_mode & 0o777, machine.verbs) == (before, 0o640, ["reload"])

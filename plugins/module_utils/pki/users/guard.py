@@ -133,7 +133,8 @@ class Guard:
             lost = self.compare(record, wait, awaits_renewal=False)
         self.discard()
         work = f"The run has put back {join_names(restored, 10)}." if restored else "No saved file has changed."
-        state = "The host works as before."
+        # A server whose files the search has not found can still be broken, and only the controller checks it.
+        state = "The checks on the host pass as before. Those from the controller were not repeated."
         if lost:
             state = f"The host does NOT work as before. {describe(lost)} Check its services, and restart them."
         return " ".join([work, *problems, state])
