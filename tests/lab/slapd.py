@@ -7,8 +7,10 @@ from __future__ import annotations
 
 import base64
 import os
+import re
 import secrets
 import subprocess
+from functools import cache
 from pathlib import Path
 
 from .debian import debian_program
@@ -33,10 +35,22 @@ access to * by dn.children="{services}" write by anonymous auth
 """
 
 
+@cache
+def _unpack_libldap() -> str:
+    """Return the directory of the newest libldap. The system's can lack symbols that an updated slapd needs."""
+    # The name of the package depends on the release of Debian.
+    query = ["dpkg-query", "--show", "--showformat=${db:Status-Status} ${Package}\n", "libldap*"]
+    listed = subprocess.run(query, capture_output=True, text=True, check=False).stdout
+    packages = re.findall(r"(?m)^installed (libldap-?2[-.0-9]*)$", listed)
+    if not packages:
+        raise LabError("slapd needs libldap. Install Debian's package ldap-utils.")
+    return str(debian_program(max(packages), f"{os.uname().machine}-linux-gnu", "usr/lib"))
+
+
 class Slapd(Server):
     """One directory with the core schema, without TLS. It stores passwords as it gets them.
 
-    libldap and libsasl2 come from the system, where git needs them too.
+    libsasl2 comes from the system, where git needs it too.
     """
 
     def __init__(self, directory: Path) -> None:
@@ -52,7 +66,7 @@ class Slapd(Server):
         write_private(config, _CONFIG.format(schema=schema, data=data, password=self._password, **names).encode())
         # With -d, slapd stays in the foreground.
         command = [str(program), "-d", "none", "-f", str(config), "-h", self.url]
-        env = {"LD_LIBRARY_PATH": os.pathsep.join([str(root / location), libraries])}
+        env = {"LD_LIBRARY_PATH": os.pathsep.join([str(root / location), libraries, _unpack_libldap()])}
         super().__init__("slapd", command, directory, ready=self._answers, env=env)
 
     def start(self, timeout: float = 60.0) -> None:
@@ -109,5 +123,5 @@ class Slapd(Server):
         file = self.directory / "password"
         write_private(file, password.encode())
         command = [str(debian_program("ldap-utils", program)), "-x", "-H", self.url, "-D", dn, "-y", str(file)]
-        env = {"LDAPNOINIT": "1"}
+        env = {"LDAPNOINIT": "1", "LD_LIBRARY_PATH": _unpack_libldap()}
         return subprocess.run([*command, *arguments], input=ldif, env=env, capture_output=True, text=True, check=False)
