@@ -5,4 +5,4 @@
 
 from __future__ import annotations
 
-VERSION = "1.5.0"
+VERSION = "2.0.0"
