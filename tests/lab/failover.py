@@ -142,10 +142,17 @@ def list_snapshots(sites: Sites, site: str) -> set[str]:
 
 def take_snapshot(sites: Sites, site: str) -> str:
     """Run the snapshot unit on the active site, as its timer would, and return the name of the new snapshot."""
+    leader = sites.wait_leader(site)
+
+    def run(command: str) -> str:
+        return sites.network.run([leader], f"{command} custodes-snapshot.service")[leader].strip()
+
+    # A failover starts the unit too. Another start would join that run, whose snapshot may already be in the store.
+    wait_for("the snapshot unit has ended", lambda: run("systemctl show -P ActiveState") != "activating", TIMEOUT)
     before = list_snapshots(sites, site)
-    sites.network.run([sites.wait_leader(site)], "systemctl start custodes-snapshot.service")
+    run("systemctl start")
     if not (new := list_snapshots(sites, site) - before):
-        raise LabError(f"The snapshot unit of site {site} has stored no snapshot.")
+        raise LabError(f"The snapshot unit of site {site} has stored no snapshot:\n{run('journalctl -n 30 -u')}")
     return max(new)
 
 
