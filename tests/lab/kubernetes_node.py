@@ -105,7 +105,8 @@ class NodeClient:
                     archive.add(path, Path("/bin", program))
                     libraries = subprocess.run(["ldd", path], capture_output=True, text=True, check=False).stdout
                     for library in re.findall(r"=> (/\S+)", libraries):
-                        archive.add(library)
+                        # The image has no ld.so.cache, so its loader searches only the standard directories.
+                        archive.add(library, Path("/lib", Path(library).name))
                 for applet in set(run(str(busybox), "--list").split()) - {"busybox"}:
                     link = tarfile.TarInfo(f"bin/{applet}")
                     link.type, link.linkname = tarfile.SYMTYPE, "busybox"
