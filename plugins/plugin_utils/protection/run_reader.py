@@ -22,6 +22,7 @@ from ...module_utils.module import AUTH_SPEC, CONNECTION_SPEC
 from ...module_utils.report.risks import Consent
 from ...module_utils.settings.declaration import Basis
 from ...module_utils.vault.backup.recovery_kit import VAULT_CA
+from ...module_utils.vault.protection.discovery import read_cluster_id
 from ...module_utils.vault.protection.nodes import Host
 from ...module_utils.vault.protection.run import Run
 from ...module_utils.vault.protection.second_site import SecondSite
@@ -162,6 +163,8 @@ class RunReader:
             second.check()
             nodes = second.running
         admin = _read_admin(variables, nodes)
+        if kit.is_inside and nodes and _has_dead_shell_address(variables, admin):
+            admin["url"] = nodes[0].configured_address or admin["url"]
         if second:
             admin["url"] = second.choose_url(admin["url"])
         if admin.get("kubernetes"):
@@ -207,6 +210,12 @@ def _prefer_environment(settings: Mapping[str, Any], kit: Path) -> dict[str, Any
     if name := read_option(os.environ, "tls_server_name"):
         current["vault_recovery_tls_server_name"] = name
     return current
+
+
+def _has_dead_shell_address(settings: Mapping[str, Any], admin: Mapping[str, Any]) -> bool:
+    """Return whether the address is a VAULT_ADDR that serves nothing. After a recovery, it often names a lost node."""
+    is_chosen = admin.get("kubernetes") or settings.get("vault_protect_vault", {}).get("url")
+    return not is_chosen and bool(read_option(os.environ, "url")) and read_cluster_id(admin) is None
 
 
 def _read_admin(settings: Mapping[str, Any], nodes: list[Host]) -> dict[str, Any]:

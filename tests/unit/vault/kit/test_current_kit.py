@@ -16,6 +16,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.takeover import Gap
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit import current_kit
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.files import read_kit_hosts
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection import run_reader
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.run_reader import Hosts, RunReader
 from unit.vault.kit.test_kit import CERTIFICATE, HOSTS, REQUEST, STORE, Cipher, path, plant, source, write  # noqa: F401
 
@@ -63,13 +64,32 @@ def test_the_server_corrects_the_inventory_but_not_the_users_command(kit, variab
     assert read_kit_hosts(kit.path)["vault-1"] == {**reported, **own, "vault_product": "openbao"}
 
 
-@pytest.mark.parametrize(("variable", "used"), [("vault-ca.pem", "exported.pem"), ("chosen.pem", "chosen.pem")])
-def test_the_environment_wins_only_over_the_kits_own_ca(kit, variables, monkeypatch, variable, used):
-    monkeypatch.setenv("VAULT_CACERT", "exported.pem")
+@pytest.fixture
+def read_run(variables, monkeypatch):
     variables["hostvars"]["a"] = {"__vault_snapshot_inspection": {"host": {}}, **HOSTS["vault-1"]}
     monkeypatch.setattr(RunReader, "_read_role_variables", lambda _self, host, _names: variables["hostvars"][host])
-    site = RunReader(None, variables).read_run(Hosts(["a"], [], []), {"vault_recovery_ca_cert": variable}, Consent())
+    return lambda settings: RunReader(None, variables).read_run(Hosts(["a"], [], []), settings, Consent())
+
+
+@pytest.mark.parametrize(("variable", "used"), [("vault-ca.pem", "exported.pem"), ("chosen.pem", "chosen.pem")])
+def test_the_environment_wins_only_over_the_kits_own_ca(kit, read_run, monkeypatch, variable, used):
+    monkeypatch.setenv("VAULT_CACERT", "exported.pem")
+    site = read_run({"vault_recovery_ca_cert": variable})
     assert (site.admin["ca_cert"], site.settings.kit_directory) == (str(kit.path / used), str(kit.path))
+
+
+@pytest.mark.parametrize(
+    ("cluster_id", "chosen", "used"),
+    [
+        (None, {}, "https://vault-1:8200"),
+        ("id-1", {}, "https://exported:8200"),
+        (None, {"url": "https://chosen:8200"}, "https://chosen:8200"),
+    ],
+)
+def test_the_kits_node_replaces_only_a_dead_vault_addr(read_run, monkeypatch, cluster_id, chosen, used):
+    monkeypatch.setenv("VAULT_ADDR", "https://exported:8200")
+    monkeypatch.setattr(run_reader, "read_cluster_id", lambda _options: cluster_id)
+    assert read_run({"vault_protect_vault": chosen}).admin["url"] == used
 
 
 @pytest.mark.parametrize(
