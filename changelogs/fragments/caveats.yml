@@ -33,6 +33,10 @@ bugfixes:
     Recovery: the archived log in a directory is read after the Raft index has passed one million. Its segments were intact, but a recovery
     refused their long names, and used only the snapshot.
   - "Backups: ``list_vault_snapshots`` reads each manifest once. A long list read each one about twenty times."
+  - >-
+    Backups: the kit's ``protect-vault.yml`` uses the kit's node if ``VAULT_ADDR`` serves no requests, such as the address of a lost node.
+  - >-
+    Monitoring: ``deploy_monitoring`` shows the selected rules in one line for each server, and no longer ends with its own command.
 security_fixes:
   - >-
     Vault: ``deploy_vault`` no longer shows the credentials of a URL in ``vault_server_package``.

@@ -67,7 +67,7 @@ def _probe_login(task: Task) -> Result:
 def assess(task: Task, ends_deployment: bool = False) -> Result:
     """Show and save the report. After a deployment, an assessment that cannot run is only an open point."""
     try:
-        return _assess(task)
+        return _assess(task, ends_deployment=ends_deployment)
     except CustodesError as error:
         message = f"{_CANNOT_ASSESS} {error}"
         fail_on = Reader("assess_monitoring", task.templar, task.variables).get("monitoring_assess_fail_on")
@@ -79,11 +79,12 @@ def assess(task: Task, ends_deployment: bool = False) -> Result:
     return {}
 
 
-def _assess(task: Task) -> Result:
+def _assess(task: Task, *, ends_deployment: bool) -> Result:
     settings = read_settings(task.templar, task.variables)
     options = {"promtool": settings.rules_promtool, "skip": settings.assess_skip, "ignore": settings.kubernetes_ignore}
     assessment = read_stack(task, "monitoring.assessment.tasks.assess", settings, **options)["assessment"]
-    built = report.build_report(assessment, list_inventories(task.variables), _describe_access(settings))
+    inventory, access = list_inventories(task.variables), _describe_access(settings)
+    built = report.build_report(assessment, inventory, access, ends_deployment=ends_deployment)
     stem = Path(settings.assess_directory, report.NAME)
     return conclude(built, assessment, stem, settings.assess_fail_on, check_mode=task.check_mode)
 

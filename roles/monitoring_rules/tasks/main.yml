@@ -39,12 +39,11 @@
 
 - name: Show the selected rules
   ansible.builtin.debug:
-    msg:
-      components: "{{ __monitoring_rules_checked_components | join(', ') }}"
-      jobs: "{{ __monitoring_rules_job_names }}"
-      directory: "{{ monitoring_rules_directory }}"
-      added to rule_files: "{{ __monitoring_rules_plan.entries }}"
-      reload: "{{ monitoring_rules_reload }}"
+    msg: >-
+      {{ inventory_hostname }}: rules for {{ __monitoring_rules_checked_components | join(', ') }} in {{ monitoring_rules_directory }}.
+      Jobs: {{ __monitoring_rules_job_names.values() | flatten | unique | join(', ') or 'none' }}.
+      Added to rule_files: {{ __monitoring_rules_plan.entries | join(', ') or 'nothing' }}.
+      Reload: {{ monitoring_rules_reload }}.
   when: __monitoring_rules_present
 
 - name: Fail if a point is open

@@ -207,13 +207,20 @@ def test_one_setting_routes_our_alerts(routes, setting):
     assert yaml.safe_load(fix.partition(SETTING)[2]) == setting
 
 
-def report(*outcomes):
+def report(*outcomes, **options):
     rows = [{"id": name, "verdict": "unknown", "is_found": False} for name in ("grafana_down", "scanner_stops")]
     for outcome in outcomes:
         case = {"subject": "a", "targets": list("abcde"), **outcome._asdict()}
         rows.append({"title": "Vault is down", "verdict": outcome.verdict, "cases": [case]})
     empty = dict.fromkeys(("skipped", "standing", "notes", "prometheus", "alertmanagers", "assessed_at"), "")
-    return build_report({**empty, "rows": rows})
+    return build_report({**empty, "rows": rows}, **options)
+
+
+@pytest.mark.parametrize("ends_deployment", [False, True])
+def test_a_deployment_does_not_end_with_its_own_command(ends_deployment):
+    unseen = Outcome("nobody", "it is not scraped", "Scrape its /metrics, and run deploy_monitoring.")
+    commands = [step.command for step in report(unseen, ends_deployment=ends_deployment).next_steps]
+    assert any("deploy_monitoring" in command for command in commands) != ends_deployment
 
 
 @pytest.mark.parametrize("is_proven", [False, True])

@@ -34,6 +34,8 @@ def build_report(
     assessment: Record,
     inventory: Sequence[str] = (),
     access: Optional[Mapping[str, str]] = None,
+    *,
+    ends_deployment: bool = False,
 ) -> Report:
     """Return the report. Its commands use the `inventory` of this run, and the variables in `access`."""
     access = access or {}
@@ -56,7 +58,7 @@ def build_report(
     rows = [shown for row in found for shown in _iter_rows(row, deployment)]
     standing = [Notice(_describe_standing(alert)) for alert in assessment["standing"]]
     next_steps = [Fix(_PREDICTION)]
-    if any("run deploy_monitoring" in row.fix.advice.lower() for row in rows):
+    if not ends_deployment and any("run deploy_monitoring" in row.fix.advice.lower() for row in rows):
         next_steps.insert(0, deployment)
     if unproven:
         next_steps.insert(0, _build_test(unproven, inventory, access))

@@ -88,9 +88,8 @@ def reload(
     if components and not (needed and task.check_mode):
         task.report(*describe_gaps(server, components, job_names))
     slow = {job: seconds for job, seconds in server.find_slow_scrapes(SLOW_SECONDS).items() if job in jobs}
-    for job, interval in slow.items():
-        effect = "their alerts may take more than 2 minutes to fire"
-        task.report(Note(f"Targets of the job {job} are scraped every {interval:g} s: {effect}."))
+    if intervals := ", ".join(f"{job} (every {seconds:g} s)" for job, seconds in slow.items()):
+        task.report(Note(f"These jobs are scraped so rarely that their alerts may take over 2 minutes: {intervals}."))
     return {"changed": needed}
 
 
