@@ -37,6 +37,8 @@ bugfixes:
     Backups: the kit's ``protect-vault.yml`` uses the kit's node if ``VAULT_ADDR`` serves no requests, such as the address of a lost node.
   - >-
     Monitoring: ``deploy_monitoring`` shows the selected rules in one line for each server, and no longer ends with its own command.
+  - >-
+    Vault: with key shares, ``diff_vault_snapshots`` shows a KV secret that was deleted and created again, also if its version number is the same.
 security_fixes:
   - >-
     Vault: ``deploy_vault`` no longer shows the credentials of a URL in ``vault_server_package``.

@@ -13,6 +13,7 @@ from lab.seed import has_database
 
 ADMINISTRATOR = 'path "*" { capabilities = ["create", "read", "update", "delete", "list", "sudo"] }'
 READER = 'path "secret/data/app/*" { capabilities = ["read"] }'
+PLANTED_URL = "http://127.0.0.1/planted.crl"
 PRIZE = "secret/data/prize"
 """Only an administrator reads this, until the intruder has changed a policy."""
 TEXT = base64.b64encode(b"pay 100").decode()
@@ -52,6 +53,10 @@ class Victim:
             self.write(f"secret/data/app/{name}", data={"password": secrets.token_hex(8), "username": "web"})
             self.write(f"kv1/{name}", password=secrets.token_hex(8))
         self.write("secret/data/app/old", data={"password": secrets.token_hex(8), "username": "web"})
+        for name in ("overwritten", "purged", "recreated"):
+            self.write(f"secret/data/lost/{name}", data={"password": secrets.token_hex(8)})
+        self.write("kv1/purged", password=secrets.token_hex(8))
+        self.write("transit/keys/purged", exportable=True)
         self.write("auth/approle/role/deploy", token_policies=["administrator"])
         self.write(
             "kv1/deploy",
@@ -126,6 +131,7 @@ class Intruder:
         (alias,) = self.call("GET", f"identity/entity/id/{self.victim.gus}")["aliases"]
         self.call("POST", f"identity/entity-alias/id/{alias['id']}", canonical_id=self.victim.robot)
         self.call("POST", "ca/issue/web", common_name="intruder")
+        self.call("POST", "ca/config/urls", crl_distribution_points=[PLANTED_URL])
         self.call("POST", "sys/mounts/secret/tune", audit_non_hmac_response_keys=["password"], max_lease_ttl="9000h")
         if has_database(self.victim.cluster):
             self.call("GET", "database/creds/readonly")
@@ -145,6 +151,15 @@ class Intruder:
         for text in (f"{ADMINISTRATOR}\n", ADMINISTRATOR):
             self.call("POST", "sys/policies/acl/administrator", policy=text)
         self.call("GET", "auth/approle/role/open/role-id")
+
+    def destroy_values(self):
+        for name in ("purged", "recreated"):
+            self.call("DELETE", f"secret/metadata/lost/{name}")
+        for name in ("overwritten", "recreated"):
+            self.call("POST", f"secret/data/lost/{name}", data={"password": "of-the-intruder"})
+        self.call("DELETE", "kv1/purged")
+        self.call("POST", "transit/keys/purged/config", deletion_allowed=True)
+        self.call("DELETE", "transit/keys/purged")
 
     def steal_values(self):
         self._stolen_login = self.call("GET", "kv1/deploy")
@@ -210,6 +225,7 @@ class Intruder:
         found += [serial for serial in self.serials if not victim.read(f"ca/cert/{serial}")["revocation_time"]]
         for signature in self.signatures:
             found += ["a signature"] * bool(victim.send("POST", "transit/verify/web", input=TEXT, signature=signature))
+        found += ["a URL in certificates"] * (PLANTED_URL in str(victim.read("ca/config/urls")))
         roles = postgres.query("SELECT rolname FROM pg_roles")
         found += [account["username"] for account in self.accounts if [account["username"]] in roles]
         paths = [f"{mount}{name}" for mount in ("secret/data/app/", "kv1/") for name in ("web", "old", "copy")]

@@ -63,6 +63,7 @@ def world(lab, tmp_path_factory):
         assert all(victim.use())
     intruder.plant_known_doors()
     intruder.hide_traces()
+    intruder.destroy_values()
     ssh_issuer = intruder.call("POST", "ssh/issuers/import", generate_signing_key=True, key_type="ed25519").get(
         "issuer_id"
     )
@@ -180,6 +181,19 @@ def test_hidden_and_later_changes_are_named_and_a_read_is_no_change(world):
     assert ("access", "auth/approle/role/open") not in rows
 
 
+def test_a_value_that_the_intruder_has_replaced_is_open_and_one_that_the_team_changed_later_is_not(world):
+    rows = review(world, "replaced")[1]
+    replaced = {row["path"].removeprefix("replaced/") for row in rows if row["path"].startswith("replaced/")}
+    versioned = {f"secret/lost/{name}" for name in ("overwritten", "purged", "recreated")}
+    assert replaced == {*versioned, "kv1/purged", "transit/keys/purged"}
+
+
+def test_the_list_asks_for_a_rewrap_before_it_ends_the_versions_of_a_key(world):
+    review(world, "rewrap")
+    text = (world.directory / "rewrap/open.txt").read_text()
+    assert re.search(r"(?m)^# transit/keys/hidden: version.*REWRAP.*\n.*/rotate\n.*min_decryption_version", text)
+
+
 @pytest.mark.openbao
 def test_a_further_ssh_issuer_has_its_own_row(world):
     rows = [
@@ -205,6 +219,7 @@ def test_the_diff_of_objects_needs_no_server(world):
     run = playbook.run(vault_diff_old=first)
     assert run.rc == 0, run.output
     assert "newer secret/app/copy created after the snapshot" in run.flat_output
+    assert "changed secret/lost/recreated was deleted with all versions" in run.flat_output
     assert "changed auth/people/users/alice differs in PasswordHash" in run.flat_output
 
 

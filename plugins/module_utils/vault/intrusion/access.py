@@ -12,7 +12,7 @@ from typing import Any, Optional
 from ..objects.engines.hidden import Leaf, is_bookkeeping, is_named_as_secret, iter_leaves, normalize
 from ..snapshot.reader.mounts import Mount
 from ..snapshot.reader.objects import ENTITY, ENTITY_ALIAS, GROUP, GROUP_ALIAS, Fields
-from ..snapshot.reader.places import AUDIT, Kind
+from ..snapshot.reader.places import AUDIT, Kind, Place
 from .history import Changed, States
 from .power import ADMINISTRATOR, ROOT, Power
 from .rows import Part, Row, format_command
@@ -103,14 +103,15 @@ class Access:
         if one.path.startswith(ENTITY_ALIAS):
             owner = self._objects.get(now["owner"])
             return owner is None or owner.before is not None or bool(now["custom_metadata"])
+        if _is_setting(one.place) and not any(normalize(value) for _leaf, value in iter_leaves(now)):
+            return False
         return not one.path.endswith(("config/keys", "config/issuers")) or one.place.kind is not Kind.KEY
 
     def _list_deletion(self, one: Changed) -> tuple[str, ...]:
         deletion = format_command("delete", one.path)
         if "latest_version" in (one.now or {}):
             return format_command("write", f"{one.path}/config", "deletion_allowed=true"), deletion
-        if one.place.mount and one.place.mount.type != "database" and re.match(r"config|urls$", one.place.name):
-            # Few settings can be deleted.
+        if _is_setting(one.place):
             return (deletion,) if one.place.kind is Kind.KEY else (self._put_back(one.path, False),)
         # Outside of a mount, the name of an entry is rarely its path in the API.
         is_unknown = one.place.mount is None and one.place.kind is Kind.OBJECT and not one.path.startswith(_DELETABLE)
@@ -165,6 +166,11 @@ def list_policies(fields: Mapping[str, Any]) -> tuple[str, ...]:
     """Return the policies that a token, a role, a user or an identity gives."""
     lists = (fields.get(name) for name in ("token_policies", "policies", "Policies", "allowed_policies"))
     return tuple(sorted({policy for one in lists if isinstance(one, list) for policy in one}))
+
+
+def _is_setting(place: Place) -> bool:
+    """Few settings can be deleted. A restore of the state without one leaves it empty."""
+    return bool(place.mount and place.mount.type != "database" and re.match(r"config|urls$", place.name))
 
 
 def _judge_audit_device(one: Changed) -> Optional[Row]:

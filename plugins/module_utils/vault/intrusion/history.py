@@ -9,12 +9,13 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import NamedTuple, Optional
 
+from ...vault_api.own_objects import CANARY
 from ..snapshot.reader import kv
 from ..snapshot.reader.changes import Change, Entry, OpenState, compare_states
 from ..snapshot.reader.mounts import Mount, list_kv_mounts
 from ..snapshot.reader.objects import Fields, parse_objects
 from ..snapshot.reader.places import Kind, Place, locate
-from .values import Values
+from .values import Values, get_path
 
 _ISSUED = (Kind.TOKEN, Kind.SECRET_ID, Kind.LEASE, Kind.CERTIFICATE)
 _TRACES_OF_BACKUP = ("backup_info", "restore_info")
@@ -61,6 +62,7 @@ class History:
         later: what was issued after the period.
         later_changed: the same as `changed` for the time from the end of the period until now.
         current: the objects of the newest state, by their paths. Of the identities, it has only those of OIDC.
+        replaced: the paths whose readable value was overwritten or deleted in the period.
         revoked: the paths of the certificates that were revoked in the period or later.
     """
 
@@ -72,6 +74,7 @@ class History:
         self.had_issued: list[Issued] = []
         self.later: list[Issued] = []
         self.current: dict[str, tuple[Place, Fields]] = {}
+        self.replaced: set[str] = set()
         self.revoked: set[str] = set()
         self._written_later: set[str] = set()
         # A command needs the path that a mount has now.
@@ -88,6 +91,7 @@ class History:
     def _add_change_in_period(self, change: Change) -> None:
         place, old, new = change
         self._add_old_values(change)
+        self._add_replaced(change)
         if place.kind in _ISSUED:
             if new and not old:
                 self.issued[new.name] = Issued(place, new)
@@ -123,6 +127,18 @@ class History:
             self.values.add_secret("", kv.parse_value(place.name, old.read()), is_old=True)
         elif old and self.values.covers(place):
             self.values.add_object(place, parse_objects(place, old.read())[place.path], is_current=False, is_old=True)
+
+    def _add_replaced(self, change: Change) -> None:
+        """Such a value is no longer in Vault, but the system that it is for may still accept it."""
+        place, old, new = change
+        if old and place.kind is Kind.KV:
+            path, before, _after = kv.compare_secret(change) or ("", None, None)
+            if before and path != CANARY:
+                self.replaced.add(path)
+        elif old and not new and self.values.covers(place):
+            fields = parse_objects(place, old.read())[place.path]
+            if self.values.could_be_read(place, fields):
+                self.replaced.add(get_path(place))
 
     def _read_current(self, namespace: str) -> None:
         now = self.states.now

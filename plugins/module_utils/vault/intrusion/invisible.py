@@ -22,6 +22,8 @@ def iter_rows(history: History, rewritten: Sequence[str], later: Sequence[Row]) 
     """
     for name, text in _iter_steps(history):
         yield Row(Part.INVISIBLE, name, text)
+    for path in sorted(history.replaced):
+        yield Row(Part.INVISIBLE, f"replaced/{path}", "Overwritten or deleted. End the old value where it is used.")
     for path, group in groupby(sorted(later, key=lambda row: row.path), lambda row: row.path):
         texts = join_names([row.text for row in group])
         yield Row(

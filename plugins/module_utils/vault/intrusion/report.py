@@ -117,6 +117,7 @@ def _build_section(result: Result, part: Part, total: int) -> Section:
 def _describe(row: Row) -> str:
     parts = [
         f"{row.path}: {', '.join(row.fields) or row.text}",
+        row.fields and row.text,
         row.policies and f"policies {', '.join(row.policies)}",
         row.time and format_utc(row.time),
         row.readers and f"READ by {', '.join(row.readers)}",

@@ -26,6 +26,8 @@ _IN_URL = r"://[^:/@\s]{0,200}:([^\s/]{1,500})@"
 _ASSIGNED = r"""(?:pass(?:word)?|pwd|secret|token|key) ?[=:] ?["']?([^\s;&"']+)"""
 _EMBEDDED = re.compile(f"(?i){_IN_URL}|{_ASSIGNED}")
 _KEY_PARTS = ("key", "ec_d", "rsa_key", "hmac_key")
+_FIRST_VERSION = "min_decryption_version"
+_REWRAP = "REWRAP its ciphertexts after the first command, because the second one makes the old ones unreadable"
 
 
 class _Value(NamedTuple):
@@ -69,7 +71,11 @@ class Values:
         if is_old:
             self._stolen.update(one for _name, one, is_readable in hashes if is_readable or self._has_keys)
         if is_current and hashes:
-            self._add_current(_get_path(place), [one[:2] for one in hashes], _list_commands(place, fields))
+            self._add_current(get_path(place), [one[:2] for one in hashes], _list_commands(place, fields))
+
+    def could_be_read(self, place: Place, fields: Fields) -> bool:
+        """Return whether the intruder could read a secret of an entry that `covers` accepts."""
+        return any(one.is_readable or self._has_keys for one in _iter_values(place, fields))
 
     def _add_current(self, path: str, hashes: list[tuple[str, int]], commands: tuple[str, ...]) -> None:
         names, values = zip(*hashes)
@@ -84,7 +90,8 @@ class Values:
         """Yield a row for each current secret with a value of the period."""
         for path, names, hashes, commands in self._current:
             if fields := tuple(dict.fromkeys(name for name, one in zip(names, hashes) if one in self._stolen)):
-                yield Row(Part.SECRETS, path, "unchanged", commands, fields=self._names.setdefault(fields, fields))
+                text = _REWRAP if any(_FIRST_VERSION in command for command in commands) else ""
+                yield Row(Part.SECRETS, path, text, commands, fields=self._names.setdefault(fields, fields))
 
 
 def _split(name: str, value: object, depth: int = 0) -> Iterator[tuple[str, str]]:
@@ -104,7 +111,8 @@ def _list_parts(text: str) -> list[str]:
     return [text.strip(), *(unquote(in_url) or assigned for in_url, assigned in embedded)]
 
 
-def _get_path(place: Place) -> str:
+def get_path(place: Place) -> str:
+    """Return the path of an entry's row."""
     is_bookkeeping = place.kind is Kind.BOOKKEEPING
     return place.path + place.name if is_bookkeeping else place.path
 
@@ -140,7 +148,7 @@ def _list_commands(place: Place, fields: Fields) -> tuple[str, ...]:
     if "static_account" in fields:
         return (format_command("write", "-f", f"{mount.path}rotate-role/{name}"),)
     if "latest_version" in fields:
-        first_new = f"min_decryption_version={fields['latest_version'] + 1}"
+        first_new = f"{_FIRST_VERSION}={fields['latest_version'] + 1}"
         rotation = format_command("write", "-f", f"{place.path}/rotate")
         return rotation, format_command("write", f"{place.path}/config", first_new)
     if "signing_key" in fields:

@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Optional
 
 from ..snapshot.reader import kv
 from ..snapshot.reader.changes import Change, OpenState, compare_states
@@ -51,19 +50,17 @@ def _compare_objects(kind: str, old: dict[str, Fields], new: dict[str, Fields]) 
 
 
 def _compare_secret(change: Change) -> Iterator[Difference]:
-    sides: list[Optional[tuple[str, object]]] = [
-        kv.parse_version(change.place.name, entry.read()) if entry else None for entry in (change.old, change.new)
-    ]
-    before, after = (side[1] if side else 0 for side in sides)
-    if before == after:
+    if not (changed := kv.compare_secret(change)):
         return
-    path = change.place.path + next((side[0] for side in sides if side), "")
+    path, before, after = changed
     kind = KV1 if isinstance(before or after, bytes) else KV2
     if not after:
         yield Difference(path, kind, MISSING, "deleted")
     elif not before:
         yield Difference(path, kind, NEWER, "created after the snapshot")
-    elif kind == KV1:
+    elif isinstance(before, bytes) or isinstance(after, bytes):
         yield Difference(path, kind, CHANGED, "differs in value")
+    elif after.number <= before.number:
+        yield Difference(path, kind, CHANGED, "was deleted with all versions, and created again")
     else:
-        yield Difference(path, kind, NEWER, f"has version {after}; the snapshot has version {before}")
+        yield Difference(path, kind, NEWER, f"has version {after.number}; the snapshot has version {before.number}")

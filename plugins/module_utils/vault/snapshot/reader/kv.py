@@ -9,17 +9,18 @@ import hashlib
 import re
 import time
 from collections.abc import Callable, Iterator
-from typing import Any
+from typing import Any, NamedTuple, Union
 
 from ....base.errors import UnknownFormatError
 from ....base.untrusted import load_json
 from ....formats.protobuf import Message, read_field
+from .changes import Change
 from .mounts import KvMount
 from .storage import Storage, naming_format, parse_fields
 
 _KEY, _VERSIONS, _CURRENT_VERSION = 1, 2, 3
 """The fields of KeyMetadata."""
-_DELETION_TIME, _DESTROYED = 2, 3
+_CREATED_TIME, _DELETION_TIME, _DESTROYED = 1, 2, 3
 """The fields of VersionMetadata."""
 _DATA = 1
 """The field of Version."""
@@ -29,6 +30,17 @@ _OF_VERSION_2 = re.compile(r"[0-9a-f-]{36}/(versions/|metadata/|archive/|policy/
 
 Secrets = dict[str, Any]
 """The fields of each secret by its name in the mount. None stands for a secret that is listed, but has no value."""
+
+
+class Version(NamedTuple):
+    """A version of a secret. The numbers begin again after a deletion of the metadata, so they need the time."""
+
+    number: int
+    created: bytes
+
+
+Mark = Union[Version, bytes, None]
+"""Stands for the current value of a secret: the value itself in KV version 1, and None if there is none."""
 
 
 def read_secrets(storage: Storage, mount: KvMount, is_wanted: Callable[[str], bool]) -> Secrets:
@@ -79,8 +91,18 @@ def parse_value(name: str, value: bytes) -> Any:
         return parse_fields(read_field(value, _DATA)) if part[1] == "versions/" else None
 
 
-def parse_version(name: str, value: bytes) -> tuple[str, object] | None:
-    """Return the secret that an entry stands for, and a mark of its current value, which is 0 if there is none."""
+def compare_secret(change: Change) -> tuple[str, Mark, Mark] | None:
+    """Return the path of a secret whose current value has changed, and both marks. Raises SnapshotError."""
+    entries = (change.old, change.new)
+    sides = [_parse_mark(change.place.name, entry.read()) if entry else None for entry in entries]
+    before, after = (side[1] if side else None for side in sides)
+    if before == after:
+        return None
+    return change.place.path + next(side[0] for side in sides if side), before, after
+
+
+def _parse_mark(name: str, value: bytes) -> tuple[str, Mark] | None:
+    """Return the secret that an entry stands for, and the mark of its current value."""
     part = _OF_VERSION_2.match(name)
     if part is None:
         return name, value
@@ -109,11 +131,12 @@ def _read_versioned(storage: Storage, mount: KvMount, is_wanted: Callable[[str],
     }
     salt = _read_salt(storage, mount)
     secrets: Secrets = dict.fromkeys(versions)
-    entries = {_name_version(salt, name, number): name for name, number in versions.items() if number}
+    numbers = {name: version.number for name, version in versions.items() if version}
+    entries = {_name_version(salt, name, number): name for name, number in numbers.items()}
     for entry, name in sorted(entries.items()):
         value = storage.read(mount.prefix + entry)
         if value is None:
-            raise UnknownFormatError(f"version {versions[name]} of {mount.path}{name} is not at its usual place")
+            raise UnknownFormatError(f"version {numbers[name]} of {mount.path}{name} is not at its usual place")
         secrets[name] = load_json(Message(value).get_text(_DATA), exact=True)
     return secrets
 
@@ -123,14 +146,15 @@ def _name_version(salt: bytes, name: str, number: int) -> str:
     return f"versions/{digest[:3]}/{digest[3:]}"
 
 
-def _find_live_version(metadata: Message) -> int:
-    """Return the current version, or 0 if it is deleted, destroyed or expired, or if there is only metadata."""
+def _find_live_version(metadata: Message) -> Version | None:
+    """Return the current version, or None if it is deleted, destroyed or expired, or if there is only metadata."""
     number = metadata.get_number(_CURRENT_VERSION)
     # Each item of a map is a message with a key and a value.
     for item in map(Message, metadata.list_bytes(_VERSIONS)):
         if item.get_number(1) == number:
-            return number if _is_live(Message(b"".join(item.list_bytes(2)))) else 0
-    return 0
+            version = Message(b"".join(item.list_bytes(2)))
+            return Version(number, b"".join(version.list_bytes(_CREATED_TIME))) if _is_live(version) else None
+    return None
 
 
 def _is_live(version: Message) -> bool:

@@ -76,6 +76,7 @@ _BY_TYPE: Mapping[str, tuple[_Rule, ...]] = {
     "pki": (
         (r"certs/(.+)", Kind.CERTIFICATE, r"cert/\1"),
         (r"role/(.+)", Kind.OBJECT, r"roles/\1"),
+        (r"urls", Kind.OBJECT, "config/urls"),
         (r"config/((issuer|key)/.+)", Kind.KEY, r"\1"),
         (r"config/(issuers|keys)|revoked/.*", Kind.KEY, r"\g<0>"),
         (r"(acme|(unified-)?(crls?|delta-wal))(/.*)?|ca", Kind.BOOKKEEPING, ""),
