@@ -32,6 +32,7 @@ _INCOMPLETE = Verdict("This report is incomplete, so some hosts may not be scann
 _WEBHOOK_FIX = Fix(
     "Repair the webhook. Each scan retries the delivery. For the details, run on the host:", "custodes detect --last"
 )
+_EVIDENCE_FIRST = "Before you change a host, save the evidence, as in docs/runbooks/alerts/host-detection-finding.md."
 
 Record = Mapping[str, Any]
 
@@ -66,7 +67,7 @@ def build_report(
         scope=[_describe_scope(assessment)],
         attention=[*_list_selection_notices(assessment, inventory), *_list_notices(hosts, deploy)],
         sections=[_build_section(title, rows, limit) for title, rows in sections.items()],
-        next_steps=[],
+        next_steps=[Fix(_EVIDENCE_FIRST)] if FINDINGS in verdicts else [],
         scale=SCALE,
         outcome=BLIND if gaps or incomplete else worst,
         obstacle=" ".join(incomplete),

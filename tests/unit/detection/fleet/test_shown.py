@@ -55,6 +55,14 @@ def test_the_row_has_the_added_and_the_removed_keys(host):
     assert "stranger" in format_report(job.load_last_report(host.settings))
 
 
+def test_a_finding_leads_to_its_runbook(host):
+    host.file(KEYS, "")
+    host.rebaseline()
+    assert report.build_report(assess(host=host), "deploy").next_steps == []
+    host.file(KEYS, list_keys("stranger"))
+    assert "host-detection-finding.md" in as_text(report.build_report(assess(host=host), "deploy"))
+
+
 def test_a_row_says_that_it_cannot_show_everything(host):
     assessment = assess(host=change(host, KEYS, "", list_keys(*map(str, range(25)))))
     assert len(assessment["findings"][0]["excerpt"]) == 20
