@@ -56,7 +56,9 @@ class Victim:
         for name in ("overwritten", "purged", "recreated"):
             self.write(f"secret/data/lost/{name}", data={"password": secrets.token_hex(8)})
         self.write("kv1/purged", password=secrets.token_hex(8))
-        self.write("transit/keys/purged", exportable=True)
+        self.write("kv1/retired", password=secrets.token_hex(8))
+        for name in ("purged", "recreated"):
+            self.write(f"transit/keys/{name}")
         self.write("auth/approle/role/deploy", token_policies=["administrator"])
         self.write(
             "kv1/deploy",
@@ -158,8 +160,13 @@ class Intruder:
         for name in ("overwritten", "recreated"):
             self.call("POST", f"secret/data/lost/{name}", data={"password": "of-the-intruder"})
         self.call("DELETE", "kv1/purged")
-        self.call("POST", "transit/keys/purged/config", deletion_allowed=True)
-        self.call("DELETE", "transit/keys/purged")
+        for name in ("purged", "recreated"):
+            self.call("POST", f"transit/keys/{name}/config", exportable=True, deletion_allowed=True)
+            self.call("DELETE", f"transit/keys/{name}")
+        self.call("POST", "transit/keys/recreated")
+        self.call("POST", "secret/config", max_versions=20)
+        for name, value in (("max_versions", 1), ("cas_required", True), ("delete_version_after", "1h")):
+            self.call("POST", f"secret/metadata/trap/{name}", **{name: value})
 
     def steal_values(self):
         self._stolen_login = self.call("GET", "kv1/deploy")

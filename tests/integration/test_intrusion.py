@@ -78,6 +78,7 @@ def world(lab, tmp_path_factory):
     victim.write("auth/people/users/afterward", password="x")
     victim.write("secret/data/app/copy", data=victim.read("kv1/web"))
     victim.write("kv1/web", password=secrets.token_hex(8))
+    victim.send("DELETE", "kv1/retired")
     victim.write("secret/data/app/old", data=victim.read("secret/data/app/old?version=1")["data"])
     take_snapshot(origin.cluster, directory / "store")
     store = {"type": "filesystem", "path": str(directory / "store")}
@@ -181,11 +182,21 @@ def test_hidden_and_later_changes_are_named_and_a_read_is_no_change(world):
     assert ("access", "auth/approle/role/open") not in rows
 
 
-def test_a_value_that_the_intruder_has_replaced_is_open_and_one_that_the_team_changed_later_is_not(world):
-    rows = review(world, "replaced")[1]
-    replaced = {row["path"].removeprefix("replaced/") for row in rows if row["path"].startswith("replaced/")}
+def list_paths(rows, prefix):
+    return {row["path"].removeprefix(prefix) for row in rows if row["path"].startswith(prefix)}
+
+
+def test_a_value_that_is_gone_stays_open_and_one_that_the_team_has_changed_is_named(world):
+    replaced = list_paths(review(world, "replaced")[1], "replaced/")
     versioned = {f"secret/lost/{name}" for name in ("overwritten", "purged", "recreated")}
-    assert replaced == {*versioned, "kv1/purged", "transit/keys/purged"}
+    assert replaced == {*versioned, "kv1/purged", "kv1/retired", "transit/keys/purged", "transit/keys/recreated"}
+    changed = (world.directory / "replaced/open.txt").read_text().partition("### Changed in Vault")[2]
+    assert changed.splitlines()[1:] == ["# kv1/web", "# secret/app/old"]
+
+
+def test_kv_settings_that_could_end_a_new_value_are_open(world):
+    traps = {f"secret/trap/{name}" for name in ("max_versions", "cas_required", "delete_version_after")}
+    assert list_paths(review(world, "settings")[1], "settings/") == {"secret/config", *traps}
 
 
 def test_the_list_asks_for_a_rewrap_before_it_ends_the_versions_of_a_key(world):

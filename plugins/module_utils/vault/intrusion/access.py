@@ -90,7 +90,8 @@ class Access:
         if one.now is None:
             return None
         if one.before is None:
-            return self._describe(one, "added", self._list_deletion(one)) if self._grants_access(one) else None
+            text = "added; close this row if it stays after its command" if _is_setting(one.place) else "added"
+            return self._describe(one, text, self._list_deletion(one)) if self._grants_access(one) else None
         if "latest_version" in one.end:
             return self._judge_transit_key(one, one.before, one.end, one.now)
         return self._judge_change(one, one.before, one.end, one.now)

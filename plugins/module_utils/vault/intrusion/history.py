@@ -62,7 +62,9 @@ class History:
         later: what was issued after the period.
         later_changed: the same as `changed` for the time from the end of the period until now.
         current: the objects of the newest state, by their paths. Of the identities, it has only those of OIDC.
-        replaced: the paths whose readable value was overwritten or deleted in the period.
+        replaced: the paths whose readable value was overwritten in the period, or deleted at any time since its start.
+        rotated: the KV secrets that have got a new value after the period.
+        retuned: the KV mounts and secrets whose settings have changed in the period.
         revoked: the paths of the certificates that were revoked in the period or later.
     """
 
@@ -75,6 +77,8 @@ class History:
         self.later: list[Issued] = []
         self.current: dict[str, tuple[Place, Fields]] = {}
         self.replaced: set[str] = set()
+        self.rotated: set[str] = set()
+        self.retuned: set[str] = set()
         self.revoked: set[str] = set()
         self._written_later: set[str] = set()
         # A command needs the path that a mount has now.
@@ -91,8 +95,12 @@ class History:
     def _add_change_in_period(self, change: Change) -> None:
         place, old, new = change
         self._add_old_values(change)
-        self._add_replaced(change)
-        if place.kind in _ISSUED:
+        self._add_former_object(change)
+        if place.kind is Kind.KV:
+            self._add_former_secret(change, is_later=False)
+            if path := kv.compare_settings(change):
+                self.retuned.add(path)
+        elif place.kind in _ISSUED:
             if new and not old:
                 self.issued[new.name] = Issued(place, new)
         elif self._is_object(place):
@@ -107,7 +115,9 @@ class History:
         self._add_old_values(change)
         if new and (place.kind not in _ISSUED or not old):
             self._written_later.add(name)
-        if place.kind in _ISSUED:
+        if place.kind is Kind.KV:
+            self._add_former_secret(change, is_later=True)
+        elif place.kind in _ISSUED:
             if new and not old:
                 self.later.append(Issued(place, new))
             elif not new and name in self.issued:
@@ -128,16 +138,17 @@ class History:
         elif old and self.values.covers(place):
             self.values.add_object(place, parse_objects(place, old.read())[place.path], is_current=False, is_old=True)
 
-    def _add_replaced(self, change: Change) -> None:
-        """Such a value is no longer in Vault, but the system that it is for may still accept it."""
+    def _add_former_secret(self, change: Change, *, is_later: bool) -> None:
+        """Such a value is no longer current, but the system that it is for may still accept it."""
+        path, before, after = kv.compare_secret(change) or ("", None, None)
+        if before and path != CANARY:
+            (self.rotated if is_later and after else self.replaced).add(path)
+
+    def _add_former_object(self, change: Change) -> None:
         place, old, new = change
-        if old and place.kind is Kind.KV:
-            path, before, _after = kv.compare_secret(change) or ("", None, None)
-            if before and path != CANARY:
-                self.replaced.add(path)
-        elif old and not new and self.values.covers(place):
-            fields = parse_objects(place, old.read())[place.path]
-            if self.values.could_be_read(place, fields):
+        if old and self.values.covers(place):
+            before, end = (parse_objects(place, entry and entry.read()).get(place.path) for entry in (old, new))
+            if before and self.values.has_lost_secret(place, before, end):
                 self.replaced.add(get_path(place))
 
     def _read_current(self, namespace: str) -> None:

@@ -24,8 +24,11 @@ def iter_rows(history: History, rewritten: Sequence[str], later: Sequence[Row]) 
         yield Row(Part.INVISIBLE, name, text)
     for path in sorted(history.replaced):
         yield Row(Part.INVISIBLE, f"replaced/{path}", "Overwritten or deleted. End the old value where it is used.")
+    for path in sorted(history.retuned):
+        text = "Check max_versions, cas_required and delete_version_after before you write."
+        yield Row(Part.INVISIBLE, f"settings/{path}", text)
     for path, group in groupby(sorted(later, key=lambda row: row.path), lambda row: row.path):
-        texts = join_names([row.text for row in group])
+        texts = join_names([row.text.partition(";")[0] for row in group])
         yield Row(
             Part.INVISIBLE,
             f"later/{path}",
@@ -44,6 +47,8 @@ def _iter_steps(history: History) -> Iterator[tuple[str, str]]:
     if roles := _list_unstored_roles(history):
         yield "no-store", f"Replace the issuer of {join_names(roles, 1)}."
     yield "undone-changes", "If an undone change could have issued a credential, replace its key."
+    yield "old-values", "End each old KV version that still works, and each secret that came and went in the period."
+    yield "damage", "Find what was deleted or broken with vault_diff_depth=objects, and restore it."
     if any(path.startswith("sys/namespaces/") for path in history.current):
         yield "namespaces", "Repeat this with VAULT_NAMESPACE set to each namespace."
     if history.has_keys:

@@ -73,9 +73,8 @@ def run(review: Review, holders: KeyHolders, work: Path, *, check_mode: bool) ->
     ]
     rows.sort(key=_rank)
     product = known_product(now.manifest or {}) or (now.info.passport["product"] if now.info else "")
-    result = report.Result(
-        review.period, snapshots, rows, history.values.count_changed(), reads, product, holders.namespace
-    )
+    changed, rotated = history.values.count_changed(), sorted(history.rotated)
+    result = report.Result(review.period, snapshots, rows, changed, rotated, reads, product, holders.namespace)
     remarks: list[Remark] = [remark for one in snapshots for remark in one.list_remarks()]
     remarks += [Note(f"{pattern} matches no open row, and was not recorded.") for pattern in decisions.record()]
     if not check_mode:

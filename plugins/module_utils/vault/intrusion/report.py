@@ -34,12 +34,18 @@ _OPEN = tuple(_SCREEN_ROWS)
 
 
 class Result(NamedTuple):
-    """The rows in their order, and what they come from. `changed` counts the values that are no longer current."""
+    """The rows in their order, and what they come from.
+
+    Attributes:
+        changed: the number of the values that are no longer current.
+        rotated: the secrets that have got a new value after the period.
+    """
 
     period: Period
     snapshots: Sequence[FetchResult]
     rows: Sequence[Row]
     changed: int
+    rotated: Sequence[str]
     reads: Reads
     product: str
     namespace: str
@@ -138,3 +144,5 @@ def write_lists(result: Result, directory: Path) -> None:
                     fields = {"list": part.value, "path": row.path, "text": row.text, "fields": row.fields}
                     fields |= {"policies": row.policies, "time": row.time and format_utc(row.time)}
                     lines.write(json.dumps({**fields, "read_by": row.readers, "commands": commands}).encode() + b"\n")
+        text.write(b"\n### Changed in Vault after the period. The old values must no longer work anywhere\n")
+        text.writelines(f"# {escape_line(path)}\n".encode() for path in result.rotated)

@@ -73,9 +73,14 @@ class Values:
         if is_current and hashes:
             self._add_current(get_path(place), [one[:2] for one in hashes], _list_commands(place, fields))
 
-    def could_be_read(self, place: Place, fields: Fields) -> bool:
-        """Return whether the intruder could read a secret of an entry that `covers` accepts."""
-        return any(one.is_readable or self._has_keys for one in _iter_values(place, fields))
+    def has_lost_secret(self, place: Place, before: Fields, end: Fields | None) -> bool:
+        """Return whether the period has taken a secret that could be read from an entry that `covers` accepts."""
+        old = list(_iter_values(place, before))
+        if "latest_version" in before:
+            # An administrator can make any transit key exportable first.
+            return not {one.value for one in old} <= {one.value for one in _iter_values(place, end or {})}
+        # A changed password has its row as access, unless Vault has rotated it.
+        return end is None and any(one.is_readable or self._has_keys for one in old)
 
     def _add_current(self, path: str, hashes: list[tuple[str, int]], commands: tuple[str, ...]) -> None:
         names, values = zip(*hashes)

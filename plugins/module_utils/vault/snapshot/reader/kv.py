@@ -19,6 +19,7 @@ from .mounts import KvMount
 from .storage import Storage, naming_format, parse_fields
 
 _KEY, _VERSIONS, _CURRENT_VERSION = 1, 2, 3
+_MAX_VERSIONS, _CAS_REQUIRED, _DELETE_VERSION_AFTER = 7, 8, 9
 """The fields of KeyMetadata."""
 _CREATED_TIME, _DELETION_TIME, _DESTROYED = 1, 2, 3
 """The fields of VersionMetadata."""
@@ -99,6 +100,24 @@ def compare_secret(change: Change) -> tuple[str, Mark, Mark] | None:
     if before == after:
         return None
     return change.place.path + next(side[0] for side in sides if side), before, after
+
+
+def compare_settings(change: Change) -> str:
+    """Return the path of a mount's or a secret's settings if they have changed, or "". Raises SnapshotError."""
+    part = _OF_VERSION_2.match(change.place.name)
+    if not (change.new and part and part[1] in ("config", "metadata/")):
+        return ""
+    old, new = (entry.read() if entry else b"" for entry in (change.old, change.new))
+    if part[1] == "config":
+        return f"{change.place.path}config" if old != new else ""
+    with naming_format("a secret"):
+        before, after = Message(old), Message(new)
+        return change.place.path + after.get_text(_KEY) if _list_settings(before) != _list_settings(after) else ""
+
+
+def _list_settings(metadata: Message) -> tuple[int, int, bytes]:
+    lifetime = b"".join(metadata.list_bytes(_DELETE_VERSION_AFTER))
+    return metadata.get_number(_MAX_VERSIONS), metadata.get_number(_CAS_REQUIRED), lifetime
 
 
 def _parse_mark(name: str, value: bytes) -> tuple[str, Mark] | None:
