@@ -1375,42 +1375,41 @@ releases:
         - vault_snapshot_fetch, vault_raft_snapshot_find - return ``passed_over``,
           the newer states that were not chosen, with the reason. The recovery record
           has the same list.
-      release_summary: |
-        A verdict now shows its evidence. The assessments of Vault, the monitoring and the hosts report ``unknown``
-        where they had assumed success, and all playbooks warn about a misspelled variable. A recovery shows one short
-        plan before its questions, offers both states after a mass deletion, and ends with the remaining work. Deleted
-        transit, PKI and SSH keys can come back to a running cluster, and key shares open a KV secret in a snapshot
-        without a server.
-
-        **Upgrade steps**
-
-        - Run ``protect_vault``, and replace your copies of the kit. An older copy runs its own release, so it cannot
-          warn that it is old.
-        - Repeat the ``pip install`` command on the controller. An AWS profile from ``aws login`` needs the new
-          package ``awscrt``.
-        - If a script reads the output of the kit's playbooks, set ``ANSIBLE_STDOUT_CALLBACK=default``. The exit codes
-          and the records' fields stay.
-        - On a terminal, the playbooks ask new questions: about a variable that looks misspelled, an old kit, and the
-          state to restore after a mass deletion. A recovery also shows its plan before most questions. Adapt a job
-          that answers the prompts.
-        - The agents' metrics move to the textfile directory of the running node_exporter, unless you have set a
-          directory other than the default. The backup agent makes that directory writable for its group, and replaces
-          the group ``root`` with its own. If another tool manages the directory, let it keep that change, or the
-          metrics stop.
-        - The assessments are stricter, as the bugfixes below describe, so a job with a ``fail_on`` variable can begin
-          to fail. Run each assessment once, and follow its fixes.
-        - ``prove_vault`` fails if the controller cannot read the store, which a recovery needs. Give the kit that
-          access.
-        - Run ``deploy_host_detection``, so that findings show the changed lines. Baselines and acceptances stay
-          valid, but open findings get new IDs. For a file that changed before the upgrade, the row has the whole
-          file.
-        - For a changed file, each entry of a finding's ``evidence.lines`` now begins with ``+``, ``-`` or ``@@``.
-          Adapt the scripts and log queries that read this field.
-        - Remove ``PrivateTmp``, ``ProtectHome``, ``InaccessiblePaths`` and ``PrivateNetwork`` from your drop-ins for
-          ``custodes-detection.service``. They hide places from the scan, so the host now counts as blind, and
-          ``HostDetectionBlind`` fires.
-        - If ``host_detection_allow`` has an entry for the mount units of snapd, remove it. It would also allow any
-          other unit with such a name.
+      release_summary: "A verdict now shows its evidence. The assessments of Vault,\
+        \ the monitoring and the hosts report ``unknown``\nwhere they had assumed\
+        \ success, and all playbooks warn about a misspelled variable. A recovery\
+        \ shows one short\nplan before its questions, offers both states after a mass\
+        \ deletion, and ends with the remaining work. Deleted\ntransit, PKI and SSH\
+        \ keys can come back to a running cluster, and key shares open a KV secret\
+        \ in a snapshot\nwithout a server.\n\n**Upgrade steps**\n\n- Run ``protect_vault``,\
+        \ and replace your copies of the kit. An older copy runs its own release,\
+        \ so it cannot\n  warn that it is old.\n- Repeat the ``pip install`` command\
+        \ on the controller. An AWS profile from ``aws login`` needs the new\n  package\
+        \ ``awscrt``.\n- If a script reads the output of the kit's playbooks, set\
+        \ ``ANSIBLE_STDOUT_CALLBACK=default``. The exit codes\n  and the records'\
+        \ fields stay.\n- On a terminal, the playbooks ask new questions: about a\
+        \ variable that looks misspelled, an old kit, and the\n  state to restore\
+        \ after a mass deletion. A recovery also shows its plan before most questions.\
+        \ Adapt a job\n  that answers the prompts.\n- The agents' metrics move to\
+        \ the textfile directory of the running node_exporter, unless you have set\
+        \ a\n  directory other than the default. The backup agent makes that directory\
+        \ writable for its group, and replaces\n  the group ``root`` with its own.\
+        \ If another tool manages the directory, let it keep that change, or the\n\
+        \  metrics stop.\n- The assessments are stricter, as the bugfixes below describe,\
+        \ so a job with a ``fail_on`` variable can begin\n  to fail. Run each assessment\
+        \ once, and follow its fixes.\n- ``prove_vault`` fails if the controller cannot\
+        \ read the store, which a recovery needs. Give the kit that\n  access.\n-\
+        \ Run ``deploy_host_detection``, so that findings show the changed lines.\
+        \ Baselines and acceptances stay\n  valid, but open findings get new IDs.\
+        \ For a file that changed before the upgrade, the row has the whole\n  file.\n\
+        - For a changed file, each entry of a finding's ``evidence.lines`` now begins\
+        \ with ``+``, ``-`` or ``@@``.\n  Adapt the scripts and log queries that read\
+        \ this field.\n- Remove ``PrivateTmp``, ``ProtectHome``, ``InaccessiblePaths``\
+        \ and ``PrivateNetwork`` from your drop-ins for\n  ``custodes-detection.service``.\
+        \ They hide places from the scan, so the host now counts as blind, and\n \
+        \ ``HostDetectionBlind`` fires.\n- If ``host_detection_allow`` has an entry\
+        \ for the mount units of snapd, remove it. It would also allow any\n  other\
+        \ unit with such a name.\n"
       security_fixes:
         - restored nodes - an error about the AWS profile of an ``awskms`` seal hides
           the secrets in the output of a ``credential_process``.
@@ -1629,44 +1628,48 @@ releases:
           review reads the log backends of the Vault nodes. ``protect_vault`` keeps
           them in the recovery kit, with their logins encrypted. In a source''s ``match``,
           a field can have a list of patterns.'
-      release_summary: |
-        The playbooks now find out what they had to be told. A CA rotation lists what depends on the old root, a
-        rehearsal finds the parts of a drill, the monitoring derives its targets from the inventory, and the log
-        pipeline accounts for the lines of a period. A deleted mount or auth method of Vault comes back working. Read
-        the upgrade steps first, because ``deploy_vault`` now rotates the audit file and deletes its oldest copies.
-
-        **Upgrade steps**
-
-        - Run ``protect_vault``, and replace your copies of the kit. An older kit recovers with ansible-core 2.22, but
-          that version hides some of its names and paths. To read them, install the older ansible-core that the kit's
-          own page names.
-        - The controller's lock now installs ansible-core 2.22 with Python 3.13 or newer. Before you repeat the ``pip
-          install`` command, move the values that are no secrets out of your encrypted files. See
-          ``docs/reference/secrets-in-output.md``.
-        - ``deploy_vault`` now rotates the audit log daily, and keeps 90 files. To keep more, cover the file in your
-          own logrotate configuration first.
-        - After a recovery onto new machines or a failover, ``required_actions`` in the record also has the steps that
-          hand the cluster over. After a restore across a rekey, it has the step to rekey again. If a script fails on
-          a non-empty list, let it look for the kind ``repair`` in ``next_steps``.
-        - A time in ``vault_recovery_snapshot`` or ``vault_secrets_snapshot`` can now select a snapshot that is
-          flagged for a mass deletion. Check the times that your scripts pass.
-        - A pipeline, scanner or Alertmanager on a new host gets derived values, unless you set the variable. The
-          further inputs of a new pipeline need a larger queue, so the role can refuse a
-          ``fluent_bit_queue_max_bytes`` that was just sufficient.
-        - If Alertmanager runs with the feature flag ``receiver-name-in-metrics``, run ``test_alert_delivery`` again.
-          An earlier receipt cannot show a reload since its test, so it no longer counts.
-        - ``rotate_root_ca`` and ``recover_ca`` now search the hosts, contact their TLS listeners, update the agents'
-          CA files and restart Fluent Bit. To keep a port from being contacted, add it to ``ca_rotation_leave_out``.
-        - ``dr_drill`` now searches the hosts of its inventory, and a rehearsal writes ``drill.yml``, which no drill
-          uses unless you load it. The parts are stricter, so rehearse before the next drill. If a job on another host
-          renews a certificate, add ``schedule: external`` to ``dr_drill_certificates_renew``. Each of
-          ``dr_drill_alertmanagers`` now sends a test alert.
-        - ``deploy_log_pipeline`` now compresses the local copy, which therefore holds older lines. If a script reads
-          the rotated files of ``all.log``, let it read ``.gz`` files too. To keep plain files, set
-          ``fluent_bit_local_keep`` to another number than 10. The restart of this upgrade can ship a file again that
-          a program has renamed in the last ten minutes.
-        - ``prove_log_pipeline`` and ``deploy_log_pipeline`` print a report instead of one message for each host. They
-          fail for a ``files`` path whose files are one or two directories deeper.
+      release_summary: "The playbooks now find out what they had to be told. A CA\
+        \ rotation lists what depends on the old root, a\nrehearsal finds the parts\
+        \ of a drill, the monitoring derives its targets from the inventory, and the\
+        \ log\npipeline accounts for the lines of a period. A deleted mount or auth\
+        \ method of Vault comes back working. Read\nthe upgrade steps first, because\
+        \ ``deploy_vault`` now rotates the audit file and deletes its oldest copies.\n\
+        \n**Upgrade steps**\n\n- Run ``protect_vault``, and replace your copies of\
+        \ the kit. An older kit recovers with ansible-core 2.22, but\n  that version\
+        \ hides some of its names and paths. To read them, install the older ansible-core\
+        \ that the kit's\n  own page names.\n- The controller's lock now installs\
+        \ ansible-core 2.22 with Python 3.13 or newer. Before you repeat the ``pip\n\
+        \  install`` command, move the values that are no secrets out of your encrypted\
+        \ files. See\n  ``docs/reference/secrets-in-output.md``.\n- ``deploy_vault``\
+        \ now rotates the audit log daily, and keeps 90 files. To keep more, cover\
+        \ the file in your\n  own logrotate configuration first.\n- After a recovery\
+        \ onto new machines or a failover, ``required_actions`` in the record also\
+        \ has the steps that\n  hand the cluster over. After a restore across a rekey,\
+        \ it has the step to rekey again. If a script fails on\n  a non-empty list,\
+        \ let it look for the kind ``repair`` in ``next_steps``.\n- A time in ``vault_recovery_snapshot``\
+        \ or ``vault_secrets_snapshot`` can now select a snapshot that is\n  flagged\
+        \ for a mass deletion. Check the times that your scripts pass.\n- A pipeline,\
+        \ scanner or Alertmanager on a new host gets derived values, unless you set\
+        \ the variable. The\n  further inputs of a new pipeline need a larger queue,\
+        \ so the role can refuse a\n  ``fluent_bit_queue_max_bytes`` that was just\
+        \ sufficient.\n- If Alertmanager runs with the feature flag ``receiver-name-in-metrics``,\
+        \ run ``test_alert_delivery`` again.\n  An earlier receipt cannot show a reload\
+        \ since its test, so it no longer counts.\n- ``rotate_root_ca`` and ``recover_ca``\
+        \ now search the hosts, contact their TLS listeners, update the agents'\n\
+        \  CA files and restart Fluent Bit. To keep a port from being contacted, add\
+        \ it to ``ca_rotation_leave_out``.\n- ``dr_drill`` now searches the hosts\
+        \ of its inventory, and a rehearsal writes ``drill.yml``, which no drill\n\
+        \  uses unless you load it. The parts are stricter, so rehearse before the\
+        \ next drill. If a job on another host\n  renews a certificate, add ``schedule:\
+        \ external`` to ``dr_drill_certificates_renew``. Each of\n  ``dr_drill_alertmanagers``\
+        \ now sends a test alert.\n- ``deploy_log_pipeline`` now compresses the local\
+        \ copy, which therefore holds older lines. If a script reads\n  the rotated\
+        \ files of ``all.log``, let it read ``.gz`` files too. To keep plain files,\
+        \ set\n  ``fluent_bit_local_keep`` to another number than 10. The restart\
+        \ of this upgrade can ship a file again that\n  a program has renamed in the\
+        \ last ten minutes.\n- ``prove_log_pipeline`` and ``deploy_log_pipeline``\
+        \ print a report instead of one message for each host. They\n  fail for a\
+        \ ``files`` path whose files are one or two directories deeper.\n"
       security_fixes:
         - 'Vault: Key shares no longer reach Ansible''s temporary module file, which
           stays after a kill. Without pipelining, this affected ``recover_vault_secrets``,
@@ -1688,3 +1691,856 @@ releases:
       - summary.yml
       - vault.yml
     release_date: '2027-01-05'
+  2.0.0:
+    changes:
+      breaking_changes:
+        - 'All jobs: ``--check`` fails if the real run would stop at a risk. Remove
+          the risk, or give ``--check`` the same ``custodes_accept_risks``.'
+        - 'All jobs: ``BAO_`` and ``VAULT_`` variables are no longer mixed, unless
+          both addresses are equal. If your shell has ``BAO_ADDR`` with ``VAULT_TOKEN``
+          or ``VAULT_CACERT``, or the reverse, give all of them the same prefix.'
+        - 'All jobs: a secret, a key share or a root certificate that the lookup ``ansible.builtin.file``
+          has read from a UTF-16 file is refused. Add the filter ``custodes.security_dr.file_text``
+          to the lookup, or save the file as UTF-8.'
+        - 'All jobs: on a terminal, every confirmation takes ``yes``, in place of
+          a cluster''s name, ``site-b`` or ``y``. Confirm a working seal key with
+          ``usable`` in place of ``yes``. Adapt a job that answers the prompts. The
+          variables that confirm keep their values.'
+        - 'All jobs: without a terminal, every playbook but the assessments stops
+          at a misspelled or ignored variable, at a value of ``-e`` that Ansible has
+          cut, and at an inventory that Ansible misreads. Correct the input. If the
+          variable is your own, add the printed name to ``custodes_accept_risks``.'
+        - 'Backups: ``back_up_configuration`` fails if it cannot confirm the requested
+          object lock. Allow ``s3:GetObjectRetention``, or set ``on_missing_protection:
+          warn``.'
+        - 'Backups: ``custodes snapshot --once`` exits with 1 and reports a failure
+          to its heartbeat, and ``vault_snapshot_backup`` fails, if the run cannot
+          write its state or its metrics, or cannot delete old snapshots, confirm
+          the object lock or extend the lock of the saved programs in a required destination.
+          Before you upgrade, fix such warnings in the agent''s journal. If the credentials
+          must not delete, remove ``retention`` from the destination.'
+        - 'Backups: ``heartbeat_ping`` fails if it cannot send the heartbeat. To go
+          on anyway, set ``failed_when: false``, and read ``problem``.'
+        - 'Backups: ``protect-vault.yml`` stops in an old kit, and ``protect_vault``
+          stops if the Helm chart''s own snapshot agent would delete the snapshots.
+          Use the newest kit, and give that agent another prefix. With ``--check``,
+          the run also fails for a weaker store, unless ``vault_protect_confirm``
+          is set.'
+        - 'Backups: ``protect_vault`` fails if it ends without a proven snapshot,
+          or with auto-unseal without a current escrow snapshot or a sandbox on a
+          node. Give an unattended run ``vault_key_shares``, or set that variable
+          to ``[]``. To go without the restore test, set ``vault_protect_test_on_nodes=false``.'
+        - 'Backups: ``protect_vault`` fails if the agent cannot store the server''s
+          program or a plugin. Repair the store, or set ``vault_protect_save_program``
+          to ``false``.'
+        - 'Backups: ``protect_vault`` fails if the inventory lacks a voter, or if
+          it cannot update the kit, write the kit''s record, or note a move in the
+          former store. A removal fails if it leaves a CronJob or the agents of an
+          outdated site. Before you upgrade, fix these warnings of your last run.'
+        - 'Backups: ``protect_vault`` stops at the risk ``unlocked_store`` if the
+          agents'' key can destroy every store, and at ``writing_kit_key`` if the
+          kit has a key that can delete. The installed agents keep running. Enable
+          Object Lock, use the printed policies and set ``vault_kit_store_credentials``,
+          or accept the risks once in ``custodes_accept_risks``. After you have given
+          the kit its own key, replace the agents'' key, which the earlier copies
+          of the kit still have.'
+        - 'Backups: an agent with a heartbeat also exits with 1 if it cannot send
+          the heartbeat, or if the heartbeat reports a failed restore test or log
+          archive. A script that needs only the snapshot can test for ``"result":
+          "success"`` in the output of ``--json``.'
+        - 'Backups: in ``vault_snapshot`` and ``protect_vault``, a node whose ``api_addr``
+          has its own name gets a new secret ID, which works only from that node''s
+          subnets. Run the playbook again after you move a node to another subnet,
+          or set ``vault_snapshot_bound_cidrs``.'
+        - 'Backups: once the agents have a ``log_key``, the result of a restore test
+          or of ``prove_vault`` counts only if that run has the key too. Run ``prove_vault``
+          in the kit. If you deploy the role ``vault_restore_test`` yourself, add
+          the kit''s ``log_key`` to its store.'
+        - 'Backups: the Secret of the CronJob gets the ``log_key``. If you apply the
+          files of ``protect_vault`` yourself, apply the Secret together with the
+          manifest.'
+        - 'Backups: the installation of an agent fails at its end if the agent cannot
+          write to the directory that node_exporter reads. Give node_exporter the
+          directory that the result names, or set the role''s ``..._metrics_directory``.
+          It also fails once if it cannot move the overrides of an earlier unit. Move
+          them by hand.'
+        - 'Backups: the playbook ``snapshot_vault`` and the module ``vault_raft_snapshot``
+          flag a snapshot after a mass deletion, and then fail. If the deletion was
+          intended, set ``vault_snapshot_accept_flagged`` or ``accept_flagged`` for
+          one run.'
+        - 'Backups: the role ``vault_snapshot`` now moves an agent from ``/var/backups/vault``
+          to ``vault_store``, if that variable is set. To keep the directory, name
+          it in ``vault_snapshot_destinations``.'
+        - 'Backups: with ``--json``, the agent prints ``remarks`` in place of ``warnings``.
+          Its journal has ``Open point:`` and ``Note:`` in place of ``Warning:``.'
+        - 'Comparison: if key shares open the snapshots, ``vault_diff_depth=objects``
+          starts no server, and also lists identities and hidden fields. Its ``kind``
+          and its field names are then those of the stored entries, so select the
+          rows of ``vault_diff_json`` by ``path`` and ``status``.'
+        - 'Drills: a drill or a rehearsal fails at its end, and reports that to its
+          heartbeat, if a part passes with a finding. Examples are an unusable snapshot
+          or archived log, a wrong key share, a missed ``vault_rpo``, a defect on
+          a host that the part has not covered, and a failed cleanup. It also fails
+          if the loss of data is not known. Repair the cause that the run names. The
+          verdict in the record is unchanged.'
+        - 'Drills: a part fails for what ``assess_vault``, ``assess_monitoring`` or
+          the search of the hosts knows about it, such as a silence that covers real
+          alerts. Run these assessments or a rehearsal before the next drill. ``monitoring_assess_skip``
+          omits a row that you accept.'
+        - 'Drills: a rehearsal fails if a drill would refuse or abort: without ``dr_drill_alertmanagers``
+          or ``dr_drill_environment``, with an invalid window, or with a standing
+          page. Give the rehearsal the drill''s variables, and silence the alert or
+          add it to ``dr_drill_abort_ignore``.'
+        - 'Drills: a run fails at its end, and reports that to its heartbeat, if a
+          hook fails, a failover has an open point, the stores cannot be read for
+          the report, or the kit cannot take the signing key or the first plan. Repair
+          the cause that it names. For a read-only kit, set ``dr_drill_signature``.'
+        - 'Drills: the webhooks of a drill choose their proxy as all other requests
+          do. Loopback addresses need no entry in ``no_proxy``, and never use the
+          proxy.'
+        - 'Escrow: ``escrow_vault_snapshot`` fails on a host without a sandbox, and
+          so do a restore test, a proof and a comparison. The restored copy could
+          revoke credentials that were still in use. Use a Linux host with bubblewrap,
+          and with root or unprivileged user namespaces. Remove the option ``isolation_ensured_by``
+          from ``vault_secrets_node`` and ``vault_restore_test_node``: it no longer
+          exists.'
+        - 'Host detection: ``deploy_host_detection`` fails at its end if it cannot
+          save its summary. Set ``host_detection_rollout_directory`` to a writable
+          directory.'
+        - 'Host detection: a finding has the SHA-256 only of a compiled program, and
+          never that of the earlier content. For another file, run ``sha256sum`` on
+          the host. The ID of an open finding with a hidden part changes once, so
+          run ``assess_hosts`` again before you accept it. With ``ansible-pull``,
+          or if AWX installs new hosts in a job of their own, set ``host_detection_digest_key``.'
+        - 'Host detection: a host that was set up without checks now checks the Vault
+          nodes and the log backend that it reaches. To keep it without checks, set
+          ``host_detection_infrastructure`` to ``{}``.'
+        - 'Host detection: the deployment fails if it cannot derive the checks of
+          Vault and of the log backend from the inventory. Correct the variable that
+          it names, or set ``host_detection_infrastructure``.'
+        - 'Key shares: a module stops if no pipe can take its key shares, so that
+          Ansible may write them to a temporary file. Run the task on the controller
+          without ``become``, or add ``key_shares_on_disk`` to ``custodes_accept_risks``.'
+        - 'Logs: ``deploy_log_pipeline`` and ``prove_log_pipeline`` fail if a backend
+          cannot be searched. Give it search options in ``log_pipeline_search``, or
+          set it to ``false`` there. A failed proof now fails the whole run, and not
+          only its host.'
+        - 'Logs: ``deploy_log_pipeline`` and the role ``fluent_bit`` stop before they
+          change a host that ships logs with its own Fluent Bit, also if a script
+          starts it. To replace that pipeline without a terminal, add ``replace_fluent_bit``
+          to ``custodes_accept_risks``.'
+        - 'Logs: ``deploy_log_pipeline`` fails if the template of ``fluent_bit_indices``
+          does not apply to the existing index. Choose a new index name, or remove
+          the entry. With ``--check``, it also fails if a host cannot reach a backend.
+          Repair that connection.'
+        - 'Logs: a ``syslog`` or ``opentelemetry`` input beyond loopback without ``client_ca_file``
+          is the risk ``open_log_listener:PORT``. Give the senders their certificates
+          before you set ``client_ca_file``, or their lines are refused. A copy in
+          S3 beyond loopback is the risk ``unverified_s3_copy``. To keep either, add
+          its name to ``custodes_accept_risks``. Until then, the installed pipeline
+          keeps running.'
+        - 'Logs: a pipeline that was installed with ``/var/log/fluent-bit-buffer``
+          and queues of 5 GB gets the defaults of a new one, which are ``/var/lib/fluent-bit/local``
+          and 3 GB. To keep the old values, set ``fluent_bit_local_directory`` and
+          ``fluent_bit_queue_max_bytes``. The files in the old directory stay, but
+          ``prove_log_pipeline`` no longer reads them. A host that stores more than
+          a new limit allows stops with the risk ``stored_lines_deleted``. The run
+          cannot see the backlog of pods, so it stops with that risk whenever one
+          of their limits falls. When both backends have caught up, add that name
+          to ``custodes_accept_risks``.'
+        - 'Logs: a run that writes a new configuration stops at options that lose,
+          repeat or misattribute lines, or that have no effect. Correct the option,
+          or add the name from the message to ``custodes_accept_risks``: ``duplicate_lines``,
+          ``forged_origin``, ``misread_pattern`` or ``ignored_log_option``.'
+        - 'Logs: an ``es`` output with an API key is refused, because Fluent Bit loses
+          the lines that the server rejects, and counts them as delivered. Create
+          a user that may write to the index, set ``user``, and put the password in
+          the secret that ``token_env`` names. The installed pipeline keeps running
+          until then, and its queued lines are sent with the password. Revoke the
+          key afterward. Start the period of an account after this change, because
+          a refill would repeat the earlier lines.'
+        - 'Logs: an account or a collection fails if lines of the period still wait,
+          cannot be checked, or may have been rotated out of the local copy. Run it
+          again when the queues are empty, with a shorter period, or with ``log_pipeline_retention``.'
+        - 'Logs: in Kubernetes, a run without a terminal fails if it only wrote the
+          files. Set ``fluent_bit_manifest_apply`` to ``true``, or to ``false`` if
+          you apply the files yourself.'
+        - 'Logs: the redaction rules ``vault_token``, ``aws_key``, ``authorization``,
+          ``jwt``, ``url_password`` and ``private_key`` apply by default, on hosts
+          and in pods, and ``fluent_bit_redact`` adds to them. They need more CPU
+          time (see ``docs/reference/benchmarks.md``). To apply only your listed rules,
+          add ``no_defaults`` to the list. Lines that are already stored keep their
+          secrets. Upgrade the canary first, because an older one does not raise ``VaultAuditLogRaw``
+          for an entry whose token was redacted.'
+        - 'Logs: the role ``fluent_bit`` refuses a ``fluent_bit_repository`` with
+          a token in its path, which it has shown and has written to a file that every
+          user can read. A UUID or a hash there counts as a token too. Add such a
+          repository yourself, set the variable to an empty string, and replace a
+          token that you have used.'
+        - 'Logs: without ``fluent_bit_inputs``, a pipeline that reads only the journal
+          now also reads the alerts of host detection, and on a Vault node the audit
+          log. To ship only the journal, set ``fluent_bit_inputs`` to ``[{type: journal}]``.'
+        - 'Lost window: ``review_lost_window`` fails if it cannot read a source or
+          a part of the cluster, or if only you can repeat a withdrawal. Without ``vault_lost_window_until``,
+          it also fails while withdrawn access is valid again, so do not let a script''s
+          repair depend on that exit code. The repair stops if an excluded actor matches
+          no change: correct ``vault_lost_window_exclude_actors``.'
+        - 'Modules: ``vault_raft_restore`` stops at a snapshot of the other product,
+          unless ``custodes_accept_risks`` has ``other_product``. It fails after the
+          restore if a node in ``nodes`` does not serve the data. To judge ``nodes_problem``
+          yourself, let ``failed_when`` ignore the ``error_type`` ``OpenPoints``.'
+        - 'Modules: a result has ``remarks`` in place of Ansible''s ``warnings``,
+          and an open point fails the task. To go on anyway, set ``failed_when: result
+          is failed and result.error_type != ''OpenPoints''``.'
+        - 'Monitoring: ``alertmanager_routes`` stops before a change if Alertmanager
+          would reveal a receiver''s secret. Upgrade Alertmanager, or add ``exposed_receiver_url``,
+          ``exposed_receiver_option`` or ``exposed_telegram_token`` to ``custodes_accept_risks``.'
+        - 'Monitoring: ``assess_monitoring`` no longer reports ``paged`` with a bound
+          that is too short, so ``monitoring_assess_fail_on`` can fail a run that
+          passed. Give your routes ``group_by: [''...'']``, set ``monitoring_rules_expected_targets``,
+          and assess your own rules on the host of a Prometheus 2.53 or newer.'
+        - 'Monitoring: ``assess_monitoring``, ``test_alert_delivery`` and the drill
+          read that login with ``become`` on the servers. Without that right, or without
+          the inventory, set ``monitoring_username`` and ``monitoring_password``,
+          and for the drill ``url_username`` and ``url_password`` in ``dr_drill_alertmanager_options``.'
+        - 'Monitoring: ``custodes canary --run`` exits 1 if it cannot send its heartbeat,
+          save its report or revoke a lease, and ``custodes watchdog --run`` if it
+          cannot check a server. Before the upgrade, run both with ``--last``, and
+          fix what they report.'
+        - 'Monitoring: ``deploy_monitoring`` and its roles finish their work and then
+          fail if a part is open: a job that the alerts ignore or that lacks their
+          metrics, a target without a first scrape, an alert that cannot be evaluated,
+          a node_exporter without its port or textfile directory, or a canary''s login
+          that was not revoked. Run the playbook once by hand, and follow its open
+          points.'
+        - 'Monitoring: ``deploy_monitoring`` fails if its final assessment cannot
+          run. On Kubernetes, install ``promtool`` on the controller.'
+        - 'Monitoring: a Prometheus or Alertmanager that the roles install demands
+          a generated login, and restarts once. Run ``deploy_monitoring`` without
+          ``--limit``. Then give the user ``custodes`` and the password in ``/etc/custodes/monitoring/password``
+          of the servers to your own clients: Grafana, a federating Prometheus, other
+          senders of alerts, health checks of a load balancer, and ``amtool`` on other
+          hosts (``--http.config.file``). To keep a server open, set ``monitoring_rules_login``
+          or ``alertmanager_routes_login`` to ``false``.'
+        - 'Monitoring: alerts with the same diagnosis share a runbook, and their ``runbook_url``
+          names the shared page. The links of installed rules still lead there. If
+          ``monitoring_rules_runbook_url`` or ``custodes_docs_url`` names your own
+          copy of the runbooks, update that copy before you run ``deploy_monitoring``.'
+        - 'Monitoring: if ``host_detection_infrastructure`` lists such a server, run
+          ``deploy_host_detection`` before ``deploy_monitoring``. The new scanner
+          counts HTTP 401 as healthy.'
+        - 'Monitoring: in ``alertmanager_routes``, receivers follow no redirect. Give
+          each receiver its final URL, and run ``test_alert_delivery``. Before Alertmanager
+          0.28, a ``url`` with a password or a token is the risk ``exposed_receiver_url``
+          too.'
+        - 'Monitoring: in ``monitoring_rules``, the alert ``HostDetectionBlindSpots``
+          is named ``HostDetectionBlind`` on every server. Change that name in ``monitoring_rules_overrides``,
+          and in your routes, inhibit rules and silences. The filter ``monitoring_rules``
+          no longer has the option ``installed``.'
+        - 'Monitoring: on Kubernetes, ``deploy_monitoring`` fails if a workload is
+          lost or cannot be scraped, or if no operator can answer its question. List
+          such a workload in ``monitoring_kubernetes_ignore``. To write only the files,
+          set ``monitoring_rules_kubernetes_apply=false``.'
+        - 'Monitoring: the roles stop at the risk ``clear_text_login`` if another
+          host will send the generated login to a server that they install. If ports
+          9090 and 9093 are in a trusted network, add that name to ``custodes_accept_risks``
+          in the inventory.'
+        - 'Monitoring: with ``alertmanager_routes_install``, an Alertmanager that
+          was set up without peers now gets the group ``alertmanager`` as its peers,
+          and restarts once. Open port 9094 between them, or set ``alertmanager_routes_peers``
+          to ``[]``.'
+        - 'PKI: ``trust_store`` fails if the system''s bundle has a damaged certificate,
+          or if a hook of ``update-ca-certificates`` fails. Repair that file or hook.'
+        - 'PKI: a renewal is undone if a certificate loses a name or its use for clients,
+          or a listener loses TLS 1.2. To allow that, list its file and its port in
+          ``ca_rotation_leave_out``.'
+        - 'PKI: a rotation or recovery fails at its end if certificates or files of
+          the old root remain, if a server that verifies clients is unreachable or
+          refuses every test certificate, or if ``recover_ca`` gets ``ca_rotation_retire``.
+          Finish that work, or list it in ``ca_rotation_leave_out``.'
+        - 'PKI: a rotation or recovery stops for a file that pins a key of the CA.
+          Remove the pin, or list the file in ``ca_rotation_leave_out``.'
+        - 'PKI: a rotation or recovery stops for a service that connects to a server
+          of the CA, and that is older than its roots. Add the printed ``ca_rotation_restart``,
+          restart the service yourself, or list it in ``ca_rotation_leave_out``.'
+        - 'PKI: a rotation or recovery stops if its token cannot read the roles of
+          the auth method ``cert``. Extend the token, or accept ``unseen_logins``.'
+        - 'PKI: a rotation or recovery with ``ca_rotation_endpoints`` checks the same
+          users of the old root as any other run, and no longer only the listed servers.
+          It stops at open users, an unknown lost root, an unknown successor of an
+          intermediate, and certificates that the retirement makes invalid. Name the
+          users that you do not move in ``ca_rotation_leave_out`` or ``ca_rotation_retire_without``,
+          and a lost root that the run cannot find in ``ca_rotation_old_file``.'
+        - 'PKI: a rotation stops if the new root would lose the old issuer''s own
+          URLs or settings. Set them in ``ca_rotation_activate_tasks``, or accept
+          ``lost_issuer_settings``. A retirement, also by ``ca_issuer``, stops if
+          it cannot see all intermediates. Extend the token, or accept ``unseen_intermediates``.'
+        - 'PKI: a run fails at its end if an entry of ``ca_rotation_files`` or ``ca_rotation_restart``
+          matches nothing. Correct or remove the entry.'
+        - 'PKI: the default of ``ca_rotation_directories`` also has ``/usr/local/bin``,
+          ``/usr/local/sbin`` and ``/var/spool/cron``, so a plan can list further
+          users. Handle them as it says, or set the variable to the earlier list.'
+        - 'Proof: ``prove_vault`` fails if it has not tested the key shares or the
+          escrow snapshot, if it has rejected a newer snapshot, or if an upgrade is
+          ``unknown``. Without a terminal, set ``vault_key_shares``.'
+        - 'Recovery: ``--check`` no longer fails for a cluster with data only because
+          ``vault_recovery_confirm`` is missing. To detect such a cluster, use ``vault_health_info``.'
+        - 'Recovery: ``rebuild_vault`` stops at a configuration snapshot that it cannot
+          authenticate, which includes those of earlier releases, and shows its units
+          and programs. Take a new one and give the run the ``log_key``, or accept
+          the risk that it prints. For the files of other programs, use ``configuration_snapshot_fetch``.'
+        - 'Recovery: ``recover_vault_quorum`` stops at a risk if a reachable lost
+          node has newer data than every survivor. It discarded these writes. Start
+          that node instead. To recover without its writes, add ``-e custodes_accept_risks=newer_data:HOST``.'
+        - 'Recovery: ``rto_met`` in the record is never ``true`` while the nodes have
+          temporary certificates. It is ``null``, or ``false`` once the objective
+          has passed. A rehearsal that must meet the objective needs ``vault_server_tls_cert``.
+          To judge only the time until the secrets were readable, compare ``rto_seconds``.'
+        - 'Recovery: a recovery stops at the risk ``possible_copy`` if the cluster''s
+          name or all of its nodes have changed suddenly, and no recovery explains
+          that. It could restore the data of a test copy before. ``recover_vault_secrets``
+          stops at ``other_cluster``. Name the right snapshot, or accept the risk.'
+        - 'Recovery: a recovery, a quorum recovery, a failover and a replacement fail
+          after their work if a part does not work or could not be checked, such as
+          an audit device, a plugin, a database connection, a static role, a namespace
+          or a voter. A repeated recovery then fails, too. To tell that from a failed
+          restore, test for ``status: recovered`` in the record, and read its ``remarks``.
+          Give your own login the policy in ``roles/vault_recovery/README.md``. With
+          namespaces or databases, run ``protect_vault`` again, so that the kit''s
+          login may check them.'
+        - 'Recovery: a restore through the API no longer stops the other empty nodes.
+          It restores on all nodes, and then restarts them. Leave ``vault_recovery_method``
+          at ``auto``, and give the hosts room for the snapshot in ``/var/tmp``, so
+          that the playbook writes their data directories.'
+        - 'Recovery: a success removes the folder ``downloads`` and the keys of all
+          its temporary clusters, and ``rebuild_vault`` removes the decrypted configuration.
+          The file in the record''s ``snapshot.path`` is therefore missing if it was
+          a download. To keep that snapshot, fetch it with ``vault_snapshot_fetch``.'
+        - 'Recovery: if the kit''s key only reads, a takeover without a terminal needs
+          the agents'' key in ``vault_store_credentials``. A takeover tests that key
+          before the first change, and does not give the agents a key that cannot
+          write.'
+        - 'Recovery: in ``next_steps`` of the record, a step that only the operator
+          can take has the kind ``handover`` in place of ``repair``. Read ``required_actions``
+          for both kinds. Read ``remarks`` in place of ``variable_warnings``.'
+        - 'Recovery: in ``passed_over``, a snapshot whose age key is missing has the
+          reason ``encrypted`` in place of ``damaged``. Test for both values.'
+        - 'Recovery: in ``recover_vault``, a second run within 24 hours reads the
+          canaries before it reports that there is nothing to do. It fails with an
+          open point if it cannot read them. Give that run the canaries, and the login
+          or the key shares, of the first one.'
+        - 'Recovery: leases of unknown expiry in a snapshot that is older than five
+          minutes are the risk ``leases``. Key shares that ``replace_vault_node``
+          cannot test are the risk ``key_shares``. Add these names to ``custodes_accept_risks``.'
+        - 'Recovery: step 3 is named ``Prepare the nodes``. The record of written
+          nodes has ``Write the data directories`` in place of the steps ``Initialize
+          a temporary cluster`` and ``Restore the snapshot``. Test for ``status``
+          in place of the name of a step.'
+        - 'Recovery: the journal has format 3. This release resumes the journals of
+          earlier ones, but they cannot resume its journal. Finish a recovery with
+          the release that last ran it, or with a newer one.'
+        - 'Recovery: with a ``log_key``, ``latest`` skips a snapshot that is not authentic
+          if an earlier one is, and a recovery without a terminal stops. Give the
+          key to each job that writes manifests into the store. Otherwise, name the
+          snapshot, or accept the risk ``older_state:NAME`` or ``unauthentic_snapshot:NAME``
+          that the run prints.'
+        - 'Recovery: with the kit''s own inventory, ``recover-vault.yml`` stops if
+          no node and no SSH server answers within 3 seconds, and names the command
+          for new hosts. If the way to your hosts is slower, add ``-T 30``.'
+        - 'Recovery: without a terminal, a recovery or a failover stops if the store
+          has a newer flagged state, a mass deletion, or a newer state whose ``log_key``
+          or age key the run lacks. It also stops if it may restore older data because
+          of a damaged snapshot, a damaged log or an unreachable store. Give that
+          key, name the snapshot or the time in ``vault_recovery_snapshot``, or accept
+          the risk ``older_state:NAME`` that the run prints.'
+        - 'Recovery: without a terminal, every recovery, a failover and a replacement
+          stop at an old kit and at moved backups. Use the newest kit, or add ``old_kit``
+          or ``moved_backups`` to ``custodes_accept_risks``.'
+        - 'Restore test: ``custodes restore-test --run`` exits with 1 if it cannot
+          read the earlier results in a store, or cannot write its own. Give the test
+          that access to each store.'
+        - 'Servers: ``deploy_vault`` fails if an initialized Vault does not write
+          ``vault_server_audit_file``, and the role cannot enable the device. Log
+          in or set ``vault_server_auth``, and run it once without ``--limit``.'
+        - 'Servers: ``deploy_vault`` fails if it cannot verify that OpenBao''s standby
+          site follows, because the active site is sealed or down. Run it again when
+          that site serves requests.'
+        - 'Servers: the role ``vault_server`` no longer keeps using ``/opt/vault/releases``
+          on a host that has its releases there. The next deployment installs the
+          release in ``/usr/local/lib/vault-releases``, and may restart the nodes
+          one at a time. To keep the directory, set ``vault_server_releases_directory=/opt/vault/releases``.'
+        - 'Servers: without a login that can list the mounts, ``deploy_vault`` stops
+          before a version that removes built-in plugins, and fails after any other
+          upgrade. Log in, or set ``vault_server_auth`` or ``vault_server_accept_dead_mounts``.'
+        - 'Single secrets: ``recover_vault_secrets`` fails, also in check mode, if
+          a path is not found, needs another run, or cannot be restored. The playbook
+          still restores the other objects. Remove such paths from ``vault_secrets_paths``.'
+        - 'Single secrets: ``vault_secrets_confirm`` must have the number of all restorable
+          objects, with keys, mounts and settings. A ``*`` and a deleted auth method
+          also select identities. A smaller number stops the run, which prints the
+          right value. To restore fewer objects, select fewer paths.'
+        - 'Single secrets: a snapshot that must be authentic, but is not, is their
+          source only if ``vault_secrets_snapshot`` names it.'
+        - 'Single secrets: settings and roles are compared by their stored entries.
+          Give the token ``read`` on ``sys/storage/raft/snapshot``, and the run the
+          key shares. Otherwise, a hidden secret is ``unknown``, and a write to its
+          object is a risk. If a hidden secret differs, list the object in ``vault_secrets_old_secrets``
+          or ``vault_secrets_live_secrets``.'
+        - 'Single secrets: what a client needs and has not returned fails the run,
+          such as the secret IDs of a deleted AppRole.'
+        - 'Single secrets: without a terminal, ``recover_vault_secrets`` stops if
+          an object may grant access: list the wanted ones in ``vault_secrets_confirm_grants``,
+          or set it to ``[]``. For a snapshot of a copy with another name, set ``vault_secrets_allow_other_cluster``.'
+        - fluent_bit - a logrotate rule with ``copytruncate`` for a file that an input
+          reads is the risk ``copytruncate``. Use ``create``, and make the program
+          reopen its log file. A rule that compresses such a file immediately with
+          bzip2, lz4, xz, zip or zstd is the risk ``unreadable_rotation``. Add ``delaycompress``.
+          To keep either rule, add its name to ``custodes_accept_risks``. Until then,
+          the installed pipeline keeps running.
+      bugfixes:
+        - 'All jobs: a host with a name such as ``Web Server 1`` or ``web:prod`` is
+          no longer read as a pattern, which skipped it or selected other hosts.'
+        - 'All jobs: a playbook that needs key shares asks for them, names the threshold,
+          and asks again after a wrong share. With auto-unseal and no escrow snapshot,
+          each correction in ``prove_vault`` and ``recover_vault_secrets`` starts
+          a new isolated node.'
+        - 'All jobs: modules that need no login, such as ``vault_unseal``, ignore
+          the login options in the ``module_defaults`` of the action group, instead
+          of failing.'
+        - 'All jobs: printed commands work with a quote in a name, and files whose
+          names are not UTF-8 can be restored and changed.'
+        - 'All jobs: two runs that copy large files to one host at the same time no
+          longer delete each other''s files.'
+        - 'Backups: ``assess_vault`` reports a timer that never starts the agent again,
+          a service that systemd skips, and a failed last run.'
+        - 'Backups: ``list_vault_snapshots`` reads each manifest once. A long list
+          read each one about twenty times.'
+        - 'Backups: after a restore by hand and an election, the retention could delete
+          the last snapshot from before the restore. The last snapshot of each Raft
+          term now stays for 30 days, so a store can hold up to 64 more snapshots.'
+        - 'Backups: if the kit lacked a log backend, the advice was to run ``protect_vault``,
+          but the kit''s ``protect-vault.yml`` added nothing. The advice is now a
+          command with your inventory, and the kit''s page says which changes need
+          that inventory.'
+        - 'Backups: the agent of a standby tests its login and its stores in each
+          run. A failure fires ``VaultSnapshotFailed``, and ``assess_vault`` reports
+          it. ``custodes snapshot --check-access`` runs that test.'
+        - 'Backups: the agent uploads the server''s program again if a store has lost
+          it, and ``assess_vault`` reads that program instead of its record.'
+        - 'Backups: the kit''s ``protect-vault.yml`` uses the kit''s node if ``VAULT_ADDR``
+          serves no requests, such as the address of a lost node.'
+        - 'Drills: an endpoint passed the part ``certificates`` if another endpoint
+          of its host got a new certificate. It now fails if it keeps a certificate
+          that the renewal has replaced. If the forced renewal leaves its certificate
+          alone, it counts as not covered.'
+        - 'Drills: the part ``logs`` fails for a Fluent Bit that would not start after
+          a reboot, and for an audit file that Vault no longer writes.'
+        - 'Drills: the part ``vault`` and ``prove_vault`` run the saved program, and
+          fail if a file of the kit or a saved program is missing or damaged.'
+        - 'Drills: the summary shows a test alert that was not seen at its receiver
+          as ``accepted``, as the report does. A rehearsal says that it has checked
+          only a part''s prerequisites.'
+        - 'Logs: ``deploy_log_pipeline``, ``prove_log_pipeline`` and the drill passed
+          although Fluent Bit could not read a file of an input, such as Vault''s
+          audit log. They now fail, and name the file.'
+        - 'Logs: ``fluent_bit_state=absent`` gives a host its earlier Fluent Bit service
+          back, with its unit, and enabled and running as before. It no longer removes
+          a unit that you wrote after the deployment.'
+        - 'Logs: redaction keeps JavaScript stack frames, words after ``Bearer``,
+          a port before a mail address, and the text after a mention of a PEM header.
+          It now removes more forms of ``Authorization`` headers, AWS secrets, JWTs
+          and database passwords, and the last line of a private key inside JSON or
+          logfmt.'
+        - 'Logs: the account and the review of a lost window no longer use BLAKE2,
+          which Python refuses in FIPS mode.'
+        - 'Logs: the account compares every line by its time and its whole record,
+          so duplicates hide no loss, and a refill sends lines that differ only in
+          a field. It therefore reads the whole period from each backend. Lines that
+          a backend has changed are not checked, and are an open point.'
+        - 'Logs: the account no longer reports as missing the lines with their own
+          ``@timestamp``, a young backlog, or the rest of a short page. It reads long
+          lines, many lines with one timestamp, and periods of 30 days from Loki,
+          and waits for the refresh of an index.'
+        - 'Logs: with redaction, a client of Vault could make an audit entry unreadable,
+          and remove the HMACs of the next 200 entries. The rule ``key_value`` now
+          keeps Vault''s HMACs in every input.'
+        - 'Monitoring: ``assess_monitoring`` counts a time interval that mutes a route,
+          also if it does not apply during the assessment.'
+        - 'Monitoring: ``deploy_monitoring`` no longer assesses a Prometheus from
+          which ``monitoring_rules_state=absent`` has removed the alerts.'
+        - 'Monitoring: ``deploy_monitoring`` shows the selected rules in one line
+          for each server, and no longer ends with its own command.'
+        - 'Monitoring: ``test_alert_delivery`` fails if a receiver in ``alert_delivery_receivers``
+          has no integration. It passed without testing that receiver.'
+        - 'Monitoring: a reload of Alertmanager ends the proof of a receiver, whose
+          URL may have changed.'
+        - 'Monitoring: an installed Vault, a stopped Fluent Bit or a Loki that is
+          down at the first ``deploy_monitoring`` pages immediately, and not after
+          a day.'
+        - 'Monitoring: restarts of Fluent Bit by ``deploy_log_pipeline`` fired ``LogPipelinePrimaryLagging``,
+          ``LogPipelineSecondaryLagging`` and ``MonitoringTargetFlapping``. A restart
+          of Prometheus or Alertmanager counted as one more failure in five other
+          alerts.'
+        - 'Monitoring: the canary and ``review_lost_window`` also report an audit
+          device with ``log_raw`` if the log pipeline has redacted its tokens.'
+        - 'Monitoring: the role''s routes also group warnings by ``job``, so the warning
+          of a second job does not wait for ``group_interval``.'
+        - 'Monitoring: the runbook link of the alert ``HostDetectionBlindSpots``,
+          which 1.0.0 has installed, works again.'
+        - 'PKI: a certificate that a listed endpoint serves no longer counts as an
+          open user.'
+        - 'PKI: a rotation checks the servers with STARTTLS, such as PostgreSQL. It
+          retired a root although they still served a certificate of it.'
+        - 'PKI: a rotation no longer reloads the node exporter for the files of Prometheus.
+          It starts a unit again that a reload has ended.'
+        - 'PKI: the collection''s own services and CA files are no longer open users
+          of a root.'
+        - 'PKI: the roles of the auth method ``cert`` follow a rotation. They refused
+          every renewed certificate.'
+        - 'PKI: the search names a damaged Java keystore, which could exhaust the
+          host''s memory.'
+        - 'PKI: the search reads the roots of clients in home directories, such as
+          ``~/.postgresql/root.crt``.'
+        - 'Recovery: ``recover_vault_quorum`` repairs the Raft member list if the
+          nodes return with new addresses or a new ``node_id``, and elect no leader.
+          It reported that the quorum was not lost. A surviving node, and the node
+          that a failover promotes, are stored with their present address.'
+        - 'Recovery: a rebuilt server starts only after fapolicyd has loaded the trust
+          of its programs. It also trusts a saved CA that the system''s update command
+          leaves out.'
+        - 'Recovery: a recovery no longer reports too small a loss if a node''s clock
+          was ahead. If the store got the data before its date, the plan and the lost
+          window begin at that time, and ``rpo_seconds`` is null.'
+        - 'Recovery: a restore onto a cluster with another key threshold restarts
+          the nodes, and unseals them. It failed, and blamed the right key shares.'
+        - 'Recovery: a resumed ``recover_vault_quorum`` no longer takes a survivor''s
+          cluster port for that of a lost node with the same IP address. Its plan
+          no longer asks for one key share if the threshold is unknown.'
+        - 'Recovery: an escrow snapshot with later writes from the second of the restored
+          state was missing from ``passed_over``, and a recovery without the seal
+          key did not choose it. Each item of ``passed_over`` now has the Raft ``index``.'
+        - 'Recovery: in ``recover_vault``, empty inventory nodes with the same ``node_id``,
+          or with a leftover ``raft/peers.json``, are refused before any change. They
+          could not join, or could form a second cluster.'
+        - 'Recovery: in ``recover_vault``, if no manifest lists the snapshot''s audit
+          devices, the inventory hosts check them after the restore. A node that cannot
+          log, and therefore cannot take over from the leader, is an open point.'
+        - 'Recovery: the archived log in a directory is read after the Raft index
+          has passed one million. Its segments were intact, but a recovery refused
+          their long names, and used only the snapshot.'
+        - 'Recovery: the check for a running source cluster asks every member that
+          the snapshot lists. It passed if only the node that took the snapshot was
+          down. If the address of a member is unknown, the result is ``not checked``.'
+        - 'Recovery: the checks after a restore include the mounts and the database
+          connections of child namespaces.'
+        - 'Recovery: when a recovery or a failover sets a node''s data aside, it moves
+          or copies only ``vault.db``, ``raft/`` and ``node-id``. It also moved certificates
+          and plugins out of the data directory, so that the server did not start.'
+        - 'Recovery: with ``vault_recovery_store``, the default of ``vault_recovery_snapshot``
+          is ``latest``, as with ``vault_store``.'
+        - 'Recovery: with a snapshot that has no manifest, the playbook stops before
+          the restore if a cluster runs at the address of a member of the snapshot.
+          It noticed a running source cluster only after the restore.'
+        - 'Servers: ``deploy_vault`` enables the audit device for ``vault_server_audit_file``
+          with your own token if ``vault_server_auth`` is not set. It silently left
+          Vault without that device.'
+        - 'Single secrets: a restore keeps a live secret that no read returns, such
+          as a rotated bind password, and no longer writes a masked URL. A deleted
+          LDAP or GCP engine gets its credential back, and the aliases of an AWS role
+          follow its new ID.'
+        - 'Vault: ``deploy_vault`` stops if the file of a ``file://`` seal key has
+          another key than in its previous run, unless that key is kept as ``previous_key``.
+          The role records the checksums in ``seal-keys.sha256``, beside the configuration.'
+        - 'Vault: ``recover_vault_secrets`` keeps the digits of a decimal number,
+          such as ``1.10``, in the restored secret, in the safety copy and in ``vault_secrets_to``.
+          It also no longer replaces a value that a client writes while the playbook
+          stores the safety copy.'
+        - 'Vault: a planned failover also blocks root''s clients on the old nodes,
+          so no acknowledged write misses the last snapshot.'
+        - 'Vault: a recovery ends with an open point if OpenBao''s archived log does
+          not show the outcome of a transaction at the instant of the snapshot. The
+          replay could take the wrong outcome without a report.'
+        - 'Vault: after an interrupted upload, a recovery no longer takes a sealed
+          node for a sign of the restore while the leader still has the previous data.
+          It uploads the snapshot again.'
+        - 'Vault: the replay of the archived log for ``latest`` uses the backup''s
+          ``max_key_loss_percent`` to recognize a mass deletion. After a snapshot
+          of an earlier release, it still uses 50 percent.'
+        - 'Vault: with key shares, ``diff_vault_snapshots`` shows a KV secret that
+          was deleted and created again, also if its version number is the same.'
+        - fluent_bit - after a rotation while Fluent Bit was down, the unread lines
+          are shipped even if no path matches the rotated name. A copied or gzipped
+          file continues at its position.
+        - fluent_bit - the ``journal`` input ships the units with ``LogNamespace=``,
+          also the lines that their journals already have.
+        - prove_log_pipeline - the account has an open point with the time of each
+          rotation, truncation, full queue disk, discarded syslog message, rate limit
+          of journald and removal of unread journal entries that may have lost lines.
+          Run ``deploy_log_pipeline`` first, because the host records the rotations
+          from then on.
+      major_changes:
+        - 'All jobs: exit code 0 means that nothing is open, and no job prints a warning.
+          A harm before a change is a risk, which stops the run unless you accept
+          it. An unfinished part is an open point, which fails the run at its end.
+          Everything else is a note below the verdict. See ``docs/reference/results.md``.'
+        - 'Intrusions: ``diff_vault_snapshots`` with ``vault_diff_intrusion`` lists
+          the added access and the unchanged secrets, with their commands, and fails
+          until none is left. ``vault_diff_stolen_keys`` covers stolen key shares,
+          and ``vault_diff_close`` with ``vault_diff_reason`` closes a harmless row.'
+        - 'Recovery: the playbook ``recover_vault`` writes the snapshot into the data
+          directories of empty nodes in the inventory, and starts the servers on it.
+          It needs no temporary cluster for that. Pods, a cluster that has data and
+          untested server versions still use the server''s restore API. To use that
+          API everywhere, set ``vault_recovery_method=api``.'
+      minor_changes:
+        - 'All jobs: each playbook and role sends the collection''s code to a host
+          once in a run, and removes it when ansible-playbook exits, also after a
+          failure.'
+        - 'Backups: ``snapshot_vault`` authenticates its snapshot with the key of
+          the kit or of ``vault_store``. ``vault_raft_snapshot`` has the option ``log_key``.'
+        - 'Drills: the part ``logs`` sends one request without a token to each Vault
+          node among its hosts, and must find the new audit entry in both backends.'
+        - 'Logs: the alert ``LogPipelineFileUnread`` fires for a file that Fluent
+          Bit does not read, and the metric ``log_pipeline_unread_files`` counts such
+          files. Run ``deploy_log_pipeline`` and ``deploy_monitoring`` to get it.'
+        - 'Modules: ``configuration_snapshot_fetch`` returns ``authentic``, ``sha256``
+          and ``newer``.'
+        - 'Monitoring: ``assess_monitoring`` reports each Prometheus and Alertmanager
+          whose API needs no login.'
+        - 'Monitoring: in ``watchdog``, a server can have a ``username`` and a ``password_credential``.'
+        - 'Monitoring: the critical alert ``VaultAuditDeviceDisabled`` and the metric
+          ``vault_snapshot_audit_devices_disabled`` report a disabled audit device
+          after the next backup, without the canary. After an intended removal, run
+          ``custodes snapshot --once --accept-flagged``. A backup in pods reports
+          the device only in its log.'
+        - 'PKI: a new root keeps the subject of the old root, and its common name
+          gains ``ca_rotation_new``. ``ca_rotation_common_name`` still replaces that
+          name.'
+        - 'PKI: a rotation or recovery records what works, and compares after each
+          step. One host of each kind goes first. At the first difference, the run
+          puts back that host''s certificates, keys and CA files, reloads their services,
+          and stops.'
+        - 'Proof: the isolated node of restore tests, proofs, the escrow and single
+          secrets starts on a data directory that is written from the snapshot. It
+          needs no initialization and no upload. Vault Enterprise and untested versions
+          still get the snapshot through the API.'
+        - 'Recovery: ``install_vault_certificates`` takes key shares if you have no
+          token that may sign. If the server refuses them, it shows the login that
+          works despite the temporary CA.'
+        - 'Recovery: a takeover writes ``authenticated_since`` into a kit that lacks
+          it.'
+        - 'Recovery: on a terminal, a recovery asks about a cluster with data, a snapshot
+          of the other product, and a running source cluster. Without one, it prints
+          the value of ``vault_recovery_confirm``, ``vault_recovery_allow_other_product``
+          or ``vault_recovery_origin_isolated`` that accepts the risk.'
+        - 'Recovery: the next steps after a recovery onto blank hosts, or after the
+          replacement of a node, name the log shipper and the scanner that the new
+          hosts lack.'
+        - 'Recovery: the plan, ``snapshot.vouched_by`` in the record and the result
+          of ``vault_snapshot_fetch`` say what vouches for the chosen state. ``list_vault_snapshots``
+          shows which snapshots are authentic, and ``vault_snapshot_fetch`` returns
+          ``unauthentic``.'
+        - 'Single secrets: entities, groups, OIDC objects, password policies and the
+          default issuer return. ``*`` names what cannot return.'
+      release_summary: "Exit code 0 now means that nothing is open, and a known harm\
+        \ stops a run before it happens. Snapshots are\nauthenticated and locked by\
+        \ default. A recovery writes the data directories of empty nodes, and needs\
+        \ no temporary\ncluster for them. After an intrusion, one command lists what\
+        \ is still open. The internal plugins are gone.\n\n**Upgrade steps**\n\n-\
+        \ Read the breaking changes and the removed features of each part that you\
+        \ use. Each entry has its own step.\n- Run your scheduled jobs once by hand,\
+        \ with ``--check`` where they support it. A job can now stop at a risk, and\n\
+        \  then prints its name. Remove the risk, or add that name to ``custodes_accept_risks``.\n\
+        - Run ``protect_vault``, and replace your copies of the kit. Earlier kits,\
+        \ snapshots and records still open.\n- Run the other ``deploy_`` playbooks\
+        \ that you use. ``deploy_vault`` restarts each node once.\n"
+      removed_features:
+        - 'All jobs: all modules, filters and lookups that were marked ``(Internal)``
+          are removed, and so are the earlier name ``vault_raft_data_aside`` and the
+          lookup ``renamed``. Use the roles and the playbooks that called them. The
+          filters ``controller_path``, ``file_text`` and ``monitoring_rules`` stay.'
+        - 'All jobs: the playbooks with hyphens, such as ``playbooks/dr-drill.yml``,
+          are removed, except ``recover-vault.yml``. Write underscores in their paths.
+          The playbooks in a recovery kit keep their names.'
+        - 'All jobs: the variable ``vault_secrets_store`` is removed. Rename it to
+          ``vault_store``, which also replaces the stores of a recovery kit. Outside
+          a kit, ``vault_recovery_store`` overrides ``vault_store``. If you set that
+          variable, pass the other store as ``-e vault_recovery_store=STORE``.'
+        - 'All jobs: the variables ``vault_protect_key_shares``, ``vault_escrow_key_shares``
+          and ``vault_recovery_key_shares`` are removed. Rename each to ``vault_key_shares``.'
+        - 'All jobs: the variables of release 0.1.0 are removed. A playbook or a role
+          stops at each of them, and names its successor. Rename ``dr_drill_dead_man_seconds``
+          to ``dr_drill_rollback_after``, ``dr_drill_head`` to ``dr_drill_known_sha256``,
+          ``dr_drill_host_detection_folder`` to ``dr_drill_host_detection_directory``,
+          ``dr_drill_settle`` to ``dr_drill_alert_resolve_wait``, ``dr_drill_watchers_*``
+          to ``dr_drill_monitoring_*``, ``fluent_bit_bound_bytes`` to ``fluent_bit_queue_max_bytes``,
+          ``fluent_bit_buffer_*`` to ``fluent_bit_local_*``, ``log_pipeline_ask_from``
+          to ``log_pipeline_query_host``, and ``trust_store_census*`` to ``trust_store_endpoint_scan*``.'
+        - 'Assessment: the internal module ``vault_assessment_report`` is removed.
+          Run ``assess_vault`` for the table and the page.'
+        - 'Backups: five result keys are gone. In ``vault_snapshot_backup`` and ``custodes
+          snapshot --json``, read ``skip_reason`` for ``skipped_because``, and ``verification_method``
+          for ``proof``. In ``vault_snapshot_fetch``, read ``unreachable_stores``
+          for ``unreachable``. In ``vault_snapshot_store_info``, read ``warnings``
+          for ``lacks``. In ``vault_raft_snapshot_find``, ``problem`` was always null.'
+        - 'Backups: the internal modules ``agent_install``, ``agent_files_info`` and
+          ``vault_snapshot_access`` are gone. The role ``vault_snapshot`` does their
+          work.'
+        - 'Backups: the internal modules ``vault_recovery_kit`` and ``vault_recovery_kit_info``
+          are removed. The playbook ``protect_vault`` writes the recovery kit. Existing
+          kits work unchanged.'
+        - 'Backups: the modules for stores no longer accept ``destinations``. Name
+          the option ``stores``.'
+        - 'Backups: the role ``vault_snapshot`` no longer replaces the units ``vault-snapshot.service``
+          and ``vault-snapshot.timer``. If a host still has them, disable and delete
+          them, and move their drop-ins to ``custodes-snapshot``.'
+        - 'Drills: in ``drill_report``, the alias ``folder`` is removed. Use ``directory``.'
+        - 'Drills: in the ``dr_drill_*_fault`` variables, replace ``folder`` with
+          ``directory``, and ``undo`` in ``commands`` with ``rollback``.'
+        - 'Drills: the drill part and tag ``watchers`` is removed, and a drill refuses
+          that name. Use ``monitoring`` in ``dr_drill_parts``, ``--tags`` and ``--skip-tags``.
+          Records with the earlier name still verify. In the metric ``custodes_drill_last_passed_timestamp_seconds``,
+          use ``part="monitoring"``, and run a rehearsal, which rewrites ``dr_drill_metrics_file``.
+          Until then, an overdue monitoring part fires ``DrillOverdue`` under both
+          names.'
+        - 'Drills: the internal modules ``drill_fault``, ``drill_part``, ``drill_record``
+          and ``drill_step`` are removed, and so are the filters ``drill_cluster_state``,
+          ``drill_fault_options``, ``drill_part_names``, ``drill_result``, ``drill_told``,
+          ``resolved`` and ``vault_ports``. Use the playbooks ``dr_drill`` and ``verify_drill_records``.
+          ``ansible-doc -t role custodes.security_dr.dr_drill`` describes the keys
+          of a fault.'
+        - 'Drills: the playbook ``schedule_dr_drill`` no longer removes the units
+          ``dr-drill-rehearsal.timer`` and ``dr-drill-rehearsal.service`` of release
+          1.0.0. If the controller still has them, run ``systemctl disable --now dr-drill-rehearsal.timer``,
+          and delete both files from ``/etc/systemd/system``.'
+        - 'Host detection: in ``host_detection``, ``host_detection_info`` and ``watchdog``,
+          results, ``summary.json`` and the agent''s JSON output no longer repeat
+          values under earlier keys. Read ``blind_spots`` for ``blind``, ``checked_at``
+          for ``looked``, ``failure_seconds`` for ``silent``, and ``differences``
+          for ``what`` in the evidence of a finding.'
+        - 'Host detection: the metric ``host_detection_blind`` is removed. Use ``host_detection_blind_spots``.
+          If an agent exports only the removed metric, run ``deploy_host_detection``
+          before ``deploy_monitoring``.'
+        - 'Host detection: the role ``host_detection`` no longer removes the units
+          ``degraded-detection.timer`` and ``degraded-detection.service``. If a host
+          still has them, disable the timer, delete both files in ``/etc/systemd/system``,
+          and move their drop-ins to ``custodes-detection``.'
+        - 'Logs: ``fluent_bit_local_keep`` is removed. Delete it from the inventory,
+          and size the local copy with ``fluent_bit_local_max_bytes``. Pods, and hosts
+          without a dead-letter queue, keep ten rotated files. If your pods keep more,
+          copy the older files first.'
+        - 'Logs: the key ``bound_bytes`` of a backend is removed. Use ``queue_max_bytes``.'
+        - 'Monitoring: ``watchdog_patience`` is removed. Use ``watchdog_grace_period``.'
+        - 'Monitoring: in ``alertmanager_alert``, the alias ``lasts`` is removed.
+          Use ``duration``.'
+        - 'PKI: in ``tls_endpoint_info``, the keys ``good``, ``looked_at``, ``verifies``
+          and ``why`` of a certificate are removed. Use ``valid``, ``checked_at``,
+          ``chain_valid`` and ``reason``.'
+        - 'PKI: the options ``census`` and ``census_max_age`` of the module ``trust_store``
+          are removed. Use ``endpoint_scan`` and ``endpoint_scan_max_age``. Instead
+          of the option ``elsewhere``, use the role''s ``trust_store_configmap``.'
+        - 'Recovery: ``vault_recovery_objective`` and ``vault_recovery_redundant_timeout``
+          are removed. Set ``vault_recovery_rto`` and ``vault_recovery_redundancy_timeout``.'
+        - 'Recovery: in ``recover_vault``, the details of the steps in a new record
+          no longer have the keys ``index``, ``kept`` and ``not_used``. Read ``raft_index``,
+          ``backup`` and ``skipped_snapshots``.'
+        - 'Recovery: in ``vault_raft_restore``, the option ``lock`` is removed, because
+          only ``vault_recovery_record`` returned its value. Leave it out.'
+        - 'Recovery: the internal modules for a quorum recovery with your own tasks
+          are removed. These are ``vault_quorum_preflight``, ``vault_raft_data_absent``,
+          ``vault_raft_data_backup``, ``vault_raft_peers_info``, ``vault_raft_peers_json``,
+          ``vault_raft_promote``, ``vault_pods_lock`` and ``vault_pods_peers_json``.
+          Run the playbook ``recover_vault_quorum``.'
+        - 'Recovery: the internal modules for a recovery with your own tasks are removed.
+          These are ``vault_recovery_identity_info``, ``vault_recovery_lock``, ``vault_recovery_marker``,
+          ``vault_recovery_node_check``, ``vault_recovery_postcheck``, ``vault_recovery_preflight``,
+          ``vault_recovery_record``, ``vault_recovery_risk_info``, ``vault_origin_info``
+          and ``vault_server_log_info``. Run the playbook ``recover_vault``, which
+          also resumes their journal.'
+        - 'Recovery: the module ``disk_space_info`` is removed. Use the fact ``ansible_facts.mounts``.'
+        - 'Recovery: the module ``vault_token_revoke`` is removed. Send a request
+          to ``auth/token/revoke-self``, as the example of ``vault_generate_root``
+          does.'
+        - 'Servers: the internal modules ``configuration_archive``, ``configuration_snapshot``,
+          ``vault_audit_file``, ``vault_server_config``, ``vault_site_node``, ``vault_site_plan``
+          and ``vault_step_down`` are removed. Use the playbooks ``back_up_configuration``
+          and ``deploy_vault``, or the role ``vault_server``.'
+        - 'Single secrets: the internal modules ``vault_escrow_snapshot``, ``vault_secrets_compare``,
+          ``vault_secrets_restore``, ``vault_snapshot_diff_info``, ``vault_lost_window_review``,
+          ``vault_lost_window_repair`` and ``vault_recovery_login`` are removed, with
+          the filters ``comparison_page`` and ``lost_window_page``. Run the playbook
+          ``escrow_vault_snapshot``, ``recover_vault_secrets``, ``diff_vault_snapshots``,
+          ``review_lost_window`` or ``recover_vault_login``.'
+      security_fixes:
+        - 'All jobs: a task that fails before its module starts removes the pipe with
+          the key shares. The pipe stayed readable for five minutes.'
+        - 'All jobs: with ``VAULT_ADDR``, ``VAULT_TOKEN`` and ``BAO_TOKEN`` set, OpenBao''s
+          token was sent to Vault. A server now gets only the token of its own family.'
+        - 'Backups: ``vault_snapshot_fetch`` and ``custodes snapshot fetch`` find
+          a snapshot that was deleted or overwritten in a versioned bucket, and a
+          recovery finds such an escrow snapshot.'
+        - 'Backups: in ``vault_snapshot``, syslog no longer gets the SHA-1 of a package
+          list with a URL, which allowed guessing a weak password of a package index.'
+        - 'Backups: in an S3 bucket with Object Lock, snapshots, the archived log,
+          the escrow and the saved programs are locked by default, in the mode ``GOVERNANCE``
+          and no longer than the retention keeps them. The locks of the newest escrow
+          snapshot and of the saved programs outlast those of the snapshots. A key
+          without the permission still backs up. The assessment counts the lock if
+          the backup''s key has failed to lift it. The locks replace a default retention
+          of the bucket only if that is shorter and has the same mode.'
+        - 'Backups: the ``log_key`` also authenticates the results of restore tests
+          and proofs, escrow snapshots and configuration snapshots. Run ``protect_vault``
+          and ``back_up_configuration`` again. Results and escrow snapshots from before
+          the key still count.'
+        - 'Backups: the agents on hosts and in pods authenticate each snapshot with
+          the store option ``log_key``, which ``protect_vault`` now always creates.
+          ``latest`` is the newest authentic snapshot, and forged snapshots cannot
+          make the retention delete authentic ones. The key of ``vault_store`` also
+          applies to a directory or a URL in ``vault_recovery_snapshot``, and to ``vault_recovery_store``.
+          Run ``protect_vault`` again, and replace the copies of the kit.'
+        - 'Drill: the automatic rollback of a fault no longer writes the output of
+          its command to the journal, where it was not redacted.'
+        - 'Drills: the kit''s password is the passphrase of the kit''s signing key.
+          The next drill encrypts an existing key, and its records stay valid. Earlier
+          copies of the kit still have that key without a passphrase. To sign a record
+          by hand, add the key to ``ssh-agent`` first.'
+        - 'Host detection: the fingerprint, the ID and the evidence of a finding no
+          longer let a reader guess a weak password in a changed file. The rollout
+          gives all hosts one key for these digests, and keeps it in ``host-detection-rollout/digest.key``.
+          Open findings keep their fingerprints, and acceptances stay. Change a weak
+          password that was in the file of an earlier finding.'
+        - 'Host detection: the return of a removed group member, account, SSH key,
+          sudo rule, job or other file is a finding, and so is a new password of a
+          member of a privileged group. Existing baselines stay valid. If you restore
+          a deleted file, accept that finding.'
+        - 'Lost window: the window ends at the restore, not at the first run of the
+          recovery. After a rollback of a running cluster, access that was withdrawn
+          in between stayed valid. If you have rolled back a cluster, run ``review_lost_window``
+          again with its record.'
+        - 'Monitoring: anyone who reached port 9093 or 9094 of an Alertmanager that
+          the role installs could silence every alert, and on Debian 12 read the URL
+          of its heartbeat. After the upgrade, replace that URL.'
+        - 'Recovery kit: ``protect_vault`` asks for a key that only reads, and tests
+          it. Its printed policy now also allows the assessment in the kit. It also
+          tests the keys of the escrow stores, and removes the key of a former store
+          if that can write.'
+        - 'Vault: ``deploy_vault`` no longer shows the credentials of a URL in ``vault_server_package``.'
+        - 'Vault: the role ``vault_server`` keeps the server''s environment in ``/etc/vault-environment``.
+          After a package upgrade, Vault''s user could change it in the configuration
+          directory, and so become root. Run ``deploy_vault``, which restarts each
+          node once, and then ``protect_vault``.'
+    fragments:
+      - account.yml
+      - all-jobs.yml
+      - backups.yml
+      - caveats.yml
+      - drills.yml
+      - host-detection.yml
+      - logs.yml
+      - monitoring.yml
+      - pki.yml
+      - recovery.yml
+      - rotated-lines.yml
+      - servers.yml
+      - summary.yml
+    release_date: '2027-01-09'
