@@ -14,6 +14,7 @@ each moment to the test, and waits for the answer. The moments are:
 - ``unseal N``, after node N has got a key share.
 """
 
+import enum
 import multiprocessing
 import time
 from dataclasses import dataclass, replace
@@ -146,4 +147,6 @@ def _control(recovery, addresses, kill, pipe):
     if kill and kill.victim != CONTROLLER and kill.moment.startswith("upload"):
         # The step reads these limits before the moment of the kill.
         restore._RELOAD_SECONDS, recovery.settings = 12.0, replace(recovery.settings, wait_timeout=15)
+    # The value of a step equals no copy of itself.
+    BaseStep.__reduce_ex__ = enum.pickle_by_enum_name
     pipe.send(recovery.run())
