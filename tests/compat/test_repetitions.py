@@ -15,6 +15,7 @@ from lab import Lab
 from lab.binaries import OPENBAO_2_7, VAULT_2_0, binary
 from lab.playbook import make_origin
 from lab.processes import LabError, wait_for
+from lab.recovery import Recovery
 
 RECOVERIES = int(os.environ.get("LAB_RECOVERIES", "25"))
 
@@ -30,8 +31,8 @@ def log_stacks(cluster):
 
 def recover(origin, directory):
     origin.cluster.wipe_and_start_with_defaults()
-    playbook = origin.playbook(directory, login=origin.seed.recovery, vault_recovery_redundancy_timeout=0)
-    finished = playbook.run()
+    directory.mkdir()
+    finished = Recovery.of(origin, directory).run()
     assert finished.rc == 0, finished.output
     for node in origin.cluster.nodes:
         assert node.client(origin.root_token).read(origin.seed.canary_v1)["data"] == origin.seed.value, node.name

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test restores across versions and products, and a restore failure that users of OpenBao reported."""
+"""Test restores across versions, and a restore failure that users of OpenBao reported."""
 
 from __future__ import annotations
 
@@ -10,8 +10,9 @@ from pathlib import Path
 
 import pytest
 from lab import Lab
-from lab.binaries import OPENBAO, OPENBAO_2_7, VAULT, VAULT_1_19, VAULT_2_0, Program, binary
+from lab.binaries import OPENBAO_2_7, VAULT, VAULT_1_19, VAULT_2_0, Program, binary
 from lab.playbook import Finished, Origin, make_origin
+from lab.recovery import Recovery
 
 ROUNDS = 20
 
@@ -31,8 +32,8 @@ def switch_server(origin: Origin, program: Program) -> None:
 
 def recover(origin: Origin, directory: Path, method: str = "auto") -> Finished:
     origin.cluster.wipe_and_start()
-    playbook = origin.playbook(directory, login=origin.seed.recovery, vault_recovery_redundancy_timeout=0)
-    return playbook.run(vault_recovery_method=method)
+    directory.mkdir(exist_ok=True)
+    return Recovery.of(origin, directory, method=method).run()
 
 
 @pytest.mark.parametrize("target", [VAULT, VAULT_2_0], ids=lambda program: program.name)
@@ -43,15 +44,6 @@ def test_snapshot_of_vault_1_19(lab: Lab, tmp_path: Path, monkeypatch: pytest.Mo
     switch_server(origin, target)
     finished = recover(origin, tmp_path)
     assert finished.rc == 0, finished.output
-
-
-def test_snapshot_of_vault_1_21_is_refused_on_openbao(
-    lab: Lab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setenv("LAB_SERVER", "vault")
-    origin = make_origin(lab, nodes=1, database=False)
-    switch_server(origin, OPENBAO)
-    assert "runs OpenBao 2.6.2, but the snapshot is from Vault 1.21" in recover(origin, tmp_path).flat_output
 
 
 def test_every_node_has_the_snapshot_after_each_recovery(

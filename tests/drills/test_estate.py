@@ -37,33 +37,21 @@ def read_part(estate, outcome, name):
 
 @pytest.fixture(scope="module")
 def healthy(estate, operator, tmp_path_factory):
-    """The guide's first command, a full drill, and the first command again. `records` is a copy from that time."""
-    first = operator.drill_only_vault()
+    """A full drill, and then the guide's first command. `records` is a copy from that time."""
     full = operator.drill()
     tables = list_firewall_tables(estate)
     last = operator.drill_only_vault()
     records = shutil.copytree(operator.records, tmp_path_factory.mktemp("healthy") / "records")
     settle(estate)
-    return SimpleNamespace(first=first, full=full, last=last, tables=tables, records=records)
+    return SimpleNamespace(full=full, last=last, tables=tables, records=records)
 
 
 def test_the_plan_is_one_variable(operator):
     assert list(yaml.safe_load(operator.plan_file.read_text())) == ["dr_drill_plan"]
 
 
-def test_a_further_rehearsal_keeps_the_reviewed_plan(operator):
-    reviewed = operator.plan_file.read_text() + "# Reviewed.\n"
-    operator.plan_file.write_text(reviewed)
-    found_file = operator.plan_file.with_name("drill.found.yml")
-    found_file.unlink(missing_ok=True)
-    outcome = operator.find_parts()
-    assert outcome.rc == 0, outcome.output
-    assert operator.plan_file.read_text() == reviewed
-    assert found_file.exists()
-
-
 def test_the_healthy_drills_succeed_and_leave_no_fault(healthy):
-    for outcome in (healthy.first, healthy.full, healthy.last):
+    for outcome in (healthy.full, healthy.last):
         assert outcome.rc == 0, outcome.output
     assert healthy.tables == {}
 
@@ -98,7 +86,7 @@ def test_the_healthy_quarter_is_one_complete_row(healthy):
 
 
 def test_the_healthy_records_verify(operator, healthy):
-    assert healthy.full.record["previous"]["sha256"] == healthy.first.record["sha256"]
+    assert healthy.last.record["previous"]["sha256"] == healthy.full.record["sha256"]
     outcome = operator.verify(healthy.last.record["sha256"])
     assert outcome.rc == 0, outcome.output
 

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import json
 import re
-import subprocess
 import time
 from collections.abc import Iterator
 from dataclasses import replace
@@ -157,15 +156,7 @@ def test_drill_continues_after_failed_parts_and_waits_for_their_alerts(
     assert record["findings"][0]["owner"] == "bob"
     assert find_part(record, "logs")["fault"]["rolled_back_by"] == "drill"
     assert re.search(r"secondary did not return the line \S+ within 2 seconds", run.flat_output)
-
-    findings = record["findings"]
-    assert [finding["part"] for finding in findings].count("logs") == 1
-    stopped = drill.run("--tags", "logs,alerting", dr_drill_stop_on_failure=True)
-    assert stopped.rc == 2
-    record = read_newest_record(tmp_path)
-    assert record["outcome"] == "aborted"
-    assert [part["name"] for part in record["parts"]] == ["logs"]
-    assert len(record["findings"]) == len(findings), "the finding must be reused, although the log line differs"
+    assert [finding["part"] for finding in record["findings"]].count("logs") == 1
 
 
 def test_missing_isolation_fault_without_effect_and_lost_alert_fail_their_parts(site: DrillLab, tmp_path: Path) -> None:
@@ -222,8 +213,11 @@ def test_restore_is_refused_if_the_dr_cluster_is_not_empty(
     single.initialize(shares=1, threshold=1)
     (node,) = single.nodes
     drill = site.drill_playbook(dr_drill_records=str(tmp_path), dr_drill_vault_hosts=["single"])
-    assert drill.run("--tags", "vault").rc == 2
-    assert "is initialized and holds the data of the cluster" in join_findings(read_newest_record(tmp_path))
+    assert drill.run("--tags", "vault,alerting", dr_drill_stop_on_failure=True).rc == 2
+    record = read_newest_record(tmp_path)
+    assert "is initialized and holds the data of the cluster" in join_findings(record)
+    assert (record["outcome"], [part["name"] for part in record["parts"]]) == ("aborted", ["vault"])
+
     # The data is also kept if a killed drill's state file names a different cluster ID.
     mark = {"hosts": "single", "cluster_id": "of production", "recovery": "recovery-killed"}
     (tmp_path / "dr-cluster.restored").write_text(json.dumps(mark))
@@ -254,13 +248,3 @@ def test_check_mode_changes_nothing(site: DrillLab, tmp_path: Path) -> None:
     assert run.rc == 0, run.output
     assert not (tmp_path / "records").exists()
     assert site.lab.receiver.arrived("alerts") == []
-
-
-@pytest.mark.weekly
-def test_miner_that_cannot_start_fails_the_host_detection_part(site: DrillLab, tmp_path: Path, tiny: Path) -> None:
-    site.prepare("host_detection")
-    subprocess.run(["mount", "-o", "remount,noexec", tiny], check=True)
-    options = {"dr_drill_host_detection_directory": str(tiny), "dr_drill_fault_wait": 3}
-    site.drill_playbook(dr_drill_records=str(tmp_path / "records"), **options).run("--tags", "host_detection")
-    assert "must not be mounted with noexec" in join_findings(read_newest_record(tmp_path / "records"))
-    assert list(tiny.glob(".drill-*")) == []

@@ -6,6 +6,7 @@
 Each playbook that takes key shares has a fixture of its name, which runs it and returns the Watch.
 """
 
+import json
 import os
 import shutil
 from dataclasses import replace
@@ -140,7 +141,12 @@ def dr_drill(world):
     variables = {"vault_store": world.store, "vault_recovery_auth": world.login}
     drill = {"dr_drill_mode": "drill", "dr_drill_records": str(world.directory / "records")}
     world.escrowed()
-    return watch_run(world, play_without_sandbox(world, "dr_drill", **variables, **drill))
+    watch = watch_run(world, play_without_sandbox(world, "dr_drill", **variables, **drill))
+    [file] = world.directory.glob("records/drill-*.json")
+    [part] = json.loads(file.read_text())["parts"]
+    assert part["verdict"] == "passed"
+    assert "ran on node" in " ".join(part["evidence"])
+    return watch
 
 
 @pytest.fixture

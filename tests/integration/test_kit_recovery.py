@@ -124,25 +124,6 @@ def take_turns(cluster):
     return list(zip(prompts, cluster.keys, strict=False))
 
 
-def test_a_moved_kit_recovers_the_cluster_without_an_argument(lab, tmp_path, request):
-    origin = make_origin(lab, "kit", nodes=1, awskms=False, database=False)
-    request.addfinalizer(origin.cluster.destroy)
-    kit = write_kit(lab, origin.cluster, origin.seed, tmp_path)
-    files = [file.read_text() for file in kit.rglob("*") if file.is_file()]
-    assert not [text for text in (ROOT, sys.prefix, tmp_path, origin.cluster.ca_file) if str(text) in "".join(files)]
-    shares = take_turns(origin.cluster)
-    origin.cluster.wipe_and_start()
-
-    finished = run_in_kit(kit, "recover-vault.yml", *shares)
-
-    assert finished.record["status"] == "recovered"
-    assert finished.record["backups"]["running"] is False
-    assert origin.cluster.client(token=origin.root_token).read(origin.seed.canary_v1)["data"] == origin.seed.value
-    assert not [key for key in origin.keys if key in finished.output + finished.record_file.read_text()]
-    assert f"task path: {kit}/collections/" in finished.output
-    assert f"task path: {ROOT}" not in finished.output
-
-
 def test_one_command_gives_a_report_that_passes_the_audit_of_the_guide(lab, tmp_path, request):
     origin = make_origin(lab, "kit-drill", nodes=1, awskms=False, database=False)
     request.addfinalizer((cluster := origin.cluster).destroy)
@@ -171,11 +152,13 @@ def test_one_command_gives_a_report_that_passes_the_audit_of_the_guide(lab, tmp_
         assert "Not checked" not in output
 
 
-def test_the_rehearsal_of_the_guide_keeps_its_own_records(lab, tmp_path, request):
+def test_a_moved_kit_runs_the_rehearsal_of_the_guide_which_keeps_its_own_records(lab, tmp_path, request):
     """The emptied node of the source cluster is the spare node."""
     origin = make_origin(lab, "kit-rehearsal", nodes=1, awskms=False, database=False)
     request.addfinalizer(origin.cluster.destroy)
     kit = write_kit(lab, origin.cluster, origin.seed, tmp_path)
+    files = [file.read_text() for file in kit.rglob("*") if file.is_file()]
+    assert not [text for text in (ROOT, sys.prefix, tmp_path, origin.cluster.ca_file) if str(text) in "".join(files)]
     (kit / "inventory.yml").rename(kit / "spare-nodes.yml")
     [command] = commands((ROOT / "docs/guides/recovery.md").read_text().split("### Rehearse\n")[1].split("\n#")[0])
     shares = take_turns(origin.cluster)
@@ -185,6 +168,10 @@ def test_the_rehearsal_of_the_guide_keeps_its_own_records(lab, tmp_path, request
 
     assert finished.record["status"] == "recovered"
     assert not (kit / "vault-recovery").exists()
+    assert origin.cluster.client(token=origin.root_token).read(origin.seed.canary_v1)["data"] == origin.seed.value
+    assert not [key for key in origin.keys if key in finished.output + finished.record_file.read_text()]
+    assert f"task path: {kit}/collections/" in finished.output
+    assert f"task path: {ROOT}" not in finished.output
 
 
 def test_a_single_secret_comes_back_with_a_typed_token(lab, tmp_path, request):

@@ -275,9 +275,8 @@ def test_a_missing_audit_stanza_is_found_before_a_node_stops(lab: Lab, tmp_path:
 
 
 @pytest.mark.extra
-@pytest.mark.parametrize("by", ["engine", "playbook"])
-def test_the_hosts_check_the_audit_devices_of_a_snapshot_without_a_manifest(lab: Lab, tmp_path: Path, by: str) -> None:
-    origin = make_origin(lab, f"audit-{by}", nodes=1, awskms=False, database=False)
+def test_the_hosts_check_the_audit_devices_of_a_snapshot_without_a_manifest(lab: Lab, tmp_path: Path) -> None:
+    origin = make_origin(lab, "audit-bare", nodes=1, awskms=False, database=False)
     cluster = origin.cluster
     cluster.configure(unsafe_allow_api_audit_creation=True)
     cluster.stop()
@@ -289,17 +288,13 @@ def test_the_hosts_check_the_audit_devices_of_a_snapshot_without_a_manifest(lab:
         options = {"file_path": str(tmp_path / name / "audit.log")}
         cluster.client().sys.enable_audit_device("file", path=name, options=options)
     snapshot = take_snapshot(cluster, tmp_path / "bare", manifest=False)
-    # Without a manifest, OpenBao's devices from the API look like missing stanzas.
-    recovery = Recovery.of(origin, tmp_path, snapshot=str(snapshot), dynamic_canaries=[], allow_audit_removal=True)
     cluster.wipe_and_start()
     (tmp_path / "lost").rename(tmp_path / "moved")
     (tmp_path / "lost").touch()
 
-    if by == "playbook":
-        playbook = origin.playbook(tmp_path, login=origin.seed.recovery)
-        finished = playbook.run(vault_recovery_snapshot=str(snapshot), vault_recovery_allow_audit_removal=True)
-    else:
-        finished = recovery.run()
+    playbook = origin.playbook(tmp_path, login=origin.seed.recovery)
+    # Without a manifest, OpenBao's devices from the API look like missing stanzas.
+    finished = playbook.run(vault_recovery_snapshot=str(snapshot), vault_recovery_allow_audit_removal=True)
 
     cluster.destroy()
     assert (finished.rc, finished.record["status"]) == (2, "recovered"), finished.output

@@ -74,13 +74,3 @@ def test_an_escrow_is_made_without_the_kits_access_but_the_proof_fails(world):
         record = json.loads((world.directory / "vault-proof.json").read_text())
         assert [check["result"] for check in record["checks"]] == [*["proven"] * 5, of_controller]
     assert "The kit's own access to the seal is not proven" in record["notes"][-1]
-
-
-@pytest.mark.extra
-def test_a_drill_restores_on_the_node(world, tmp_path):
-    drill = {"dr_drill_mode": "drill", "dr_drill_records": str(tmp_path)}
-    run(world, "dr_drill", vault_store=world.store, vault_recovery_auth=world.login, **drill)
-    [file] = tmp_path.glob("drill-*.json")
-    [part] = json.loads(file.read_text())["parts"]
-    assert part["verdict"] == "passed"
-    assert "ran on node" in " ".join(part["evidence"])

@@ -11,17 +11,14 @@ import shutil
 from dataclasses import dataclass
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import COLLECTION
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import VARIABLES
 from lab.binaries import server
 from lab.sites import BUCKET, check
 from lab.total_loss import RECOVER, start_world
 from rebuild import checks
 
-IN_KIT = (
-    *("kit.json", "servers.json", "ansible.cfg", "inventory.yml", "recover-vault.yml", "*.pem", "group_vars/all/*"),
-    f"collections/{COLLECTION}/playbooks/recover_vault.yml",
-    f"collections/{COLLECTION}/plugins/module_utils/vault/recovery/rebuild/decide.py",
-)
+IN_KIT = ("kit.json", "ansible.cfg", "inventory.yml", VARIABLES, "recover-vault.yml")
+"""The files that no checksum guards, and one that a checksum guards. unit/vault/kit/test_kit.py has all others."""
 BACK_UP = "systemctl start custodes-snapshot.service"
 NO_NEW_SNAPSHOT = """\
 mkdir -p /run/systemd/system/custodes-snapshot.service.d
@@ -78,10 +75,6 @@ def assess(world):
     return assessment, [finding["id"] for finding in assessment["findings"]]
 
 
-def test_the_healthy_estate_passes(world, protected):
-    check(drill(world))
-
-
 def test_a_standby_without_its_store_fails_its_run_the_assessment_and_the_drill(world, protected):
     [standby] = [host for host in world.hosts if host != world.find_leader()]
     config = "/etc/custodes/snapshot.json"
@@ -119,7 +112,7 @@ def accepted(world, protected):
     world.environment["PATH"] += f":{server().path.parent}"
     older = sorted(world.list_snapshots())[:-1]
     things = [(key, True) for key in world.list_objects() if key.removesuffix(".json") not in older]
-    things += [(str(file.relative_to(world.kit)), False) for pattern in IN_KIT for file in world.kit.glob(pattern)]
+    things += [(name, False) for name in IN_KIT]
     passed = []
     for harm in (Harm(*thing, removes) for thing in things for removes in (True, False)):
         content = harm.apply(world)

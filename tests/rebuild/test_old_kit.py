@@ -13,7 +13,7 @@ from types import SimpleNamespace
 
 import pytest
 from lab.operator_shell import type_command
-from lab.sites import BUCKET, KIT_PASSWORD, check
+from lab.sites import BUCKET, check
 from lab.total_loss import RECOVER, start_world
 from rebuild import checks
 
@@ -59,24 +59,8 @@ def lost(world, moved):
     Path(subprocess.check_output(["sh", "-c", f"{advice} && pwd"], text=True).strip()).rename(world.kit)
 
 
-def test_check_mode_names_the_move_as_an_open_point(world, lost):
-    planned = world.start(*RECOVER, "--check", **world.answers).finish()
-    assert planned.rc == 2
-    assert MOVED in planned.flat_output.partition("Open points:")[2]
-
-
-def test_the_operator_can_decline_before_any_change(world, lost):
-    before = checks.list_files(world), world.list_objects()
-    answers = {"Vault password": KIT_PASSWORD, "Type yes": "no"}
-    typed = type_command(COMMAND, world.kit, world.environment, answers)
-    assert (typed.rc, typed.asked) == (2, list(answers))
-    assert (checks.list_files(world), world.list_objects()) == before
-
-
-def test_without_a_terminal_only_an_accepted_old_kit_takes_over_and_is_then_current(world, lost):
+def test_an_accepted_old_kit_takes_over_and_is_then_current(world, lost):
     options = {"vault_recovery_takeover": True, **world.answers}
-    refused = world.start(*RECOVER, **options).finish()
-    assert (refused.rc, "custodes_accept_risks=old_kit" in refused.output) == (2, True)
     finished = check(world.start(*RECOVER, custodes_accept_risks="old_kit", **options).finish())
     checks.assert_serves(world, "first", verify=True)
     assert finished.record["moved_to"] == [MOVED]

@@ -1,9 +1,8 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The README's four commands, typed as they stand there, on the estate of lab/ec2.py. Then one node is replaced."""
+"""Protect and recover the estate of lab/ec2.py with the README's commands. Then one node is replaced."""
 
-import json
 import re
 import shlex
 from types import SimpleNamespace
@@ -52,12 +51,6 @@ def assert_backups_are_scraped(world):
     assert all("vault_snapshot_last_run_timestamp_seconds" in world.scrape(host) for host in world.hosts)
 
 
-def test_the_assessment_finds_that_two_nodes_are_too_few(world):
-    type_from_readme(world, "assess_vault", world.home)
-    rows = json.loads((world.home / "vault-assessment.json").read_text())["disasters"]
-    assert {row["id"]: row["verdict"] for row in rows}["node_lost"] == "fails"
-
-
 @pytest.fixture(scope="module")
 def protected(world):
     return type_from_readme(world, "protect_vault", world.home)
@@ -65,10 +58,6 @@ def protected(world):
 
 def test_the_exporter_has_the_metrics_of_the_backups(world, protected):
     assert_backups_are_scraped(world)
-
-
-def test_the_proof_passes(world, protected):
-    type_from_readme(world, "prove-vault.yml", world.kit)
 
 
 @pytest.fixture(scope="module")

@@ -64,14 +64,11 @@ class Operator:
     def plan(self):
         """Let the rehearsal write a new drill.yml, and accept it. Raises LabError."""
         self.plan_file.unlink(missing_ok=True)
-        outcome = self.find_parts()
+        outcome = self._run(*_INVENTORIES, "dr-drill.yml", "-e", "dr_drill_mode=rehearsal")
         if outcome.rc or not self.plan_file.exists():
             raise LabError(f"The rehearsal exited with {outcome.rc}, and has to write drill.yml:\n{outcome.output}")
         plan = yaml.safe_load(self.plan_file.read_text())["dr_drill_plan"]
         write_variables(self._estate, plan["environment"])
-
-    def find_parts(self):
-        return self._run(*_INVENTORIES, "dr-drill.yml", "-e", "dr_drill_mode=rehearsal")
 
     def drill(self, *parts, records=None):
         """Drill these parts, or all. `records` is another directory for the records."""

@@ -83,7 +83,7 @@ def test_the_reviewed_file_is_never_replaced(answers):
     reviewed.write_text("# Reviewed.\n")
     draft = answers.draft()
     path = write_plan(answers.directory, draft, answers.ca_files)
-    assert reviewed.read_text() == "# Reviewed.\n"
+    assert (reviewed.read_text(), path) == ("# Reviewed.\n", answers.directory / "drill.found.yml")
     assert load(path.read_text()) == {"dr_drill_plan": draft.plan}
 
 

@@ -438,6 +438,22 @@ def test_a_damaged_file_is_found(write, path, name, if_removed, if_changed):
     assert kit.list_damaged(path) == if_removed.split()
 
 
+def test_a_checksum_guards_every_other_file(write, path, tmp_path):
+    plant(tmp_path, {"ca.pem": CERTIFICATE})
+    write(variables={"vault_recovery_ca_cert": str(tmp_path / "ca.pem")}, servers=SavedServers(unsaved={"a": ""}))
+    names = {str(file.relative_to(path)) for file in path.rglob("*") if file.is_file()}
+    guarded = names - {"kit.json", "ansible.cfg", "inventory.yml", "README.md", VARIABLES}
+    assert {"servers.json", "vault-ca.pem"} < guarded
+    for name in guarded:
+        content = (path / name).read_bytes()
+        expected = ["collections" if name.startswith("collections/") else name]
+        (path / name).write_bytes(content + b"#")
+        assert kit.list_damaged(path) == expected
+        (path / name).unlink()
+        assert kit.list_damaged(path) == expected
+        (path / name).write_bytes(content)
+
+
 def test_a_new_password_is_no_damage(write, path):
     write()
     (path / VARIABLES).write_text(Cipher("new").encrypt("---"))

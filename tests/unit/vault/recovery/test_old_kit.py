@@ -68,7 +68,16 @@ def test_check_mode_goes_on_with_an_open_point(begin):
     context = begin()
     context.run.check_mode = True
     Step.CHECK_KIT.perform(context)
-    assert not Outcome(context.end_job()).is_success
+    outcome = Outcome(context.end_job())
+    assert not outcome.is_success
+    assert "s3://new" in " ".join(point.text for point in outcome.open_points)
+
+
+def test_the_operator_can_decline_before_any_request_to_a_host(begin):
+    context = begin(answer="no", takeover=True)
+    result = procedures.advance(context, 1)
+    assert (result["error_type"], context.run.failure.step) == ("RiskError", Step.CHECK_KIT.code)
+    assert (result["ended"], "the answer was no" in result["msg"]) == (True, True)
 
 
 def test_moved_backups_are_a_risk_unless_the_operator_names_the_snapshot(begin):
