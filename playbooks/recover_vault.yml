@@ -8,7 +8,7 @@
 #
 # In a recovery kit, the playbook first installs the saved servers if the hosts are blank, or the saved Helm release if the
 # StatefulSet is missing. If you answer that the nodes replace production, it also restarts the backups, and updates the kit.
-# See docs/guides/recovery.md.
+# See docs/runbooks/disasters/vault-lost.md.
 #
 #   ansible-playbook -i new-hosts recover-vault.yml
 #

@@ -41,7 +41,8 @@ def test_book_has_every_runbook_and_every_link_target() -> None:
 
 def test_pdf_works_on_paper(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     # The layout of all pages takes a minute.
-    names = ("README", "vault-lost", "monitoring-lost", "vault-sealed", "prometheus-down", "install")
+    runbooks = ("vault-lost", "vault-without-a-kit", "monitoring-lost", "vault-sealed", "prometheus-down")
+    names = ("README", *runbooks, "install")
     monkeypatch.setattr(book, "PAGES", [page for page in book.PAGES if page.stem in names])
     (inventory := tmp_path / "inventory.yml").write_text(INVENTORY)
     pdf = tmp_path / "runbooks.pdf"

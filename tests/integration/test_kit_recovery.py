@@ -160,7 +160,7 @@ def test_a_moved_kit_runs_the_rehearsal_of_the_guide_which_keeps_its_own_records
     files = [file.read_text() for file in kit.rglob("*") if file.is_file()]
     assert not [text for text in (ROOT, sys.prefix, tmp_path, origin.cluster.ca_file) if str(text) in "".join(files)]
     (kit / "inventory.yml").rename(kit / "spare-nodes.yml")
-    [command] = commands((ROOT / "docs/guides/recovery.md").read_text().split("### Rehearse\n")[1].split("\n#")[0])
+    [command] = commands((ROOT / "docs/guides/recovery.md").read_text().split("## Rehearse\n")[1].split("\n#")[0])
     shares = take_turns(origin.cluster)
     origin.cluster.wipe_and_start()
 

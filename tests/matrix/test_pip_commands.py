@@ -19,7 +19,7 @@ COMMAND = re.compile(r"pip install (?:-|ansible)[^`#\n]*")
 
 def find_commands():
     """Return each command once. Those of a controller come first, because the manual runs them in one environment."""
-    texts = [path.read_text() for path in PAGES]
+    texts = [path.read_text().replace(f"{page._COPY}/{LOCK}", LOCK) for path in PAGES]
     texts.append(page._PAGE.replace("{copy}/{lock}", LOCK))
     commands = dict.fromkeys(command.strip() for text in texts for command in COMMAND.findall(text))
     return sorted(commands, key=lambda command: LOCK not in command)

@@ -44,7 +44,7 @@
 - data: "recovery kit"
   file: "`kit.json`"
   constant: vault.kit.directory.FORMAT
-- data: "[saved servers](../guides/recovery.md#blank-hosts) in a kit"
+- data: "[saved servers](recovery-rules.md#blank-hosts) in a kit"
   file: "`servers.json`"
   constant: vault.kit.servers.FORMAT
 - data: "Helm release and CronJob in a kit"

@@ -22,6 +22,7 @@ APPENDIX = (
     "guides/second-site",
     "guides/servers",
     "guides/backups",
+    "reference/recovery-rules",
     "reference/lost-window",
     "reference/single-secrets",
     "guides/kubernetes",

@@ -47,7 +47,7 @@ The playbook then shows a command that copies the kit to your home directory. Co
 
 Use these steps only if no node has its data, because a recovery loses the writes since the last backup.
 Otherwise, see "Commands for each situation" below. First collect the items under "What you must bring".
-If the seal's KMS key is lost, follow the runbook vault-kms-lost.md. To roll back a running cluster, see vault-lost.md.
+If the seal's KMS key is lost, follow the runbook vault-kms-lost.md. To roll back a cluster, see vault-rollback.md.
 If you cannot run Ansible, vault-without-the-collection.md restores a snapshot with Vault's own commands.
 
 {recovery}
