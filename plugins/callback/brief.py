@@ -14,7 +14,8 @@ author: the custodes.security_dr authors (@custodes)
 description:
   - Prints the progress, the playbook's own text, warnings and diffs. A failed run ends with its message.
   - With C(-v), it prints Ansible's default output. The file in Ansible's C(log_path) always gets the tasks.
-  - Before ansible-core 2.19, the messages of failed tasks and of C(debug) have Ansible's default format.
+  - Ansible's warning about the Python that it has discovered on a host goes only to that file.
+  - Before ansible-core 2.19, that warning and the messages of failed tasks and of C(debug) have Ansible's format.
   - To enable it, set C(ANSIBLE_STDOUT_CALLBACK=custodes.security_dr.brief).
   - The file C(ansible.cfg) of a recovery kit enables it too.
 extends_documentation_fragment:
@@ -35,6 +36,8 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.scre
 
 _PROGRAM_OUTPUT = ("stdout", "stderr", "module_stdout", "module_stderr")
 """The cause of a failure such as "non-zero return code" is in these fields."""
+_DISCOVERED_PYTHON = "is using the discovered Python interpreter"
+"""Part of a warning that Ansible prints for every host, unless the team has set ``interpreter_python``."""
 
 
 class _QuietDisplay:
@@ -94,6 +97,16 @@ class CallbackModule(default.CallbackModule):  # type: ignore[misc]
         """Show the text for an item of a debug task."""
         self._succeed(result, super().v2_runner_item_on_ok)
 
+    def v2_runner_on_skipped(self, result: Any) -> None:
+        """Show the warnings of a module that check mode has skipped."""
+        self._hide_discovered_python(result)
+        super().v2_runner_on_skipped(result)
+
+    def v2_runner_item_on_skipped(self, result: Any) -> None:
+        """Show the warnings of a skipped item."""
+        self._hide_discovered_python(result)
+        super().v2_runner_item_on_skipped(result)
+
     def v2_on_file_diff(self, result: Any) -> None:
         """Show a diff."""
         self._print(result, super().v2_on_file_diff)
@@ -138,7 +151,19 @@ class CallbackModule(default.CallbackModule):  # type: ignore[misc]
         finally:
             self._quiet.is_open = False
 
+    def _hide_discovered_python(self, result: Any) -> None:
+        """Send that warning only to the log. The default callback shows either all warnings of a result or none."""
+        warnings = result.result.get("warnings", []) if self._screen and can_read_results() else []
+        if not any(_DISCOVERED_PYTHON in warning for warning in warnings):
+            return
+        for warning in result.result.pop("warnings"):
+            if _DISCOVERED_PYTHON in warning:
+                Display().display(warning, log_only=True)
+            else:
+                Display().warning(warning)
+
     def _succeed(self, result: Any, as_default: Callable[[Any], None]) -> None:
+        self._hide_discovered_python(result)
         is_debug = self._screen and self._current_task.action.rpartition(".")[2] == "debug"
         if not is_debug or _is_loop_summary(result):
             as_default(result)
@@ -152,6 +177,7 @@ class CallbackModule(default.CallbackModule):  # type: ignore[misc]
         if not self._screen:
             as_default(result)
             return
+        self._hide_discovered_python(result)
         task, message = self._current_task.name or self._current_task.action, _read_message(result)
         if not message and not is_ignored:
             Display().display(escape_message(f"The task '{task}' has failed:"), color="red")

@@ -77,6 +77,32 @@ def test_the_screen_gets_the_text_and_the_warnings_and_the_log_gets_the_tasks(ru
     assert "TASK [Plumbing]" in (tmp_path / "log").read_text()
 
 
+@pytest.mark.parametrize(
+    ("task", "status"),
+    [
+        ("{ping: }", 0),
+        ("{ping: , loop: [1]}", 0),
+        ("{command: 'true', check_mode: true}", 0),
+        ("{command: 'true', check_mode: true, loop: [1]}", 0),
+        ("{command: 'false'}", 2),
+        ("{command: 'false', loop: [1]}", 2),
+    ],
+)
+def test_the_warning_about_a_discovered_python_reaches_only_the_log(run, tmp_path, task, status):
+    (tmp_path / "ansible.cfg").write_text(ANSIBLE_CFG.replace("auto_silent", "auto"))
+    assert "discovered Python" not in run(f"- {{hosts: a, gather_facts: false, tasks: [{task}]}}", status)
+    assert "discovered Python" in (tmp_path / "log").read_text()
+
+
+def test_another_warning_of_the_task_that_discovers_python_reaches_the_screen(run, tmp_path):
+    (tmp_path / "ansible.cfg").write_text(ANSIBLE_CFG.replace("auto_silent", "auto"))
+    playbook = "- {hosts: a, gather_facts: false, tasks: [{find: {paths: missing}}]}"
+    output = run(playbook, 0)
+    assert "[WARNING]: Skipped 'missing'" in output
+    assert "discovered Python" not in output
+    assert "[WARNING]: Host 'a' is using the discovered Python" in run(playbook, 0, "-v")
+
+
 def test_a_playbook_without_text_ends_with_the_recap(run):
     assert "ok=1" in run(SUCCESS.partition("    - {debug")[0], 0)
 
