@@ -340,8 +340,8 @@ playbooks:
   schedule_dr_drill:
     roles: [dr_drill]
     variables:
-      dr_drill_schedule_hosts: "Hosts that run the rehearsal. Default: the inventory group dr_drill_controller."
-      dr_drill_schedule_command: "Rehearsal command: ansible-playbook with its arguments, as a list."
+      dr_drill_schedule_hosts: "Hosts on which the timer starts the dry run. Default: the inventory group dr_drill_controller."
+      dr_drill_schedule_command: "Command of the dry run: ansible-playbook with its arguments, as a list."
       dr_drill_schedule_on_calendar: "Schedule. Default: Mon *-*-* 06:00."
       dr_drill_schedule_user: "User that runs the command. Default: root."
   snapshot_vault:
