@@ -116,13 +116,6 @@ def pytest_sessionstart() -> None:
     gc.disable()
 
 
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Mark the tests in tests/integration."""
-    for item in items:
-        if (TESTS / "integration") in item.path.parents:
-            item.add_marker(pytest.mark.integration)
-
-
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtestloop() -> None:
     """Exclude the collected tests from garbage collection, which would otherwise scan them thousands of times."""

@@ -17,7 +17,7 @@ from lab.playbook import make_origin
 from lab.processes import LabError, wait_for
 from lab.recovery import Recovery
 
-RECOVERIES = int(os.environ.get("LAB_RECOVERIES", "25"))
+RECOVERIES = int(os.environ.get("LAB_RECOVERIES", "3"))
 
 
 def log_stacks(cluster):

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`make histories`: play the regression histories and then the generated ones, several at a time."""
+"""Play the regression histories and then the generated ones, several at a time."""
 
 import argparse
 import multiprocessing
@@ -29,20 +29,25 @@ def judge(history, runs):
     if violation:
         rule = violation.partition(":")[0]
         shortest = shrink(history, lambda shorter: play(shorter).startswith(rule), runs)
-        print(f'The shortest known history that violates "{rule}": make histories ONLY="{shortest}"', flush=True)
+        print(f'The shortest known history that violates "{rule}": python -m histories --only "{shortest}"', flush=True)
     return not violation
 
 
 def main():
     parser = argparse.ArgumentParser(prog="histories", description=__doc__)
     parser.add_argument("--only", help="names of regression histories, or texts of histories, separated by commas")
-    parser.add_argument("--regressions", action="store_true", help="play only the regression histories")
-    parser.add_argument("--seed", default="1")
+    parser.add_argument("--part", help="play only a part of the generated histories, such as 1/4 for the first quarter")
+    parser.add_argument("--seed", default=os.environ.get("SEED") or "1")
     parser.add_argument("--shrink", type=int, default=LENGTH, help="the most runs that shorten a failed history")
     parser.add_argument("--jobs", type=int, default=5, choices=range(1, 9))
     options = parser.parse_args()
-    generated = [] if options.only or options.regressions else generate(options.seed)
-    names = options.only.split(",") if options.only else [*REGRESSIONS, *generated]
+    if options.only:
+        names = options.only.split(",")
+    elif options.part:
+        part, parts = map(int, options.part.split("/"))
+        names = list(generate(options.seed))[part - 1 :: parts]
+    else:
+        names = [*REGRESSIONS, *generate(options.seed)]
     histories = [REGRESSIONS.get(name.strip(), name) for name in names]
     try:
         for history in histories:

@@ -44,7 +44,7 @@ def play(history):
         if estate:
             markers = {one.name: round(one.sent, 3) for branch in estate.ledger.branches for one in branch.markers}
             lines += [f"Markers: {markers}", "The agent's log:", estate.agent.log_tail(8)]
-        return "\n".join([*lines, lab.logs("make histories")])
+        return "\n".join([*lines, lab.logs("python -m histories")])
 
 
 def _protect(estate):

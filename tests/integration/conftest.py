@@ -53,13 +53,6 @@ SLOWEST_TEST_FILES = (
 )
 
 
-def pytest_itemcollected(item: pytest.Item) -> None:
-    """With `both_products(extra_on_vault=True)`, CI runs a test on OpenBao, and `make test-all` on both."""
-    marker = item.get_closest_marker("both_products")
-    if marker and marker.kwargs.get("extra_on_vault") and os.environ.get("LAB_SERVER") == "vault":
-        item.add_marker(pytest.mark.extra)
-
-
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Run the slowest tests first, so that no worker is left running slow tests while the others are idle."""
     ranks = {name: rank for rank, name in enumerate(SLOWEST_TEST_FILES)}

@@ -319,7 +319,7 @@ def test_output_logs_and_files_contain_no_secrets(total: TotalLossRecovery) -> N
 @pytest.mark.extra
 @pytest.mark.vault
 def test_total_loss_on_vault(total: TotalLossRecovery) -> None:
-    """Repeat the checks that can depend on the product. In `make test-rest`, Molecule runs this playbook on Vault."""
+    """Repeat the checks that can depend on the product."""
     test_check_mode_reports_the_plan_and_changes_nothing(total)
     test_recovers_all_secrets_of_a_lost_cluster(total)
     test_every_node_reports_the_cluster_id_of_the_manifest(total)

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Set up indices and find markers in a real OpenSearch. `make logs` repeats this with Elasticsearch."""
+"""Set up indices and find markers in a real OpenSearch. tests/logs repeats this with Elasticsearch."""
 
 from __future__ import annotations
 

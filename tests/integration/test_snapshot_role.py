@@ -27,7 +27,7 @@ from lab.pki import Authority, write_private
 from lab.playbook import Finished, Playbook
 from lab.processes import LabError, wait_for
 
-# Each run of the role takes many seconds of CPU time. Molecule installs the role in `make test-rest`.
+# Each run of the role takes many seconds of CPU time.
 pytestmark = pytest.mark.extra
 
 DEPLOY = "playbooks/deploy_vault_snapshots.yml"

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests on a real Kubernetes cluster, which take too long for `make test`. Run them with `make kubernetes`."""
+"""Tests on a real Kubernetes cluster. Run them with `python tests/layers.py kubernetes`."""
 
 from __future__ import annotations
 

@@ -49,7 +49,7 @@ _VARIABLE = re.compile(r"\b[a-z][a-z0-9]*(?:_[a-z0-9]+)+\b")
 MODULES_PLAYBOOK = "snapshot.yml"
 """This playbook exists only in the guide to the modules. test_guide_commands.py runs its commands."""
 
-# `make test-rest` does not download these programs.
+# `make ci` does not download these programs.
 EXTRA_PROGRAMS = {program.name: program for program in (KUBECTL, HELM)}
 _RUN_ELSEWHERE = ("ansible-builder", "ansible-vault", "aws")
 
@@ -59,7 +59,7 @@ UNCHECKED = {
     **dict.fromkeys(("cat", "df", "du", "sha256sum", "ssh-add", "tar", "timedatectl"), "standard tool on every host"),
     **dict.fromkeys(("cd", "export", "source"), "shell builtin"),
     "age": "test_restore_by_hand.py runs this command",
-    **dict.fromkeys(("echo", "mkdir", "printf", "systemd-run", "tee"), "`make compat` runs these commands"),
+    **dict.fromkeys(("echo", "mkdir", "printf", "systemd-run", "tee"), "`make test-all` runs these commands"),
     "make": "the Makefile's targets are this project's own tests",
     **dict.fromkeys(("git", "pip", "ansible-galaxy"), "test_guide_commands.py runs the installation"),
     **dict.fromkeys(_RUN_ELSEWHERE, "test_tool_commands.py and test_restore_by_hand.py run these commands"),

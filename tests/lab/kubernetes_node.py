@@ -163,7 +163,7 @@ class Node(NodeClient):
 
     def __init__(self, directory: Path, authority: Authority) -> None:
         if os.geteuid() != 0:
-            raise LabError("Cannot start a Kubernetes node: a kubelet needs root. Run: sudo make kubernetes")
+            raise LabError("Cannot start a Kubernetes node: a kubelet needs root. Run the tests with sudo.")
         # No other lab has this number.
         number = free_port() % 16384
         self._device = f"custodes{number}"

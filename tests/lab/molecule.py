@@ -325,7 +325,7 @@ def _is_holder(pid: int) -> bool:
 def _test(name: str) -> None:
     missing = SCENARIOS[name].missing()
     if missing:
-        # tests/layers.py counts these lines.
+        # tests/runner counts these lines.
         print(f"Skipping scenario {name}: {missing}")
         return
     directory = _directory(name)

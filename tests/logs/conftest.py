@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests with a real Fluent Bit and its backends, which are too slow for `make test`. Run `make logs`."""
+"""Tests with a real Fluent Bit and its backends. Run them with `make test-all JOB=logs`."""
 
 from __future__ import annotations
 

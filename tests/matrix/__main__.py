@@ -5,8 +5,7 @@
 
     python -m matrix [NAME ...]     # NAME:unit runs only the steps with that word in their name
 
-By default, all rows run but `oldest`, `older` and `sanity`, which are layers of tests/layers.py. The other layers cover
-the newest ansible-core with the Python of .python-version, and Debian 12.
+rows.py declares the rows. By default, all of them run.
 Each row runs in its own copy of the checkout, and writes its output to build/matrix/NAME.log.
 The exit code is 0 if all rows passed, 1 if one failed or could not run, and 2 for an unknown name.
 """
@@ -19,77 +18,23 @@ import shlex
 import subprocess
 import sys
 import tempfile
-from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
 
-from lab.binaries import OLDEST_PYTHON, SANITY_PYTHON, python_binary
+from lab.binaries import python_binary
 from lab.processes import LabError
 from tools.checkout import ROOT, copy_checkout
 
+from .rows import ROWS
+
 OUTPUT = ROOT / "build" / "matrix"
 FAILURE_LINES = 50
-CONTROLLERS = {"2.19": ("3.11", "3.13"), "2.20": ("3.13", "3.14"), "2.21": ("3.12", "3.14"), "2.22": ("3.14",)}
-"""Python versions by ansible-core series."""
-TEXT_STEPS = {"backup and recovery with braces in the data": "pytest tests/matrix/test_templating.py"}
-PLAYBOOK_STEPS = {"recovery and drill": "pytest tests/matrix/test_controller.py"}
-CONTROLLER_STEPS = {"unit": "python tests/layers.py --parallel unit-1 unit-2", **PLAYBOOK_STEPS}
-HOST_STEPS = {
-    f"`{name}`": f"python -m lab.molecule test {name}"
-    for name in sorted(path.parent.name for path in ROOT.glob("molecule/*/molecule.yml"))
-}
+_UPGRADE = ("--upgrade", "--upgrade-strategy=eager", "--only-binary=:all:", "--no-compile")
+"""With `eager`, pip also upgrades what the requirements depend on, such as botocore and urllib3."""
 _VERSIONS = (
     "import ansible.release, platform;"
     "print(f'ansible-core {ansible.release.__version__}, Python {platform.python_version()}')"
 )
-
-
-@dataclass(frozen=True)
-class Row:
-    """One row of the table.
-
-    Attributes:
-        title: text of the first column. For a controller, the exact versions replace it.
-        steps: command lines by name.
-        core: ansible-core series; empty for the locked version, which is the newest for the Python.
-        python: Python version of the controller; empty for the default.
-        suite: Debian release of the hosts; empty for the default.
-        server: the value of LAB_SERVER.
-    """
-
-    title: str
-    steps: dict[str, str]
-    core: str = ""
-    python: str = ""
-    suite: str = ""
-    server: str = "vault"
-
-
-ROWS = {
-    **{
-        f"{core}-py{python}": Row(f"ansible-core {core}, Python {python}", CONTROLLER_STEPS, core, python)
-        for core, pythons in CONTROLLERS.items()
-        for python in pythons
-    },
-    "sanity": Row("ansible-core 2.21", {"sanity": "python -m tools.sanity"}, "2.21", SANITY_PYTHON),
-    "oldest": Row("ansible-core 2.16", TEXT_STEPS, "2.16", "3.11"),
-    # The unit tests need ansible-core 2.19.
-    **{
-        f"{core}-py3.12": Row(f"ansible-core {core}, Python 3.12", TEXT_STEPS | PLAYBOOK_STEPS, core, "3.12")
-        for core in ("2.16", "2.17", "2.18")
-    },
-    "older": Row("Debian 12's Python", {"demo": "python -m demo"}, python=OLDEST_PYTHON, server=""),
-    "pip": Row("the manual's `pip install` with each Python", {"tests": "pytest tests/matrix/test_pip_commands.py"}),
-    "debian-13": Row("Debian 13 hosts", HOST_STEPS, suite="trixie"),
-    "python-3.9": Row("a host with Python 3.9", {"tests": "pytest tests/matrix/test_python_3_9.py"}),
-    "distributions": Row(
-        "apt repository; RHEL and SUSE, **simulated**", {"tests": "pytest tests/matrix/test_distributions.py"}
-    ),
-    "arm64": Row("arm64, **emulated**", {"tests": "pytest tests/matrix/test_arm64.py"}),
-    "ee": Row(
-        "execution environment on a Debian base image", {"tests": "pytest tests/matrix/test_execution_environment.py"}
-    ),
-}
 
 
 def describe(code: int, output: str) -> str:
@@ -143,6 +88,9 @@ def run_row(name: str, checkout: Path) -> tuple[str, str]:
         print(f"{name}: the output is in {log_file.relative_to(ROOT)}", flush=True)
         if run("sh", "-c", "git init --quiet && tests/tools/setup.sh")[0]:
             return row.title, "setup: **FAILED**"
+        requirements = [f"--requirement={file}" for file in row.upgraded]
+        if requirements and run("python", "-m", "pip", "install", *_UPGRADE, *requirements)[0]:
+            return row.title, "upgrade: **FAILED**"
         results = []
         for step, command in steps.items():
             code, output = run(*shlex.split(command))
@@ -161,7 +109,7 @@ def main(names: list[str]) -> int:
         return 2
     OUTPUT.mkdir(parents=True, exist_ok=True)
     table = "\n| row | tested | date | result |\n| --- | --- | --- | --- |"
-    for name in names or [name for name in ROWS if name not in ("oldest", "older", "sanity")]:
+    for name in names or ROWS:
         with tempfile.TemporaryDirectory(prefix="custodes-") as directory:
             # Some tests run the Python of the checkout as another user.
             Path(directory).chmod(0o755)

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Lose a site, fail over and fail back, on OpenBao with one host in each site. `make test-rest` runs this file."""
+"""Lose a site, fail over and fail back, on OpenBao with one host in each site. `make ci` runs this file."""
 
 import time
 

@@ -5,7 +5,7 @@
 
 The artefact has to contain all code and no file that git ignores. galaxy-importer has to accept it without a warning,
 and antsibull-docs has to find no error in its documentation. Three parts of the importer are disabled: ansible-lint,
-which `make lint` runs with a stricter profile; ansible-doc, whose output antsibull-docs reads; and ansible-test, which
+which `make ci` runs with a stricter profile; ansible-doc, whose output antsibull-docs reads; and ansible-test, which
 needs an image from a registry and already runs in the `sanity` test layer. The rest of the importer needs no network.
 """
 

@@ -37,7 +37,7 @@ if [ -x "$venv/bin/python" ] && [ -f "$stamp" ] && [ "$(cat "$stamp")" = "$(want
     exit 0
 fi
 
-# The tests use the Python of .python-version. PYTHON_BIN chooses another one, as `make matrix` does: the lock also has
+# The tests use the Python of .python-version. PYTHON_BIN chooses another one, as tests/matrix does: the lock also has
 # wheels for the older Pythons of a controller. The candidate is run, because version managers leave stubs on PATH. The
 # result is the base interpreter, because an activated .venv is about to be removed.
 series="$(cat "$root/.python-version")"

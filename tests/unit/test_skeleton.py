@@ -255,7 +255,7 @@ def test_ansible_test_ignores_nothing() -> None:
 
 
 def test_each_new_process_is_marked_for_the_sanity_tests_of_ansible_core_2_21() -> None:
-    """Only `make matrix` runs those sanity tests."""
+    """Only `make test-all` runs those sanity tests."""
     unmarked = []
     for path in MODULE_UTILS:
         lines = path.read_text(encoding="utf-8").splitlines()

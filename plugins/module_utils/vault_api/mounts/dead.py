@@ -25,7 +25,7 @@ _NOT_IN_OPENBAO = {
     },
     (2, 7): {"auth/kerberos", "auth/ldap", "auth/radius", "ldap", "openldap"},
 }
-"""Vault's built-in plugins, by the first version of OpenBao that lacks them. `make compat` checks this table."""
+"""Vault's built-in plugins, by the first version of OpenBao that lacks them. `make test-all` checks this table."""
 
 
 def is_dead(survey: Survey, mount: Mount) -> bool:

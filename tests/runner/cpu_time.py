@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Run a command and report the CPU time of all processes that it started, including servers and containers.
 
-    python tests/tools/cpu_time.py DESCRIPTOR COMMAND [ARGUMENT ...]
+    python tests/runner/cpu_time.py DESCRIPTOR COMMAND [ARGUMENT ...]
 
 If the parent of a process ends, as with servers and containers, the process becomes a child of this one
 (PR_SET_CHILD_SUBREAPER of Linux). So the kernel includes its CPU time. The total in seconds is written to the file

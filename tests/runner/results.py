@@ -27,10 +27,11 @@ class Outcome:
     """The outcome of a layer.
 
     Attributes:
-        result: not run, running, ok, skipped, failed or stopped.
+        result: not run, running, ok, skipped or failed.
         seconds: wall time.
         cpu: CPU time in seconds, of every process that the layer started.
-        failures: the output of each command that has failed.
+        failures: the output of each step that has failed.
+        counts: the number of tests by result.
     """
 
     layer: str
@@ -39,6 +40,7 @@ class Outcome:
     cpu: float = 0.0
     output: list[str] = field(default_factory=list)
     failures: list[list[str]] = field(default_factory=list)
+    counts: Counter[str] = field(default_factory=Counter)
 
     @property
     def has_failed(self) -> bool:
@@ -52,24 +54,25 @@ class Outcome:
     def list_needs(self) -> list[str]:
         """Return the distinct reasons for which the layer, or a part of it, was skipped."""
         reasons = re.findall(
-            r"(?m)^(?:SKIPPED \[\d+\] \S+|Skipping (?:layer|scenario|check) \S+) (.+)", "\n".join(self.output)
+            r"(?m)^(?:SKIPPED \[\d+\] \S+|Skipping (?:scenario|check) \S+) (.+)", "\n".join(self.output)
         )
         if self.result != "skipped" and os.geteuid():
             # Hundreds of tests need root, for a dozen reasons.
             reasons = ["it needs root" if "root" in one.split() else one for one in reasons]
         return list(dict.fromkeys(reasons))
 
-    def count_tests(self) -> Counter[str]:
-        """Return the counts of pytest's last summary line, or else the number of skipped checks and scenarios."""
-        for line in reversed(self.output):
-            if summary := _PYTEST_SUMMARY.search(line):
-                return Counter({result: int(number) for number, result in _COUNT.findall(summary[1])})
-        return Counter("skipped" for line in self.output if re.search(r"Skipping (sanity test|scenario|check) ", line))
+
+def count_tests(output: Sequence[str]) -> Counter[str]:
+    """Return the counts of pytest's last summary line, or else the number of skipped checks and scenarios."""
+    for line in reversed(output):
+        if summary := _PYTEST_SUMMARY.search(line):
+            return Counter({result: int(number) for number, result in _COUNT.findall(summary[1])})
+    return Counter("skipped" for line in output if re.search(r"Skipping (sanity test|scenario|check) ", line))
 
 
 def format_result(outcome: Outcome, failure_lines: int) -> str:
     """Return the row of a layer that has ended, with at most `failure_lines` of each command that has failed."""
-    lines = [_format_row(outcome.layer, outcome.result, outcome.seconds, outcome.cpu, outcome.count_tests())]
+    lines = [_format_row(outcome.layer, outcome.result, outcome.seconds, outcome.cpu, outcome.counts)]
     for output in outcome.failures:
         lines += [f"    {line}" for line in _select_failure(output, failure_lines)]
     return "\n".join(lines)
@@ -88,7 +91,7 @@ def format_progress(outcomes: Sequence[Outcome], seconds: float) -> str:
 def format_total(outcomes: Sequence[Outcome], seconds: float) -> str:
     """Return what was skipped, the closing count, and the logs of the layers that have failed."""
     failed = [outcome for outcome in outcomes if outcome.has_failed]
-    counts = sum((outcome.count_tests() for outcome in outcomes), Counter())
+    counts = sum((outcome.counts for outcome in outcomes), Counter())
     cpu = sum(outcome.cpu for outcome in outcomes)
     lines = _describe_needs(outcomes)
     lines.append(_format_row("total", "failed" if failed else "ok", seconds, cpu, counts))
