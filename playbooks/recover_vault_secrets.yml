@@ -3,7 +3,7 @@
 #
 #   ansible-playbook custodes.security_dr.recover_vault_secrets -e @recovery.yml -e @secrets.yml --ask-vault-pass -e vault_secrets_paths=secret/payments/db
 #
-# With --check, the playbook ends after the comparison. See docs/reference/single-secrets.md.
+# With --check, the playbook ends after the comparison. See docs/guides/single-secrets.md.
 #
 # Its variables are in docs/reference/playbook-variables.md#recover_vault_secrets.
 

@@ -3,7 +3,7 @@
 #
 #   ansible-playbook -i inventory custodes.security_dr.review_lost_window --ask-vault-pass
 #
-# Without vault_lost_window_until, or with --check, the playbook changes nothing. See docs/reference/lost-window.md.
+# Without vault_lost_window_until, or with --check, the playbook changes nothing. See docs/guides/lost-window.md.
 #
 # Its variables are in docs/reference/playbook-variables.md#review_lost_window.
 

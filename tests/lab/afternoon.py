@@ -41,7 +41,7 @@ def run_canary(cluster: VaultCluster, token: str, directory: Path, **options: An
 
 def read_review_policy() -> str:
     """Return the policy that the guide shows."""
-    text = (ROOT / "docs/reference/lost-window.md").read_text()
+    text = (ROOT / "docs/guides/lost-window.md").read_text()
     return textwrap.dedent(re.findall(r"(?s)# lost-window\.hcl\n(.*?)```", text)[0])
 
 

@@ -30,7 +30,7 @@ from .vault import VaultCluster
 
 def read_policy(name: str) -> str:
     """Return the policy that the manual shows as NAME.hcl."""
-    pages = ("roles/vault_restore_test/README.md", "docs/reference/single-secrets.md")
+    pages = ("roles/vault_restore_test/README.md", "docs/guides/single-secrets.md")
     text = "".join((ROOT / page).read_text() for page in pages)
     return textwrap.dedent(re.findall(rf"(?s)# {name}\.hcl\n(.*?)```", text)[0])
 

@@ -52,7 +52,7 @@ argument_specs:
         type: str
         default: ""
       vault_canary_audit_backends:
-        description: Log backends that must receive the audit log. See C(docs/reference/lost-window.md).
+        description: Log backends that must receive the audit log. See C(docs/guides/lost-window.md).
         type: list
         elements: dict
         default: []

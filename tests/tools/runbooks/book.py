@@ -23,8 +23,8 @@ APPENDIX = (
     "guides/servers",
     "guides/backups",
     "reference/recovery-rules",
-    "reference/lost-window",
-    "reference/single-secrets",
+    "guides/lost-window",
+    "guides/single-secrets",
     "guides/kubernetes",
 )
 """Pages that a runbook needs during an incident."""

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The two tasks of review_lost_window. docs/reference/lost-window.md describes their options and the record."""
+"""The two tasks of review_lost_window. docs/guides/lost-window.md describes their options and the record."""
 
 from __future__ import annotations
 
