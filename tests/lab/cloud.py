@@ -8,6 +8,7 @@ Other accounts on this machine can connect to these servers, so each server acce
 
 from __future__ import annotations
 
+import json
 import secrets
 import sys
 from collections.abc import Mapping
@@ -62,8 +63,11 @@ class S3Server(Server):
             "AWS_EC2_METADATA_DISABLED": "true",
         }
 
-    def create_bucket(self, name: str, *, versioned: bool = False, locked: bool = False) -> str:
-        """Create an S3 bucket and return its name. A bucket with object lock is always versioned."""
+    def create_bucket(self, name: str, *, versioned: bool = False, locked: bool = False, kms_key: str = "") -> str:
+        """Create an S3 bucket and return its name. A bucket with object lock is always versioned.
+
+        `kms_key` is the key of the bucket's default encryption.
+        """
         s3 = self.s3()
         s3.create_bucket(
             Bucket=name,
@@ -72,7 +76,26 @@ class S3Server(Server):
         )
         if versioned:
             s3.put_bucket_versioning(Bucket=name, VersioningConfiguration={"Status": "Enabled"})
+        if kms_key:
+            self.set_default_key(name, kms_key)
         return name
+
+    def set_default_key(self, bucket: str, kms_key: str) -> None:
+        """Make a KMS key the default for the new objects of a bucket."""
+        rule = {"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "aws:kms", "KMSMasterKeyID": kms_key}}
+        self.s3().put_bucket_encryption(Bucket=bucket, ServerSideEncryptionConfiguration={"Rules": [rule]})
+
+    def create_key(self, policy: str) -> dict[str, str]:
+        """Return the key of a new user with an IAM policy."""
+        raise NotImplementedError
+
+    def create_keys(self, bucket: str, prefix: str = "") -> tuple[dict[str, str], dict[str, str]]:
+        """Return the keys of the agents and of the kit, with the policies that protect_vault writes."""
+        store = {"bucket": bucket, "prefix": prefix}
+        with suppress(ClientError):
+            [rule] = self.s3().get_bucket_encryption(Bucket=bucket)["ServerSideEncryptionConfiguration"]["Rules"]
+            store["kms_key_id"] = rule["ApplyServerSideEncryptionByDefault"].get("KMSMasterKeyID")
+        return self.create_key(_format_policy(store, "agent")), self.create_key(_format_policy(store, "reader"))
 
     def s3(self) -> Any:
         """Return the S3 client of boto3. It is cached, because its creation takes 0.2 s of CPU time."""
@@ -110,9 +133,59 @@ class Moto(S3Server):
         env = {"LAB_ACCESS_KEY": self.access_key, "S3_UPLOAD_PART_MIN_SIZE": str(SMALL_PART_BYTES)}
         super().__init__("moto", command, directory, ready=self._answers, env=env)
 
+    def create_key(self, policy: str) -> dict[str, str]:
+        """Return the key of a new user with an IAM policy, by which the gate judges each request."""
+        key = {"access_key": secrets.token_hex(16), "secret_key": secrets.token_hex(16)}
+        self.set_policy(key, policy)
+        return key
+
     def get_key(self, user: str) -> dict[str, str]:
-        """Return the key of the ``agent`` or of a ``reader``, whose policies are simulated."""
-        return {"access_key": f"{self.access_key}-{user}", "secret_key": self.secret_key}
+        """Return the key of the ``agent`` or of a ``reader``, with the policy of protect_vault for every bucket."""
+        key = {"access_key": f"{self.access_key}-{user}", "secret_key": self.secret_key}
+        self.set_policy(key, _format_policy({"bucket": "*", "kms_key_id": "*"}, user))
+        return key
+
+    def set_policy(self, key: Mapping[str, str], policy: str) -> None:
+        """Replace the IAM policy of a key."""
+        self._control("set_policy", key["access_key"], json.loads(policy))
+
+    def revoke_key(self, key: Mapping[str, str]) -> None:
+        """Make each further request of a key fail with InvalidAccessKeyId."""
+        self._control("revoke_key", key["access_key"])
+
+    def set_bucket_policy(self, bucket: str, policy: str) -> None:
+        """Judge the requests of all keys from `create_key` also by this policy, whatever its Principal is."""
+        self._control("set_bucket_policy", bucket, json.loads(policy))
+
+    def list_denials(self) -> list[str]:
+        """Return each permission that a request has lacked, as ``ACTION on resource: ARN``."""
+        return list(self._control("list_denials"))
+
+    def age(self, bucket: str, time: timedelta) -> None:
+        """Move the time and the lock's end of each version and delete marker into the past."""
+        self._control("age", bucket, time.total_seconds())
+
+    def apply_lifecycle(self, bucket: str, at: datetime) -> None:
+        """Run the bucket's lifecycle rules once, as S3 would at that time. A new delete marker gets the real time."""
+        try:
+            rules = self.s3().get_bucket_lifecycle_configuration(Bucket=bucket)["Rules"]
+        except ClientError as error:
+            if error.response["Error"]["Code"] != "NoSuchLifecycleConfiguration":
+                raise
+            return
+        self._control("apply_lifecycle", bucket, json.dumps(rules, default=datetime.isoformat), at.isoformat())
+
+    def count_bytes(self, bucket: str) -> int:
+        """Return the size of all versions in a bucket."""
+        return int(self._control("count_bytes", bucket))
+
+    def _control(self, name: str, *arguments: Any) -> Any:
+        with requests.Session() as session:
+            session.trust_env = False
+            url = f"{self.endpoint}/_lab/{name}"
+            response = session.post(url, data=json.dumps(arguments), headers=self._unsigned(), timeout=60)
+        response.raise_for_status()
+        return response.json()
 
     def create_kms_key(self) -> str:
         """Create a symmetric key and return its ID."""
@@ -165,15 +238,6 @@ class SeaweedFS(S3Server):
         key = iam.create_access_key(UserName=name)["AccessKey"]
         return {"access_key": key["AccessKeyId"], "secret_key": key["SecretAccessKey"]}
 
-    def create_keys(self, bucket: str, prefix: str = "") -> tuple[dict[str, str], dict[str, str]]:
-        """Return the keys of the agents and of the kit, with the policies that protect_vault prints."""
-        # The other users of this file may lack the collection.
-        from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import buckets
-
-        store = {"bucket": bucket, "prefix": prefix}
-        writing, reading = buckets.format_iam_policy(store), buckets.format_iam_policy(store, only_reads=True)
-        return self.create_key(writing), self.create_key(reading)
-
     def replace_secret_key(self, secret_key: str) -> None:
         """Restart the server, so that it accepts only this secret key."""
         self.kill()
@@ -191,6 +255,13 @@ class SeaweedFS(S3Server):
         except (BotoCoreError, ClientError):
             return False
         return True
+
+
+def _format_policy(store: Mapping[str, Any], user: str) -> str:
+    # The other users of this file may lack the collection.
+    from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import buckets
+
+    return buckets.format_iam_policy(store, only_reads=user == "reader")
 
 
 def steal(s3: Any, bucket: str) -> None:

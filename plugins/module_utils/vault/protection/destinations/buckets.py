@@ -27,8 +27,9 @@ from ...stores.sdk import SdkStore
 _OF_THE_CONTROLLER = ("profile", "ca_cert", "age_identity", "log_key")
 _READ_ACTIONS = (
     *("s3:ListBucket", "s3:ListBucketVersions", "s3:GetObject", "s3:GetObjectVersion", "kms:Decrypt"),
-    # The assessment in a kit reads the lock.
+    # The assessment in a kit reads the lock and the lifecycle rules.
     *("s3:GetObjectRetention", "s3:GetBucketVersioning", "s3:GetBucketObjectLockConfiguration"),
+    "s3:GetLifecycleConfiguration",
 )
 _PARTITIONS = {"cn-": "aws-cn", "us-gov-": "aws-us-gov", "eusc-": "aws-eusc"}
 _OTHER_ACCOUNT = (
