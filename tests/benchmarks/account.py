@@ -6,6 +6,9 @@
     python -m benchmarks.account [LINES] [--repeats N] [--only time|memory]
 
 The local copy is generated. The backend of the memory rows is simulated, so their times say nothing about a server.
+
+The account parses and hashes each line twice: in the local copy, and from the backend. The export parses it once.
+The server collects the next page meanwhile, so the ratio rises if no core is free for the server.
 """
 
 from __future__ import annotations

@@ -14,6 +14,8 @@ The servers have their default timings, and each playbook opens new ssh connecti
 A is off, so the longest pause includes no time for a decision. Vault loses every write since its staged snapshot, which
 is taken just before the client starts. The recovery starts with running, empty servers. Both playbooks have 10 forks,
 as in a kit.
+
+Only the failover inspects both sites and blocks the old one. The recovery that it is compared with has neither step.
 """
 
 from __future__ import annotations

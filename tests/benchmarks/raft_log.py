@@ -9,6 +9,8 @@ Loss: each run has its own cluster of one node. All run simultaneously, are kill
 Cost: three nodes. The side without an archive has its services paused. The figures for a day are extrapolated,
 and exclude snapshots, proofs and deletions.
 Replay: simulated entries of 600 bytes onto a simulated snapshot. Ten times the entries write each key ten times.
+
+The replay rewrites the snapshot, as its alternative does, and must also read and apply the log's entries.
 """
 
 import argparse

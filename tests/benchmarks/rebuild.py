@@ -11,6 +11,9 @@ same store, and ends when three voters serve the canary with certificates of tha
 The script gets its configuration files ready for the new hosts, has the root token, and makes the keys on the
 controller. Its backup is `snapshot save` and `curl`. It checks nothing beforehand, cannot resume, and updates no kit.
 As in recover.py, the ratio counts the mean wait for the script's first election. The playbook has no such wait.
+
+Neither side can end earlier than 20 seconds after the first leader, because autopilot needs that long to give the
+other nodes their votes. Only the playbook installs the backup agents, and saves the new servers' files.
 """
 
 import argparse

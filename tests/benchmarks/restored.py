@@ -4,6 +4,9 @@
 """Measure the restore test, the comparison of secrets, the return of one secret, and the diff of two snapshots.
 
 python -m benchmarks.restored [SECRETS [MIB]]
+
+The comparison parses and checks each JSON response, which the bare client skips. With the playbook's defaults, the
+limit of 500 requests per second decides its time instead.
 """
 
 from __future__ import annotations
