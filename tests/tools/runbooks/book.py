@@ -26,6 +26,7 @@ APPENDIX = (
     "guides/lost-window",
     "guides/single-secrets",
     "guides/kubernetes",
+    "reference/limitations",
 )
 """Pages that a runbook needs during an incident."""
 POINTERS = find_runbook_pointers()
