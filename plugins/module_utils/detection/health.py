@@ -17,6 +17,7 @@ from functools import cached_property
 from typing import Any
 
 from ..base.disk.files import explain, read_own_json, read_regular
+from ..base.disk.job_state import JobState
 from ..base.durations import parse_duration
 from ..base.errors import DetectionError, FileError
 from ..base.host import exporter, receipts
@@ -59,7 +60,7 @@ class Scanner:
     def state(self) -> ScanState:
         """The recorded findings, and the report of the last scan."""
         try:
-            return ScanState.load(os.path.join(self.state_directory, "state.json"))
+            return ScanState.load(JobState(self.state_directory).path)
         except DetectionError as error:
             return ScanState(str(error))
 

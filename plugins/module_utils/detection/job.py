@@ -8,10 +8,12 @@ from __future__ import annotations
 import os
 import time
 from collections.abc import Callable
-from contextlib import ExitStack, suppress
+from contextlib import suppress
+from functools import partial
 from typing import Any, Optional
 
 from ..base.disk.files import new_file
+from ..base.disk.job_state import JobState
 from ..base.disk.paths import remove_file
 from ..base.disk.run_lock import locked
 from ..base.errors import BaselineDamaged, BaselineMissing, BusyError, CustodesError, DetectionError, FileError
@@ -66,7 +68,8 @@ def preview(
 
 def load_last_report(settings: Settings) -> dict[str, Any]:
     """Return the report of the last recorded run (empty if there was none). Raises DetectionError."""
-    if os.path.isdir(settings.state_directory) and os.statvfs(settings.state_directory).f_flag & os.ST_RDONLY:
+    is_on_disk = os.path.isdir(settings.state_directory) and not JobState(settings.state_directory).is_in_memory
+    if is_on_disk and os.statvfs(settings.state_directory).f_flag & os.ST_RDONLY:
         raise DetectionError(
             f"{settings.state_directory} is read-only, so the last runs are not recorded. To scan now, run: "
             "custodes detect"
@@ -90,8 +93,8 @@ def run(
 ) -> dict[str, Any]:
     """Scan, record the findings, send the alerts and return the report. On success, `problem` is None.
 
-    If the state cannot be locked or saved, each run still sends the findings to the webhooks, because a full disk must
-    not suppress alerts. These findings are not written to alerts.log, because each run would write them again.
+    A full disk does not suppress alerts, see job_state.py. If the state cannot be saved at all, the findings go only to
+    the webhooks, because each run would write them to alerts.log again.
 
     Args:
         probes: see scan_host().
@@ -122,20 +125,13 @@ def _run(
     start_time, now = time.monotonic(), clock()
     problems = [config_problem] if config_problem else []
     own = [create_finding("config.invalid", "configuration", problem, {}, []) for problem in problems]
-    with ExitStack() as stack:
-        try:
-            stack.enter_context(locked(settings.state_directory, "scan"))
-        except BusyError:
-            raise
-        except FileError as error:
-            # The service cannot create the directory, and the kernel then blames a read-only file system.
-            is_missing = not os.path.lexists(settings.state_directory)
-            problems.append(
-                f"{settings.state_directory} is missing. Run the rollout again." if is_missing else str(error)
-            )
-            own.append(create_finding("state.unwritable", settings.state_directory, problems[-1], {}, []))
-        scan_state = ScanState.load(settings.state_file)
-        saved_count = scan_state.scan_count
+    disk = JobState(settings.state_directory)
+    with disk.lock("scan"):
+        if disk.problem:
+            own.append(create_finding("state.unwritable", settings.state_directory, disk.problem, {}, []))
+        scan_state = ScanState.load(disk.path)
+        # The loss of a state in memory at a reboot is no rollback.
+        saved_count = 0 if disk.is_in_memory else scan_state.scan_count
         logged_count = alerts.read_scan_count(os.path.join(settings.log_directory, "degraded-mode.log"))
         result = scan_host(
             settings, scan_state, now, record=True, root=root, probes=probes, has_run=logged_count is not None
@@ -155,18 +151,17 @@ def _run(
         # If there are no events, the state is saved only once, at the end, and without waiting for the disk.
         has_events = bool(scan_state.pending or scan_state.delivery.get("queue"))
 
-        def save() -> None:
-            if has_events:
-                scan_state.save(settings.state_file)
+        def save() -> bool:
+            return not has_events or disk.save(scan_state.save)
 
-        is_saved = _try_save(save, problems)
+        is_saved = save()
         _notify(settings, scan_state, log if is_saved else None, result.log_store, report, problems, save)
-        _log_run(settings, report, problems, saved_count)
-        report["problem"] = " ".join(problems) or None
+        _log_run(settings, report, problems, disk.problem, saved_count)
+        report["problem"] = " ".join([*problems, disk.problem]).strip() or None
         report["duration"] = time.monotonic() - start_time
         scan_state.last_run = report
-        if not _try_save(lambda: scan_state.save(settings.state_file, sync=has_events), problems):
-            report["problem"] = " ".join(problems)
+        disk.save(partial(scan_state.save, sync=has_events))
+        report["problem"] = report["problem"] or disk.problem or None
         report = {**report, "findings": scan_state.list_open_findings()}
         _write_metrics(settings, report, clock())
         return report
@@ -200,16 +195,6 @@ def _read_boot_id() -> str:
     return ""
 
 
-def _try_save(save: Callable[[], None], problems: list[str]) -> bool:
-    try:
-        save()
-    except FileError as error:
-        if str(error) not in problems:
-            problems.append(str(error))
-        return False
-    return True
-
-
 def _notify(
     settings: Settings,
     scan_state: ScanState,
@@ -217,7 +202,7 @@ def _notify(
     store_state: str,
     report: dict[str, Any],
     problems: list[str],
-    save: Callable[[], None],
+    save: Callable[[], object],
 ) -> None:
     """Write the events to the log if `log` is set. Then send them to the webhooks, even if writing the log failed."""
     events = scan_state.pending
@@ -233,21 +218,19 @@ def _notify(
         # The log store gets only the events that are in the log.
         store_state = "unready"
     if settings.delivery.destinations:
-        try:
-            report["delivery"] = delivery.deliver(events, store_state, scan_state.delivery, settings.delivery, save)
-        except FileError as error:
-            if str(error) not in problems:
-                problems.append(str(error))
+        report["delivery"] = delivery.deliver(events, store_state, scan_state.delivery, settings.delivery, save)
 
 
-def _log_run(settings: Settings, report: dict[str, Any], problems: list[str], saved_count: int) -> None:
+def _log_run(
+    settings: Settings, report: dict[str, Any], problems: list[str], disk_problem: str, saved_count: int
+) -> None:
     """Append a line about this run. Its count of earlier scans reveals a later rollback of the state."""
     # A host without a baseline has no state to roll back, and its next scan must still be able to write the first one.
     count = "" if report["baseline"]["state"] == "none" else f"; earlier scans: {saved_count}"
     try:
         alerts.append_text(
             os.path.join(settings.log_directory, "degraded-mode.log"),
-            _format_log_line(report, problems) + count,
+            _format_log_line(report, [*problems, disk_problem] if disk_problem else problems) + count,
             time.time(),
             settings.log_max_bytes,
             settings.log_keep,

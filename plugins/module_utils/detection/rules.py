@@ -223,8 +223,8 @@ RULES = {
     ),
     "account.changed": Rule(
         "high", "T1098",
-        "a new password for root or a member of a privileged group, a login shell or a password for a system account, "
-        "or an empty password",
+        "a new password for root, a member of a privileged group or a user of sudo or doas, a login shell or a "
+        "password for a system account, or an empty password",
         advice=_ACCOUNT_ADVICE, false_positives="a planned change of an administrator's password", noun="An account",
     ),
     "account.group": Rule(
@@ -237,7 +237,8 @@ RULES = {
         advice=_FILE_ADVICE, false_positives="a manual patch",
     ),
     "file.unpackaged": Rule(
-        "medium", "T1036.005", "a new system program, PAM module or NSS library that no package owns",
+        "medium", "T1036.005",
+        "a new system program, PAM module or NSS library that no package owns; low for a link to a packaged file",
         advice=_FILE_ADVICE, false_positives="a program that was copied to `/usr/bin`",
     ),
     "log.history": Rule(
@@ -313,14 +314,20 @@ RULES = {
         advice="Find out what damaged the file. Expect known findings to be reported again as new.", is_past_event=True,
     ),
     "state.unwritable": Rule(
-        "high", "T1562.001", "the state directory is missing or read-only, so each scan sends all findings again",
-        advice="Check the disk with dmesg. If the directory is missing, find out who removed it, then run the "
-        "rollout again.",
+        "high", "T1562.001", "the state directory of the scanner or the watchdog is missing, read-only or full",
+        advice="Check the disk with df and dmesg. If the directory is missing, find out who removed it, then run the "
+        "playbook again.",
     ),
     "state.rolled_back": Rule(
         "high", "T1562.001", "the record of earlier scans or the baseline was replaced with an older one",
         advice="Unless an administrator restored the files, do not trust the state of this host.",
         false_positives="a restore from a backup", is_past_event=True,
+    ),
+    "state.flood": Rule(
+        "high", "",
+        "one scan found more than 20 cases of one rule; it has their severity, and replaces them at the webhooks",
+        advice="Check each case, because a flood can be a distraction. To list them, run: custodes detect --last",
+        false_positives="configuration management that changes many files",
     ),
     "state.full": Rule(
         "high", "T1562.006", "there are more findings than the scan can record, possibly to hide a real attack",

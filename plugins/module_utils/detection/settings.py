@@ -10,6 +10,7 @@ import time
 from collections.abc import Mapping
 from typing import Any, NamedTuple, Optional
 
+from ..base.disk.job_state import JobState
 from ..base.durations import HOURS
 from ..base.errors import ConfigError
 from ..base.settings import read
@@ -78,7 +79,7 @@ class Settings(NamedTuple):
     @property
     def state_file(self) -> str:
         """Path of the state that is kept between runs."""
-        return os.path.join(self.state_directory, "state.json")
+        return JobState(self.state_directory).path
 
     @property
     def sweep_file(self) -> str:

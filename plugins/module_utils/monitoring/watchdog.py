@@ -13,12 +13,12 @@ import os
 import re
 import time
 from collections.abc import Callable, Mapping
-from contextlib import suppress
+from functools import partial
 from typing import Any, NamedTuple, Optional
 
-from ..base.disk.run_lock import locked
+from ..base.disk.job_state import JobState
 from ..base.durations import HOURS, SECONDS
-from ..base.errors import ConfigError, FileError
+from ..base.errors import ConfigError
 from ..base.settings import Kind, read
 from ..base.times import format_utc, parse_timestamp
 from ..base.untrusted import DataError, check_types, load_json
@@ -103,7 +103,7 @@ class Settings(NamedTuple):
     @property
     def state_file(self) -> str:
         """Path of the state that is kept between runs."""
-        return os.path.join(self.state_directory, "state.json")
+        return JobState(self.state_directory).path
 
     @classmethod
     def from_config(cls, config: Mapping[str, Any], version: str = "") -> Settings:
@@ -308,48 +308,38 @@ def run(
 
     If a destination refuses an alert, the run fails, because the alert is not sent to that destination again.
 
-    Raises BusyError if another run is in progress, and ConfigError or FileError if the run could not start.
+    Raises BusyError if another run is in progress.
     """
     start_time = time.monotonic()
-    with locked(settings.state_directory, "watchdog run"):
-        memory, now = ScanState.load(settings.state_file), clock()
+    disk = JobState(settings.state_directory)
+    with disk.lock("watchdog run"):
+        memory, now = ScanState.load(disk.path), clock()
         results = {target: check_target(target, settings, now, fetch) for target in settings.targets}
-        last_run = memory.last_run
-        durations, scan = evaluate_results(
-            last_run.get("failure_seconds", {}), now - last_run.get("checked_at", now), results
+        report: dict[str, Any] = {"version": version, "started": format_utc(now), "delivery": {}, "problem": None}
+
+        def record(previous: Mapping[str, Any], own: list[Finding]) -> None:
+            elapsed = now - previous.get("checked_at", now)
+            durations, scan = evaluate_results(previous.get("failure_seconds", {}), elapsed, results)
+            scans = {"heartbeat": scan, "agent": Scan(own, [])}
+            memory.update(scans, now, os.uname().nodename, settings.reminder_seconds)
+            report.update(checked_at=now, failure_seconds=durations, blind_spots=scan.blind_spots)
+            memory.last_run = report
+
+        save = partial(disk.save, memory.save)
+        unwritable = create_finding("state.unwritable", settings.state_directory, disk.problem, {}, [])
+        record(memory.last_run, [unwritable] if disk.problem else [])
+        if not save():
+            # No run can count a grace period now, and the last saved state may show an earlier outage as reported.
+            memory.open_findings.clear()
+            memory.pending = [event for event in memory.pending if event["state"] == "resolved"]
+            record({}, [])
+        # The pending events include those of a killed run. The spool detects duplicates by event ID.
+        report["delivery"] = delivery.deliver(
+            memory.pending, "unconfigured", memory.delivery, settings.delivery, save, clock, post=post
         )
-        memory.update({"heartbeat": scan}, now, os.uname().nodename, settings.reminder_seconds)
-        report: dict[str, Any] = {
-            "version": version,
-            "started": format_utc(now),
-            "checked_at": now,
-            "failure_seconds": durations,
-            "blind_spots": scan.blind_spots,
-            "delivery": {},
-            "problem": None,
-        }
-        memory.last_run = report
-        problems: list[str] = []
-
-        def save() -> None:
-            memory.save(settings.state_file)
-
-        # Save the failure before sending. If the disk is full, send anyway.
-        try:
-            save()
-        except FileError as error:
-            problems.append(str(error))
-        with suppress(FileError):
-            # The pending events include those of a killed run. The spool detects duplicates by event ID.
-            report["delivery"] = delivery.deliver(
-                memory.pending, "unconfigured", memory.delivery, settings.delivery, save, clock, post=post
-            )
         memory.pending = []
-        problems += _list_refusals(memory, report["delivery"])
         report["duration"] = time.monotonic() - start_time
-        report["problem"] = " ".join(problems) or None
-        try:
-            save()
-        except FileError as error:
-            report["problem"] = str(error)
+        report["problem"] = " ".join([disk.problem, *_list_refusals(memory, report["delivery"])]).strip() or None
+        save()
+        report["problem"] = report["problem"] or disk.problem or None
         return {**report, "findings": memory.list_open_findings()}

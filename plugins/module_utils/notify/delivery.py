@@ -14,7 +14,7 @@ from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple, Optional
 
 from ..base.durations import SECONDS
-from ..base.errors import ConfigError, FileError
+from ..base.errors import ConfigError
 from ..base.settings import Kind, read
 from ..net import transport
 from . import receivers
@@ -29,6 +29,7 @@ MAX_PAUSE_SECONDS, MAX_PAUSES = 5.0, 3
 MAX_REFUSALS = 60
 """Maximum refused requests per destination in one delivery. This is enough to retry a refused batch event by event."""
 
+_URGENT = ("high", "critical")
 _WRONG_DESTINATION_STATUSES = (401, 404, 405, 407, 410)
 """Status codes for a wrong URL or token. A single event can cause any other 4xx, such as 403 from a firewall."""
 
@@ -97,7 +98,7 @@ def deliver(
     store_state: str,
     spool_state: dict[str, Any],
     options: Options,
-    save: Callable[[], None],
+    save: Callable[[], object],
     clock: Callable[[], float] = time.time,
     sleep: Callable[[float], None] = time.sleep,
     post: Callable[..., transport.Response] = transport.post,
@@ -114,7 +115,7 @@ def deliver(
         store_state: one of infrastructure.STATES.
         spool_state: the spool, initially empty. This function changes it.
         options: the delivery options.
-        save: saves the spool. If it raises FileError, the events are still sent.
+        save: saves the spool. It raises no error, because a full disk must not prevent sending.
         clock, sleep, post, jitter, monotonic: functions that tests can replace. `jitter` returns the random part of
             the backoff.
 
@@ -123,8 +124,6 @@ def deliver(
         the queued events. `held` and `dropped_held` count those of the waiting and the dropped events that were not due
         for a webhook. `destinations` maps each name to its last `problem` (or None), `retry_in` in seconds, and a
         `warning` about its type (or None).
-
-    Raises FileError if the last save failed. The events are sent before the error is raised.
     """
     names = [destination.name for destination in options.destinations]
     ready = store_state == "ready"
@@ -136,12 +135,10 @@ def deliver(
     spool.expire_stored_events(now, options.hold_seconds, ready=ready)
     spool.remove_completed()
     spool.enforce_limit(options.spool_max)
-    sender.save()
+    save()
     sender.send()
     spool.remove_completed()
-    sender.save()
-    if sender.save_error is not None:
-        raise sender.save_error
+    save()
     return sender.report()
 
 
@@ -150,7 +147,7 @@ class _Sender:
         self,
         spool: Spool,
         options: Options,
-        save: Callable[[], None],
+        save: Callable[[], object],
         clock: Callable[[], float],
         sleep: Callable[[float], None],
         post: Callable[..., transport.Response],
@@ -161,15 +158,6 @@ class _Sender:
         self._clock, self._sleep, self._post = clock, sleep, post
         self._jitter, self._monotonic = jitter, monotonic
         self._deadline = self._turn_ends = monotonic() + options.budget
-        self.save_error: Optional[FileError] = None
-
-    def save(self) -> None:
-        try:
-            self._save()
-            self.save_error = None
-        except FileError as error:
-            # A full disk must not prevent sending.
-            self.save_error = error
 
     def send(self) -> None:
         """Send to each destination that is not in backoff. New and ongoing alerts go before "resolved" events."""
@@ -185,10 +173,16 @@ class _Sender:
     def _get_retry_delay(self, destination: Destination) -> float:
         """Return the seconds until the next attempt.
 
-        A delay above MAX_RETRY_AFTER means that the clock was set back. In that case, return 0.
+        The backoff does not grow while a high or critical alert waits. If the clock was set back, return 0.
         """
-        remaining: float = self._spool.state(destination.name)["not_before"] - self._clock()
-        return remaining if 0 < remaining <= MAX_RETRY_AFTER else 0.0
+        state, now = self._spool.state(destination.name), self._clock()
+        waited = now - state.get("failed_at", now)
+        remaining: float = state["not_before"] - now
+        if waited < 0 or remaining > MAX_RETRY_AFTER:
+            return 0.0
+        if any(entry["event"]["severity"] in _URGENT for entry in self._spool.due_alerts(destination.name)):
+            remaining = min(remaining, max(BACKOFF, state.get("retry_after", 0.0)) - waited)
+        return max(remaining, 0.0)
 
     def _send_all(self, destination: Destination, entries: list[Entry], destinations_left: int) -> bool:
         """Send all batches. Return False if this delivery should stop sending to the destination."""
@@ -209,7 +203,7 @@ class _Sender:
                     batches[:0] = [[event] for event in batch]
                 else:
                     self._spool.record_refusal(destination.name, sent_entries, status)
-            self.save()
+            self._save()
             if refusals >= MAX_REFUSALS:
                 return False
         return True
@@ -248,8 +242,9 @@ class _Sender:
         state["failures"] += 1
         ceiling = min(MAX_BACKOFF, BACKOFF * 2.0 ** min(state["failures"] - 1, 20))
         wait = max(self._jitter(ceiling), min(retry_after, MAX_RETRY_AFTER))
-        state.update(not_before=self._clock() + wait, problem=problem)
-        self.save()
+        now = self._clock()
+        state.update(not_before=now + wait, failed_at=now, retry_after=retry_after, problem=problem)
+        self._save()
 
     def report(self) -> dict[str, Any]:
         """Return the report that deliver() describes."""

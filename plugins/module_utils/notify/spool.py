@@ -36,6 +36,7 @@ class Spool:
     dropped: the number of dropped findings that have not been reported yet.
     seen: the event IDs from the last call.
     destinations: maps each name to {failures, not_before, problem, refused, refused_status, open}.
+        After a failure, it also has failed_at and the receiver's retry_after.
         `open` maps each open finding's fingerprint to the seq of the last event that the destination accepted.
 
     Args:
@@ -96,6 +97,9 @@ class Spool:
         if event["state"] == "resolved":
             waiting = any(entry["event"]["fingerprint"] == fingerprint for entry in self.value["queue"])
             return waiting or any(fingerprint in state["open"] for state in self.value["destinations"].values())
+        if event.get("in_flood"):
+            # One event with a count stands for all of these.
+            return False
         # The loss of alerts is always reported, regardless of the minimum severity.
         return _severity_rank(event) >= SEVERITIES.index(min_severity) or event["rule"].startswith("delivery.")
 

@@ -19,6 +19,7 @@ MAX_USER_SOCKETS = 20_000
 MAX_OPEN_FILES = 500_000
 """Maximum number of open files to check when searching for the processes that own sockets."""
 _EPHEMERAL = (32768, 60999)
+_PROTOCOLS = ("tcp", "tcp6", "udp", "udp6", "raw", "raw6", "packet")
 
 
 class Owners(NamedTuple):
@@ -59,7 +60,7 @@ class Network:
     def list_listeners(self) -> tuple[list[Socket], list[str]]:
         """Return the listening TCP, UDP, raw and packet sockets of this network namespace, and any read errors."""
         sockets, problems = [], []
-        for protocol in ("tcp", "tcp6", "udp", "udp6", "raw", "raw6", "packet"):
+        for protocol in _PROTOCOLS:
             try:
                 if protocol not in self._listeners:
                     self._listeners[protocol] = self._read_table(protocol, frozenset(), "net")[0]
@@ -68,13 +69,18 @@ class Network:
                 problems.append(self._format_read_error(f"net/{protocol}", error))
         return sockets, problems + self._socket_problems
 
+    def list_listeners_in(self, directory: str, protocols: Iterable[str] = _PROTOCOLS) -> list[Socket]:
+        """Return the listeners of the network namespace in "PID/net". There are none if that process has ended."""
+        listeners: list[Socket] = []
+        for protocol in protocols:
+            with suppress(OSError, ValueError):
+                listeners += self._read_table(protocol, frozenset(), directory)[0]
+        return listeners
+
     def list_tcp_listener_links(self, namespace: str, directory: str) -> set[str]:
         """Return the TCP listeners of a network namespace as "socket:[INODE]". For `directory` see list_connections."""
         if namespace not in self._listener_links:
-            listeners: list[Socket] = []
-            for protocol in ("tcp", "tcp6"):
-                with suppress(OSError, ValueError):
-                    listeners += self._read_table(protocol, frozenset(), directory)[0]
+            listeners = self.list_listeners_in(directory, ("tcp", "tcp6"))
             self._listener_links[namespace] = {f"socket:[{socket.inode}]" for socket in listeners}
         return self._listener_links[namespace]
 

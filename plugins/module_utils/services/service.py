@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import fcntl
 import os
+import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
@@ -184,6 +185,9 @@ class Service:
         removed = [path for path in [*removable, desired.config_file] if self._exists(path)]
         for path in removed:
             self._apply_change(f"{path} removed", self._remove, path)
+        # systemd preserves the spare directory, see job_state.py. Its state would outlive a purge.
+        for name in re.findall(r"(?m)^RuntimeDirectory=(custodes-[^/\s]+)$", "\n".join(before.values())):
+            self._apply_change("", discard_tree, self.host.path(f"/run/{name}"))
         if loaded_units:
             self._apply_change("", self._systemctl, "daemon-reload")
             # Without reset-failed, a failed unit would remain in the list of units.

@@ -11,7 +11,6 @@ from collections.abc import Callable, Sequence
 from datetime import datetime, timezone
 from typing import Any, Optional, Union
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import Finding, create_finding
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.transport import HttpError, Response
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import delivery, spool
@@ -55,7 +54,6 @@ class World:
         self.bodies: list[Any] = []
         self.crash_at: Optional[int] = None
         self.crash_saved = False
-        self.disk_full = False
         self.saves = 0
         self.jitter: Callable[[float], float] = lambda ceiling: ceiling
         self.findings: list[Finding] = []
@@ -89,8 +87,6 @@ class World:
 
         def save() -> None:
             self.saves += 1
-            if self.disk_full:
-                raise FileError("No space left on device.")
             if self.saves == self.crash_at and not self.crash_saved:
                 raise Crashed
             self.disk = json.loads(json.dumps(memory))

@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.state import metrics
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.transport import Response
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import delivery, spool
@@ -374,7 +374,7 @@ def test_backoff_doubles_up_to_half_an_hour_and_is_reset_by_a_success() -> None:
     world = World(("a",))
     world.replies["a"] = 500
     waits = []
-    world.run(world.event(), advance_seconds=0)
+    world.run(world.event("medium"), advance_seconds=0)
     for _iteration in range(8):
         waits.append(world.report["destinations"]["a"]["retry_in"])
         world.now += waits[-1] + 1
@@ -385,6 +385,17 @@ def test_backoff_doubles_up_to_half_an_hour_and_is_reset_by_a_success() -> None:
     world.run()
     world.replies["a"] = 500
     assert world.run(world.event(), advance_seconds=0)["destinations"]["a"]["retry_in"] == 60
+
+
+def test_a_high_alert_does_not_wait_for_the_backoff_of_lesser_ones() -> None:
+    world = World(("a",))
+    world.replies["a"] = 500
+    for _iteration in range(6):
+        world.run(world.event("medium"), advance_seconds=2000)
+    world.run(advance_seconds=61)
+    world.replies["a"] = 200
+    assert world.run()["sent"] == 0
+    assert world.run(world.event("high"))["sent"] == 7
 
 
 def test_backoff_has_full_jitter() -> None:
@@ -519,13 +530,6 @@ def test_repeated_events_are_recognized(world: World) -> None:
     world.run(first, second)
     world.run(first, second)
     assert world.accepted_ids["a"] == ["e1", "e2"]
-
-
-def test_full_disk_does_not_prevent_sending_and_is_reported(world: World) -> None:
-    world.disk_full = True
-    with pytest.raises(FileError, match="No space left"):
-        world.run(world.event())
-    assert world.accepted_ids["a"] == ["e1"]
 
 
 def test_state_of_a_removed_destination_is_deleted(world: World) -> None:

@@ -340,6 +340,14 @@ class TestAbsent:
         assert self.uninstall(installed_host, purge=True) == ["var/log/security/of-others.log"]
         assert not installed_host.file("/var/lib/custodes").exists()
 
+    def test_removal_deletes_the_state_in_memory(self, installed_host: FakeHost) -> None:
+        with installed_host.file("/etc/systemd/system/custodes-detection.service").open("a") as unit:
+            unit.write("\nRuntimeDirectory=custodes-spare-x\n")
+        installed_host.file("/run/custodes-spare-x").mkdir()
+        installed_host.file("/run/custodes-spare-x/state.json").touch()
+        self.uninstall(installed_host)
+        assert not installed_host.file("/run/custodes-spare-x").exists()
+
     def test_agent_and_credential_are_kept_if_another_command_uses_them(self, installed_host: FakeHost) -> None:
         other = installed_host.file("/etc/custodes/snapshot.json")
         other.write_text(json.dumps({"vault": {"secret_id_credential": "chat-url"}}))

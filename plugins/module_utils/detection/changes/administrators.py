@@ -1,10 +1,10 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Compare the password of each member of a privileged group with the first one that a scan has seen.
+"""Compare the password of each administrator with the first one that a scan has seen.
 
-A baseline lacks that item if an earlier release wrote it, or if the account joined the group later. Joining and
-leaving are findings of their own, so only a change of the item is reported.
+A baseline lacks that item if an earlier release wrote it, or if the account got its rights later. Those changes
+are findings of their own, so only a change of the item is reported.
 """
 
 from __future__ import annotations

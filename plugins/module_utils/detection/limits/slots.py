@@ -6,16 +6,20 @@
 from __future__ import annotations
 
 import json
-from collections import defaultdict
+from collections import Counter, defaultdict
+from collections.abc import Iterable
 
 from ...base.host.budgets import Budget
 from ..findings import Finding, create_finding
 from ..rules import SEVERITIES
+from . import floods
 
 MAX_OPEN_FINDINGS = 500
 """Maximum recorded findings about root per severity, so that many minor findings cannot displace a critical one."""
 MAX_USER_FINDINGS = 125
 """Maximum recorded findings per severity for each other user. All these users together have four times as many."""
+RESERVE_DIVISOR = 25
+"""If these slots are used up, each rule can still have this fraction of them, so that a flood hides no other rule."""
 SLOT_BYTES = 4096
 """A finding about a user, a process or a listener counts once more for each multiple of this size."""
 MAX_USER_BYTES = 384 * 1024
@@ -55,16 +59,20 @@ class Slots:
         self._budgets: dict[tuple[bool, str], Budget] = defaultdict(
             lambda: Budget(MAX_USER_FINDINGS, MAX_OPEN_FINDINGS)
         )
-        self._overflow: dict[tuple[bool, bool], dict[str, int]] = {}
+        self._reserves: dict[tuple[str, str], Budget] = defaultdict(
+            lambda: Budget(MAX_USER_FINDINGS // RESERVE_DIVISOR, MAX_OPEN_FINDINGS // RESERVE_DIVISOR)
+        )
+        self.rejected: list[Finding] = []
 
     def _get_budget(self, finding: Finding) -> Budget:
         # Any user can cause blind spots and state.full, so they have their own slots (blind spots: for each scanner).
-        name = finding.subject if finding.rule in ("scan.blind_spot", "state.full") else finding.severity
+        name = finding.subject if finding.rule in ("scan.blind_spot", "state.full", floods.RULE) else finding.severity
         return self._budgets[_is_about_process(finding), name]
 
     def keep(self, finding: Finding) -> None:
         """Count a finding that is already recorded."""
-        self._get_budget(finding).charge(finding.user, _count_slots(finding))
+        for budget in (self._get_budget(finding), self._reserves[finding.rule, finding.severity]):
+            budget.charge(finding.user, _count_slots(finding))
 
     def replace(self, old: Finding, new: Finding) -> bool:
         """Count the new version of a finding that keep() has counted, and return whether there is room for it."""
@@ -75,16 +83,27 @@ class Slots:
 
     def admit(self, finding: Finding) -> bool:
         """Count a new finding, and return whether there is room for it."""
-        if self._get_budget(finding).take(finding.user, _count_slots(finding)):
-            return True
-        counts = self._overflow.setdefault((bool(finding.user), _is_about_process(finding)), {})
-        counts[finding.severity] = counts.get(finding.severity, 0) + 1
-        return False
+        budgets = self._get_budget(finding), self._reserves[finding.rule, finding.severity]
+        has_room = _count_slots(finding) <= max(budget.get_rest(finding.user) for budget in budgets)
+        if has_room:
+            self.keep(finding)
+        else:
+            self.rejected.append(finding)
+        return has_room
 
-    def list_overflow_findings(self) -> list[Finding]:
-        """Return the findings that count the rejected ones, separately for root and for processes and listeners."""
+    def list_overflow_findings(self, counted: Iterable[floods.Batch]) -> list[Finding]:
+        """Return the findings that count the rejected ones, separately for root and for processes and listeners.
+
+        Args:
+            counted: the floods, whose own findings have that count.
+        """
+        kinds = {batch._replace(episode_id="") for batch in counted}
+        overflows: dict[tuple[bool, bool], Counter[str]] = defaultdict(Counter)
+        for finding in self.rejected:
+            if floods.Batch.of(finding, "") not in kinds:
+                overflows[bool(finding.user), _is_about_process(finding)][finding.severity] += 1
         findings = []
-        for (is_user, is_process), overflow in self._overflow.items():
+        for (is_user, is_process), overflow in overflows.items():
             counts = ", ".join(f"{count} {severity}" for severity, count in overflow.items())
             limit = "for users other than root" if is_user else f"of {MAX_OPEN_FINDINGS} per severity"
             noun = "process and listener findings" if is_process else "findings"

@@ -11,18 +11,19 @@ from __future__ import annotations
 import hashlib
 import os
 import re
-from collections import Counter
+from collections import Counter, defaultdict
 from typing import NamedTuple
 
 from ..changes.inventory import MAX_FILE_BYTES, Inventory, Reader, empty_inventory
 from ..changes.items import Item
+from .sudoers import Rules
 
 PASSWD = "/etc/passwd"  # noqa: S105 - holds no password
 SHADOW, GROUP, GSHADOW = "/etc/shadow", "/etc/group", "/etc/gshadow"
 ROOT_GROUPS = ("root", "sudo", "wheel", "admin", "docker", "lxd", "incus-admin", "libvirt", "disk", "shadow", "kmem")
 """Groups whose members can become root."""
 ADMINISTRATOR = ", who can become root"
-"""The end of the path of the item with the password of a member of ROOT_GROUPS."""
+"""The end of the path of the item with the password of a member of ROOT_GROUPS, or of a user of sudo."""
 MAX_HOMES = 5_000
 """Maximum number of home directories to scan. Each takes about 30 µs."""
 
@@ -107,8 +108,8 @@ def read_group_names(reader: Reader) -> dict[str, str]:
     return {row[2]: row[0] for row in reversed(_read_rows(reader, empty_inventory(), GROUP, 3))}
 
 
-def add_items(reader: Reader, inventory: Inventory) -> None:
-    """Add an item for each account, and for each member of ROOT_GROUPS. Format references: shadow(5), group(5)."""
+def add_items(reader: Reader, inventory: Inventory, sudo_rules: Rules) -> None:
+    """Add an item for each account, and for each administrator. Format references: shadow(5), group(5)."""
     host_accounts, errors = reader.run_once(read)[::2]
     rows = _read_rows(reader, errors, SHADOW, 2)
     passwords = {row[0]: row[1] for row in reversed(rows)}
@@ -140,16 +141,31 @@ def add_items(reader: Reader, inventory: Inventory) -> None:
     gids = {row[2].strip(" +").lstrip("0") for row in groups if row[0] in ROOT_GROUPS}
     # newgrp also admits the administrators and members in gshadow(5).
     shadow_members = {row[0]: f"{row[2]},{row[3]}" for row in _read_rows(reader, errors, GSHADOW, 4)}
+    administrators = _find_sudo_users(host_accounts, groups, sudo_rules)
     for name, _password, number, members, *_rest in groups:
         if (gid := number.strip(" +").lstrip("0")) in gids:
             primary = (account.name for account in host_accounts if account.gid == gid)
             listed = f"{members},{shadow_members.get(name, '')}".split(",")
             for member in filter(None, (*map(str.strip, listed), *primary)):
                 inventory.items[f"{GROUP}:{member} in {name}"] = Item("account.group", "account", "", 0, 0, 0)
-                if member in ordinary_passwords:
-                    inventory.items[f"{SHADOW}:{member}{ADMINISTRATOR}"] = _make_password_item(
-                        ordinary_passwords[member]
-                    )
+                administrators.add(member)
+    for name in administrators.intersection(ordinary_passwords):
+        inventory.items[f"{SHADOW}:{name}{ADMINISTRATOR}"] = _make_password_item(ordinary_passwords[name])
+
+
+def _find_sudo_users(host_accounts: list[Account], groups: list[list[str]], rules: Rules) -> set[str]:
+    names_by_gid: dict[str, list[str]] = defaultdict(list)
+    names_by_member: dict[str, list[str]] = defaultdict(list)
+    for name, _password, gid, members, *_rest in groups:
+        names_by_gid[gid].append(f"%{name}")
+        for member in members.split(","):
+            names_by_member[member.strip()] += [f"%{name}", f"%#{gid}"]
+    users = set()
+    for account in host_accounts:
+        group_names = [f"%#{account.gid}", *names_by_gid[account.gid], *names_by_member[account.name]]
+        if rules.allows_root([account.name, f"#{account.uid}", *group_names]):
+            users.add(account.name)
+    return users
 
 
 def list_logins(item: Item) -> set[str]:

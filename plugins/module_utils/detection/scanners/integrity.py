@@ -104,6 +104,16 @@ def _may_show(path: str, content: str, reader: Reader) -> bool:
     return False
 
 
+def _find_package_of_target(link: str, reader: Reader) -> str:
+    """Return the package that has the link's target unchanged, or "". No user must be able to redirect the link."""
+    with suppress(OSError):
+        target = reader.resolve_path(link)
+        verdict = reader.run_once(Database).look_up({target}).get(target)
+        if verdict and verdict.is_intact and not reader.find_users(link):
+            return verdict.package
+    return ""
+
+
 def _make_finding(path: str, content: str, package: str, reader: Reader) -> Finding:
     database = reader.run_once(Database)
     rule, summary = "file.unpackaged", f"No package owns the new or changed file {path}."
@@ -118,4 +128,7 @@ def _make_finding(path: str, content: str, package: str, reader: Reader) -> Find
         return create_finding(rule, path, f"{summary} {UNCHECKED}", evidence, key, "low")
     if package:
         evidence["package"] = package
+    elif content.startswith(_LINK) and (owner := _find_package_of_target(path, reader)):
+        summary = f"The link {path} leads to a file of the package {owner}."
+        return create_finding(rule, path, summary, evidence, key, "low")
     return create_finding(rule, path, summary, evidence, key)

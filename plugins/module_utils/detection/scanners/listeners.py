@@ -3,8 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Find listening sockets that neither the baseline nor the allowlist contains.
 
-The scan covers TCP, UDP, raw and packet sockets in the host's own network namespace. It does not cover the network
-namespaces of containers, SCTP, and ports that a packet filter forwards.
+The scan covers TCP, UDP, raw and packet sockets in each network namespace that has a process outside of a container. It
+does not cover the network namespaces of containers, SCTP, and ports that a packet filter forwards.
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ from __future__ import annotations
 import fnmatch
 import re
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from contextlib import suppress
 from functools import lru_cache, partial
 from typing import Any, NamedTuple, Optional, Union
 
@@ -39,6 +40,9 @@ ENTRY: Mapping[str, tuple[Kind, Any]] = {
     **allowlist.ORIGIN,
 }
 """Fields of an allowlist entry. An entry applies only if all of its fields match."""
+
+MAX_NAMESPACES = 500
+"""Maximum number of further network namespaces to read."""
 
 _UNKNOWN = "an unknown program"
 _AFTER_ALL_PIDS = 2**31
@@ -170,13 +174,29 @@ def scan(proc: Proc, options: Options, known: Collection[str] = (), root: str = 
         root: the host's root directory.
     """
     open_sockets, blind_spots = proc.network.list_listeners()
-    suspects = [
-        sock for sock in dict.fromkeys(_select_sockets(proc, open_sockets, options)) if not _is_allowed(sock, options)
-    ]
-    findings = _OwnerChecker(proc, options, known, open_sockets, blind_spots).findings(suspects) if suspects else []
+    isolated = _list_isolated_listeners(proc, blind_spots)
+    selected = dict.fromkeys(_select_sockets(proc, [*open_sockets, *isolated], options))
+    suspects = [sock for sock in selected if not _is_allowed(sock, options)]
+    findings = []
+    if suspects:
+        findings = _OwnerChecker(proc, options, known, open_sockets, blind_spots).findings(suspects, set(isolated))
     services = OwnServices(proc, root)
     explained = [_explain_own_service(finding, services) for finding in findings]
     return Scan([*options.expired, *explained], blind_spots)
+
+
+def _list_isolated_listeners(proc: Proc, blind_spots: list[str]) -> list[Socket]:
+    """Return the listeners in the other network namespaces that have a process outside of a container."""
+    pids: dict[str, str] = {}
+    for pid in ("self", *proc.pids()):
+        with suppress(OSError):
+            namespace = proc.read_link(f"{pid}/ns/net")
+            if namespace not in pids and not proc.find_container(pid):
+                pids[namespace] = pid
+    others = [pid for pid in pids.values() if pid != "self"]
+    if len(others) > MAX_NAMESPACES:
+        blind_spots.append(f"There are more than {MAX_NAMESPACES} network namespaces; the rest were not scanned.")
+    return [sock for pid in others[:MAX_NAMESPACES] for sock in proc.network.list_listeners_in(f"{pid}/net")]
 
 
 def _explain_own_service(finding: Finding, services: OwnServices) -> Finding:
@@ -260,7 +280,8 @@ class _OwnerChecker:
         self._evidence: dict[str, dict[str, Any]] = {}
         self._seen: set[tuple[str, ...]] = set()
 
-    def findings(self, sockets: Sequence[Socket]) -> list[Finding]:
+    def findings(self, sockets: Sequence[Socket], isolated: Collection[Socket]) -> list[Finding]:
+        """Return the findings. `isolated` has the sockets that are in another network namespace."""
         try:
             owners = self._proc.network.find_socket_owners(sock.inode for sock in sockets)
         except OSError:
@@ -279,16 +300,21 @@ class _OwnerChecker:
         widest_first = sorted(sockets, key=_is_wildcard, reverse=True)
         # Older processes usually have lower IDs. They get the vacated ports, so the finding names the newcomer.
         for socket in sorted(widest_first, key=lambda one: int(owners.pid_by_inode.get(one.inode, _AFTER_ALL_PIDS))):
-            if not self._quota.admit(socket.uid):
+            pid, is_isolated = owners.pid_by_inode.get(socket.inode), socket in isolated
+            is_of_container = is_isolated and (pid is None or self._proc.find_container(pid))
+            if is_of_container or not self._quota.admit(socket.uid):
                 continue
-            finding = self._check_socket(socket, owners.pid_by_inode.get(socket.inode))
+            finding = self._check_socket(socket, pid, is_isolated=is_isolated)
             if finding is not None:
                 self._quota.charge(finding)
                 findings.append(finding)
         return findings
 
-    def _check_socket(self, socket: Socket, pid: Optional[str]) -> Optional[Finding]:
+    def _check_socket(self, socket: Socket, pid: Optional[str], *, is_isolated: bool) -> Optional[Finding]:
         program, file, users = self._get_program(pid)
+        if is_isolated:
+            # Neither the baseline's entry for the same port of the host nor an exception must cover it.
+            program = f"network namespace: {program}"
         user = self._proc.get_user_name(socket.uid)
         owners = {*users, user, str(socket.uid)}
         for entry in self._entries:

@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 from ...base.errors import ConfigError
 from ...base.settings import read
 from ..changes.inventory import Inventory, Reader, empty_inventory, merge
-from . import accounts, places, privileges, python_hooks, units
+from . import accounts, places, privileges, python_hooks, sudoers, units
 
 KEYS, SUDOERS = "persistence.authorized_keys", "persistence.sudoers"
 MAX_INCLUDES = 1000
@@ -55,10 +55,10 @@ def scan(reader: Reader, options: Options) -> Inventory:
     host_accounts = reader.run_once(accounts.read)
     places.scan(reader, inventory, "persistence.")
     _scan_history_files(reader, inventory, host_accounts.homes)
-    _follow_includes(reader, inventory, SUDOERS)
+    sudo_rules = sudoers.Rules(_follow_includes(reader, inventory, SUDOERS))
     _scan_custom_key_files(reader, inventory, host_accounts.accounts)
     privileges.scan(reader, inventory, options.setuid_directories)
-    accounts.add_items(reader, inventory)
+    accounts.add_items(reader, inventory, sudo_rules)
     all_units = reader.run_once(units.scan)
     non_timer_units = {path: item for path, item in all_units.items.items() if item.rule == units.UNIT}
     return merge(
@@ -77,19 +77,19 @@ def _scan_history_files(reader: Reader, inventory: Inventory, homes: list[str]) 
             reader.add_file(inventory, path, "log.history", follow=False)
 
 
-def _follow_includes(reader: Reader, inventory: Inventory, rule: str) -> list[str]:
-    """Add the files that sshd or sudo includes, and return the texts of all. Sources: sshd_config(5), sudoers(5)."""
+def _follow_includes(reader: Reader, inventory: Inventory, rule: str) -> dict[str, str]:
+    """Add the files that sshd or sudo includes, and return all texts by path. Sources: sshd_config(5), sudoers(5)."""
     files = [path for path, item in inventory.items.items() if item.rule == rule and item.kind != "folder"]
     files = [path for path in files if path.startswith(("/etc/", "/usr/etc/")) and "authorized_keys" not in path]
-    texts: list[str] = []
+    texts: dict[str, str] = {}
     for file in files:
         if len(texts) == MAX_INCLUDES:
             inventory.add_blind_spot(
                 file, f"There are more than {MAX_INCLUDES} included files; the rest were not scanned."
             )
             break
-        texts.append(reader.read_text(inventory, file))
-        for line in re.findall(_INCLUDES[rule], texts[-1])[:MAX_INCLUDES] if "include" in texts[-1].lower() else ():
+        text = texts[file] = reader.read_text(inventory, file)
+        for line in re.findall(_INCLUDES[rule], text)[:MAX_INCLUDES] if "include" in text.lower() else ():
             for quoted, word in re.findall(r'"([^"\0]*)"|((?:\\ |[^\s\0])+)', line):
                 name = (quoted or word.replace("\\ ", " ")).replace("%h", os.uname().nodename.partition(".")[0])
                 included = empty_inventory()._replace(
@@ -122,7 +122,7 @@ def _add_matches(reader: Reader, inventory: Inventory, pattern: str, rule: str) 
 def _scan_custom_key_files(reader: Reader, inventory: Inventory, host_accounts: list[accounts.Account]) -> None:
     """Read the key files that sshd_config specifies. Source: sshd_config(5), AuthorizedKeysFile and TOKENS."""
     texts = _follow_includes(reader, inventory, KEYS)
-    patterns = [pattern for text in texts for pattern in parse_key_file_patterns(text)]
+    patterns = [pattern for text in texts.values() for pattern in parse_key_file_patterns(text)]
     for pattern in dict.fromkeys(patterns):
         directory, _slash, name = pattern.rpartition("/")
         if pattern.startswith("/") and "%" not in directory and "%" in name:

@@ -53,6 +53,7 @@ def _iter_records(settings: Settings) -> Iterator[str]:
             yield from (os.path.join(directory, name) for name in fnmatch.filter(names, pattern))
     if settings.metrics_file:
         yield settings.metrics_file
+    yield settings.state_file
 
 
 def is_prepared(settings: Settings) -> bool:

@@ -23,6 +23,7 @@ from __future__ import annotations
 import hashlib
 import json
 import os
+from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from typing import Any, NamedTuple, Optional
@@ -36,6 +37,7 @@ from ...base.untrusted import load_json
 from ...notify.events import RULES_OF_ANY_USER
 from .. import keyed, shown
 from ..findings import Finding, Scan, create_finding
+from ..limits import floods
 from ..limits.slots import Slots
 from ..rules import RULES, SEVERITIES
 from . import earlier_state
@@ -186,7 +188,9 @@ class ScanState:
         If `sync` is false, do not wait for the disk. This is sufficient if there is nothing new to store.
         """
         for damaged_file in self._damaged_files:
-            back_up_damaged_file(damaged_file)
+            # A read-only disk must not keep the state from its spare directory.
+            if split(damaged_file)[0] == split(path)[0]:
+                back_up_damaged_file(damaged_file)
         digest = hashlib.sha256()
         with new_file(path, sync=sync or bool(self._earlier_file)) as file:
             file.write(_HEAD)
@@ -217,7 +221,8 @@ class ScanState:
         self.scan_count += 1
         findings, scan_complete = self._collect_findings(scans)
         ended_fingerprints = self._find_ended_findings(findings, scan_complete, timestamp - reminder_seconds)
-        _enforce_limits(findings, self.open_findings, ended_fingerprints)
+        episode_id = self._name_episode(timestamp)
+        flooded = _enforce_limits(findings, self.open_findings, ended_fingerprints, episode_id)
         events: list[Event] = []
         for name in ended_fingerprints - findings.keys():
             entry = self.open_findings.pop(name)
@@ -230,7 +235,9 @@ class ScanState:
             )
             self.open_findings[name] = entry
             if entry.state != "ongoing":
-                events.append(_make_event(entry.state, entry, timestamp, host, self.digest_key))
+                event = _make_event(entry.state, entry, timestamp, host, self.digest_key)
+                is_in_flood = floods.Batch.of(finding, entry.episode_id) in flooded
+                events.append({**event, "in_flood": True} if is_in_flood else event)
         self._normalize_open_findings(findings, timestamp)
         of_users = sum(map(_may_be_from_user, self.pending))
         if (excess := max(len(self.pending) + len(events) - MAX_PENDING, of_users - MAX_PENDING_OF_USERS)) > 0:
@@ -336,7 +343,7 @@ class ScanState:
     ) -> OpenFinding:
         """Return the updated entry for an open finding, or a new entry if the finding was not open."""
         if entry is None:
-            episode_id = f"{timestamp}.{self.scan_count}"
+            episode_id = self._name_episode(timestamp)
             name = keyed.make_fingerprint(self.digest_key, finding)
             return OpenFinding(
                 scanner, episode_id, timestamp, timestamp, timestamp, 0, _is_one_shot(finding), "new", finding, name
@@ -349,6 +356,9 @@ class ScanState:
         if _is_one_shot(finding) or not due:
             return entry
         return entry._replace(state="reminded", last_reported=timestamp, reminder_count=entry.reminder_count + 1)
+
+    def _name_episode(self, timestamp: int) -> str:
+        return f"{timestamp}.{self.scan_count}"
 
     def _normalize_open_findings(self, findings: Mapping[str, object], timestamp: int) -> None:
         """Mark the open findings that this scan did not find as ongoing, and reset future timestamps to now.
@@ -363,9 +373,12 @@ class ScanState:
 
 
 def _enforce_limits(
-    findings: dict[str, tuple[str, Finding]], open_findings: Mapping[str, OpenFinding], ended_fingerprints: set[str]
-) -> None:
-    """Remove new findings above the limits from `findings`, and add findings that count them.
+    findings: dict[str, tuple[str, Finding]],
+    open_findings: Mapping[str, OpenFinding],
+    ended_fingerprints: set[str],
+    episode_id: str,
+) -> set[floods.Batch]:
+    """Remove new findings above the limits from `findings`, and add findings that count them. Return the floods.
 
     An open finding keeps its recorded content if there is no room for its new content.
     """
@@ -380,7 +393,17 @@ def _enforce_limits(
                 findings[name] = scanner, recorded
         elif not slots.admit(finding):
             del findings[name]
-    findings.update({finding.fingerprint: ("scan_state", finding) for finding in slots.list_overflow_findings()})
+    remaining = {
+        name: (entry.finding, entry.episode_id)
+        for name, entry in open_findings.items()
+        if name not in ended_fingerprints or entry.finding.rule == floods.RULE
+    }
+    for name, (_scanner, finding) in findings.items():
+        remaining[name] = finding, open_findings[name].episode_id if name in open_findings else episode_id
+    flooded = floods.find(remaining.values(), Counter(floods.Batch.of(finding, "") for finding in slots.rejected))
+    for finding in (*flooded.values(), *slots.list_overflow_findings(flooded)):
+        findings[finding.fingerprint] = "scan_state", finding
+    return set(flooded)
 
 
 def _make_blind_spot_finding(scanner: str, message: str) -> Finding:

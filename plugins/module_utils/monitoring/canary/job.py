@@ -9,7 +9,6 @@ evaluation and 10 for group_wait.
 
 from __future__ import annotations
 
-import os
 import socket
 import threading
 import time
@@ -19,6 +18,7 @@ from typing import Any, Optional
 from urllib.parse import urlsplit
 
 from ...base.disk.files import read_own_json, write_json
+from ...base.disk.job_state import JobState
 from ...base.errors import (
     Code,
     ConfigError,
@@ -54,7 +54,7 @@ RETRY_SECONDS = 1.0
 def read_last_report(settings: Settings) -> dict[str, Any]:
     """Return the report of the last run, or {} if there is none."""
     with suppress(FileNotFoundError, FileError):
-        return read_own_json(os.path.join(settings.state_directory, "state.json"))
+        return read_own_json(JobState(settings.state_directory).path)
     return {}
 
 
@@ -167,10 +167,10 @@ class Run:
         return self._save(report)
 
     def _save(self, report: dict[str, Any]) -> dict[str, Any]:
-        try:
-            write_json(os.path.join(self._settings.state_directory, "state.json"), self._add_remarks(report))
-        except FileError as error:
-            self._steps.remarks.append(OpenPoint(str(error)))
+        disk = JobState(self._settings.state_directory)
+        disk.save(lambda path: write_json(path, self._add_remarks(report)))
+        if disk.problem:
+            self._steps.remarks.append(OpenPoint(disk.problem))
         return self._add_remarks(report)
 
     def _add_remarks(self, report: dict[str, Any]) -> dict[str, Any]:

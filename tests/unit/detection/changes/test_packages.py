@@ -19,6 +19,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.cha
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.changes.inventory import empty_inventory
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.changes.items import Item
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.changes.triage import Triage
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import integrity
 from unit.detection.tree import Tree
 
 UNIT = "/usr/lib/systemd/system/cron.service"
@@ -68,6 +69,14 @@ def find_owning_packages(tree: Tree, differences: Iterable[Change]) -> dict[str,
     changes = list(differences)
     triage = Triage(changes, empty_inventory(), tree.reader(), trusts_packages=True)
     return {change.path: package for change in changes if (package := triage.find_package(change))}
+
+
+@pytest.mark.parametrize(("content", "severity"), [("x", "low"), ("modified", "medium")])
+def test_a_link_in_the_place_of_ssh_is_low_if_a_package_has_its_target(tree: Tree, content: str, severity: str) -> None:
+    tree.file("/usr/bin/other", content)
+    tree.link("/usr/local/bin/ssh", "/usr/bin/other")
+    (finding,) = integrity.scan(tree.reader(), 0, (), (), {}).findings
+    assert (finding.rule, finding.severity) == ("file.unpackaged", severity)
 
 
 def test_files_of_a_package_are_accepted(tree: Tree) -> None:

@@ -140,6 +140,34 @@ def test_processes_and_listeners_displace_no_file_findings(state: ScanState, rul
     assert record(state, flood + files) == ["persistence.sudoers"] * 4 + ["persistence.authorized_keys", "state.full"]
 
 
+@pytest.mark.parametrize("user", [0, 1000])
+@pytest.mark.parametrize(
+    ("rule", "other"), [("schedule.cron", "persistence.sudoers"), ("process.server_shell", "listener.unexpected")]
+)
+def test_a_flood_has_one_count_and_hides_no_other_rule(rule: str, other: str, user: int) -> None:
+    state = ScanState()
+    scans = {"x": Scan(make_findings(rule, 600, user) + make_findings(other, 1, user), [])}
+    single, flood = (event for event in state.update(scans, 1, "h", 100) if not event.get("in_flood"))
+    assert (single["rule"], flood["rule"], flood["evidence"]["count"]) == (other, "state.flood", 600)
+    assert state.update(scans, 2, "h", 100) == []
+
+
+def test_a_flood_hides_no_later_finding_and_lasts_until_its_last_one_has_ended() -> None:
+    state, findings = ScanState(), make_findings("schedule.cron", 31)
+    record(state, findings[:30])
+    (later,) = state.update({"x": Scan(findings, [])}, 1, "h", 100)
+    assert (later["rule"], later.get("in_flood")) == ("schedule.cron", None)
+    assert "state.flood" not in record(state, findings[:1])
+    assert sorted(record(state, [])) == ["schedule.cron", "state.flood"]
+
+
+def test_a_further_finding_of_root_without_room_is_reported_by_the_count() -> None:
+    state = ScanState()
+    record(state, make_findings("schedule.cron", 600))
+    events = state.update({"x": Scan(make_findings("schedule.cron", 601), [])}, 1, "h", 100)
+    assert [event["evidence"]["count"] for event in events if event["state"] == "new"] == [601]
+
+
 def test_size_of_a_process_finding_about_root_counts(state: ScanState) -> None:
     assert record(state, make_findings("process.miner_name", 2, size=9000)) == ["process.miner_name", "state.full"]
 

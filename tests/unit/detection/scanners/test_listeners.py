@@ -54,6 +54,20 @@ def test_a_well_known_port_alone_is_not_allowed(tree: Tree) -> None:
     assert scan_single_finding(tree).unless_packaged == ()
 
 
+def test_a_listener_in_its_own_network_namespace_is_a_finding_outside_of_a_container(tree: Tree) -> None:
+    for pid, cgroup in ((60, "/system.slice/x.service"), (61, f"/system.slice/docker-{ID}.scope")):
+        tree.process(pid, "nc", NC, sockets=[pid], net=pid, cgroup=cgroup)
+        tree.socket("tcp", ("0.0.0.0", 4400 + pid), pid, net=f"{pid}/net")
+    # A shell of the host has entered the container's namespace.
+    tree.process(62, "sh", "/bin/sh", net=61)
+    tree.socket("tcp", ("0.0.0.0", 4461), 61, net="62/net")
+    finding = scan_single_finding(tree)
+    assert (finding.severity, finding.subject) == ("high", f"tcp 0.0.0.0:4460 network namespace: {NC}")
+    assert not scan(tree, {"port": 4460, "program": NC}).findings
+    assert not listeners.scan(tree.proc(), make_options(), listeners.list_records(finding)).findings
+    assert listeners.scan(tree.proc(), make_options(), [f"tcp *:4460 {NC} (user 0)"]).findings
+
+
 def test_ipv4_and_ipv6_are_one_finding_that_the_baseline_can_record(tree: Tree) -> None:
     tree.process(60, "nc", NC, sockets=[1, 2])
     tree.socket("tcp", ("0.0.0.0", 4444), 1)

@@ -1,0 +1,11 @@
+---
+minor_changes:
+  - "Host detection: more than 20 findings of one rule in one scan reach the webhooks as one ``state.flood`` with their count."
+  - "Host detection: a link in ``/usr/local/bin`` to an unchanged file of a package, as ``firecfg`` creates it, has the severity low."
+  - "Host detection: a listener in another network namespace is a finding, unless it belongs to a container that root has started. After the upgrade, accept or allow those that you expect, such as the ports of rootless containers."
+bugfixes:
+  - "Monitoring: the watchdog notifies while its disk is full or read-only, and reports the disk. The scanner, the watchdog and the canary keep their state in ``/run`` for that time, so they neither repeat nor miss an alert."
+  - "Monitoring: the agents update their metrics on a full disk."
+  - "Monitoring: a high or critical event reaches a webhook within a minute and one run after its outage has ended, also if the clock was set back. It could wait for up to an hour."
+  - "Host detection: a flood of findings of one rule no longer keeps the findings of other rules from being named."
+  - "Host detection: a new password is a finding for each account that sudoers or ``doas.conf`` gives root rights."
