@@ -4,7 +4,8 @@
 """Hosts with systemd for tests of roles: podman containers of a Debian image, with ssh.
 
 No image registry is needed: debootstrap creates the image once, and the cache directory keeps it.
-LAB_SUITE selects the release: bookworm (Debian 12, the default) or trixie (Debian 13).
+LAB_SUITE selects the release: bookworm (Debian 12, the default) or trixie (Debian 13). It can also name one of
+the other systems in distributions.py, whose image comes from a registry.
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ import json
 import os
 import pwd
 import secrets
+import shlex
 import shutil
 import socket
 import subprocess
@@ -32,6 +34,7 @@ from typing import Any
 from packaging.markers import Marker
 
 from .cache import cache_directory, locked
+from .distributions import DISTRIBUTIONS, Distribution
 from .processes import LabError, UnavailableError, wait_for
 from .routes import keep_local, sweep_routes
 
@@ -54,7 +57,7 @@ _INCLUDE = (
     "systemd,systemd-sysv,dbus,python3,python3-apt,python3-packaging,python3-venv,sudo,iproute2,procps,curl,"
     "ca-certificates,cron,openssh-server,unzip,bubblewrap,nftables"
 )
-_PYTHONS = {"bookworm": "3.11", "trixie": "3.13"}
+_PYTHONS = {"bookworm": "3.11", "trixie": "3.13", **{name: one.python for name, one in DISTRIBUTIONS.items()}}
 _SUITE = os.environ.get("LAB_SUITE") or "bookworm"
 _PYTHON = _PYTHONS.get(_SUITE, "")
 _PATH = f"{os.environ.get('PATH', os.defpath)}:/usr/sbin:/sbin"
@@ -260,6 +263,9 @@ class Hosts:
         rights = ["--systemd=always", "--cap-add=SYS_ADMIN,SYS_PTRACE,NET_ADMIN", "--security-opt=seccomp=unconfined"]
         # AppArmor's profile for containers denies all mounts, and SELinux denies the read-only volumes.
         rights += ["--security-opt=apparmor=unconfined", "--security-opt=label=disable"]
+        if _SUITE in DISTRIBUTIONS:
+            # The sshd of RHEL ends a session with a terminal if it cannot write an audit record.
+            rights.append("--cap-add=AUDIT_WRITE")
         network = ["--network", self._run, "--network-alias", name, "--hostname", name]
         address = str(ipaddress.ip_network(self.subnet)[next(self._host_numbers)])
         network += [f"--ip={address}", f"--mac-address={mac_address(address)}"]
@@ -377,6 +383,8 @@ def host_image() -> str:
     if not _PYTHON:
         raise LabError(f"LAB_SUITE is {_SUITE!r}. Set it to {' or '.join(_PYTHONS)}.")
     _install_programs()
+    if _SUITE in DISTRIBUTIONS:
+        return _build_image(DISTRIBUTIONS[_SUITE])
     recipe = json.dumps([_SUITE, _INCLUDE, USER, _UID, _FILES])
     wanted = hashlib.sha256(recipe.encode()).hexdigest()[:16]
     name, archive = f"localhost/custodes-lab-host:{wanted}", cache_directory() / f"host-{wanted}.tar.zst"
@@ -385,6 +393,27 @@ def host_image() -> str:
             if not archive.exists():
                 _bootstrap(archive)
             podman("import", "--quiet", "--change", 'CMD ["/sbin/init"]', str(archive), name)
+    return name
+
+
+def missing_apt() -> str:
+    """Return why the hosts cannot install the packages of `debs`, or an empty string."""
+    return f"{_SUITE} has no apt" if _SUITE in DISTRIBUTIONS and not DISTRIBUTIONS[_SUITE].has_apt else ""
+
+
+def _build_image(distribution: Distribution) -> str:
+    """Return the name of the image for hosts of another system than Debian. Build it on first use."""
+    lines = [distribution.script, f"useradd --create-home --shell=/bin/bash --uid={_UID} {USER}"]
+    for path, content in _FILES.items():
+        if distribution.has_apt or not ("dpkg" in path or "apt" in path):
+            lines.append(f"mkdir -p /{Path(path).parent}; printf %s {shlex.quote(content)} > /{path}")
+    command = json.dumps(["sh", "-ec", "\n".join(lines)])
+    recipe = f'FROM {distribution.image}\nRUN {command}\nCMD ["/sbin/init"]\n'
+    name = f"localhost/custodes-lab-host:{hashlib.sha256(recipe.encode()).hexdigest()[:16]}"
+    with locked("hosts-image"), tempfile.TemporaryDirectory(prefix="custodes-host-") as context:
+        if not podman("images", "--quiet", name):
+            Path(context, "Containerfile").write_text(recipe)
+            podman("build", "--quiet", "--network=host", f"--tag={name}", context)
     return name
 
 

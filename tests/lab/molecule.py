@@ -33,7 +33,7 @@ from typing import Any
 from . import estate
 from .binaries import missing_vault, vault_binary
 from .fluent_bit import WHERE_FROM, fluent_bit_binary, portable_fluent_bit
-from .hosts import Hosts, agent_venv, debs, missing_hosts, sweep, wheels
+from .hosts import Hosts, agent_venv, debs, missing_apt, missing_hosts, sweep, wheels
 from .lab import Lab
 from .loki import SIMULATION, loki_config, loki_description, real_loki
 from .pki import Authority, write_private
@@ -248,6 +248,7 @@ SCENARIOS = {
         ("mon-1", "mon-2", "bastion"),
         lambda _directory: {debs("prometheus", "prometheus-alertmanager"): "/srv/debs"},
         _monitoring,
+        missing_apt,
     ),
     "trust_store": Scenario(("app-1",), lambda _directory: {}, _trust_store),
     "log_pipeline": Scenario(("app-1", "app-2", "opensearch", "loki"), _log_mounts, _log_pipeline, _no_fluent_bit),

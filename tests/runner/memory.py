@@ -13,7 +13,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-_SETTINGS = ("SEED", "VAULT_BIN", "BAO_BIN", "FLUENT_BIT_BIN", "LOKI_BIN", "LAB_SEAL", "LAB_SUITE", "LAB_IMAGE")
+_SETTINGS = ("SEED", "VAULT_BIN", "BAO_BIN", "FLUENT_BIT_BIN", "LOKI_BIN", "LAB_SEAL", "LAB_SUITE")
 """Environment variables that change what a test proves."""
 
 

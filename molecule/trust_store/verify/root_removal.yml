@@ -34,7 +34,7 @@
         name: custodes.security_dr.trust_store
 
     - name: Check that no file or link of the old root is left
-      ansible.builtin.raw: find /etc/ssl/certs /usr/local/share/ca-certificates -name lab-old.*
+      ansible.builtin.raw: find /etc/ssl/certs $(ls -d /usr/local/share/ca-certificates /etc/pki/ca-trust 2>/dev/null) -name lab-old.*
       changed_when: false
       register: __leftover_files
       failed_when: __leftover_files.stdout | length > 0
