@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The door: call a marked function on the controller or on a host. CONTRIBUTING.md describes it.
+"""The door: call a marked function on the controller or on a host. docs/development/code.md describes it.
 
 meta/runtime.yml also selects this action for those modules that take key shares, or that report risks, open points or
 notes. Ansible's own action would write the shares to a file, and could neither ask nor pass a remark on.

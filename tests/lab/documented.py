@@ -82,8 +82,9 @@ class Command(NamedTuple):
 
 
 def pages() -> list[Path]:
-    """Return all pages that can contain commands."""
-    return [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md")), *sorted((ROOT / "roles").glob("*/README.md"))]
+    """Return all pages that can contain commands for users."""
+    manual = [page for page in sorted((ROOT / "docs").rglob("*.md")) if page.parent.name != "development"]
+    return [ROOT / "README.md", *manual, *sorted((ROOT / "roles").glob("*/README.md"))]
 
 
 def commands(text: str, page: str = "") -> list[Command]:

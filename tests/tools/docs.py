@@ -36,7 +36,7 @@ MENU = {
     "Guides": ("Quick start </README>", "guides/*", "examples/rollout/README"),
     "Runbooks": ("By symptom and by alert <runbooks/README>", "runbooks/disasters/*"),
     "Reference": ("/playbooks/README", "Options of modules and roles </collection/index>", "reference/*"),
-    "Project": ("Release notes </CHANGELOG>", "/SECURITY", "/CONTRIBUTING", "/CODE_OF_CONDUCT"),
+    "Project": ("Release notes </CHANGELOG>", "/SECURITY", "/CONTRIBUTING", "development/*", "/CODE_OF_CONDUCT"),
 }
 SETTINGS = {
     "project": COLLECTION,

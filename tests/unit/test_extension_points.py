@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Check the recipes for a new store and a new detection rule. See CONTRIBUTING.md."""
+"""Check the recipes for a new store and a new detection rule. See docs/development/extend.md."""
 
 from __future__ import annotations
 

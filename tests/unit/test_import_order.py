@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The imports of module_utils go down the floors of the map in CONTRIBUTING.md, and have no cycle."""
+"""The imports of module_utils go down the levels in docs/development/code.md, and have no cycle."""
 
 import ast
 import graphlib
@@ -32,7 +32,7 @@ def imports():
 
 def read_floors(heading):
     """Return the floor of each room in a table of the map."""
-    section = (ROOT / "CONTRIBUTING.md").read_text().split(f"### {heading}\n")[1].split("\n#")[0]
+    section = (ROOT / "docs/development/code.md").read_text().split(f"## {heading}\n")[1].split("\n#")[0]
     rows = re.findall(r"(?m)^\| (\d+) \| `([\w.]+)/?` \|", section)
     return {room: int(floor) for floor, room in rows}
 
@@ -41,7 +41,9 @@ def get_room(path, house):
     return path.relative_to(house).parts[0] if path.is_relative_to(house) else None
 
 
-@pytest.mark.parametrize(("heading", "house"), [("The cores", UTILS), ("Vault's rooms", UTILS / "vault")])
+@pytest.mark.parametrize(
+    ("heading", "house"), [("Packages of module_utils", UTILS), ("Packages of vault", UTILS / "vault")]
+)
 def test_a_room_imports_only_from_lower_floors(imports, heading, house):
     floors = read_floors(heading)
     assert set(floors) == {get_room(path, house) for path in house.rglob("*.py")}

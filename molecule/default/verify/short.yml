@@ -1,5 +1,5 @@
 ---
-# The part of long.yml that runs without LAB_EXTRA=1. The scenario protect covers the snapshot agent and a total loss.
+# The part of long.yml that runs without LAB_EXTRA=1. The story and the scenario protect cover the snapshot agent and a total loss.
 - name: Initialize a new cluster and write a secret
   ansible.builtin.import_playbook: initialize.yml
 

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Mark the functions that YAML may call, and type their parameters. CONTRIBUTING.md describes the door.
+"""Mark the functions that YAML may call, and type their parameters. See docs/development/code.md.
 
 A parameter's annotation becomes its rule in the argument spec. ``Annotated[TYPE, RULES]`` adds any rule of Ansible.
 The agent has a size limit, so no file that it imports may import this one.

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Read the declarations in ``declared/``. CONTRIBUTING.md describes their keys. Only the controller has these files."""
+"""Read the declarations in ``declared/``. docs/development/extend.md has their keys. Only controllers have them."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 ---
-# The alert rules for Prometheus, Alertmanager, Vault, the log pipeline and certificates. CONTRIBUTING.md describes the keys.
+# The alert rules for Prometheus, Alertmanager, Vault, the log pipeline and certificates. docs/development/extend.md describes the keys.
 #
 # Each alert reaches a receiver within two minutes, if targets are scraped every 10 s (timeout 5 s) and group_wait is 10 s.
 # The `for` duration covers at least three evaluations, so that neither a missed scrape nor a short restart fires an alert.
