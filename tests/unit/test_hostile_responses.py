@@ -198,3 +198,14 @@ def test_incomplete_response_is_an_error() -> None:
 def test_s3_explains_a_wrong_endpoint(status: int, body: bytes, message: str) -> None:
     with answer(status, body) as url, pytest.raises(StoreError, match=message):
         open_bucket(url).send("list_objects_v2", "list")
+
+
+@pytest.mark.parametrize("operation", ["get_object", "put_object"])
+@pytest.mark.parametrize(
+    ("status", "code", "advice"),
+    [(403, "RequestTimeTooSkewed", "clock"), (403, "InvalidObjectState", "archive"), (400, "ExpiredToken", "expired")],
+)
+def test_an_s3_error_keeps_its_code_and_its_text(operation: str, status: int, code: str, advice: str) -> None:
+    body = f"<Error><Code>{code}</Code><Message>Its own words</Message></Error>".encode()
+    with answer(status, body) as url, pytest.raises(StoreError, match=f"{status} {code}: Its own words.*{advice}"):
+        open_bucket(url).send(operation, "use it", Key="key")

@@ -17,9 +17,14 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
+import requests
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import parse_timestamp
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import DataError, load_json
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import (
+    DataError,
+    load_json,
+    replace_private,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history import chain, report
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import search as backends
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import watchdog
@@ -30,7 +35,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki import ce
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.chain import Bundle
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import state
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.listing import summarize_stores
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store, s3_client
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import (
+    open_store,
+    s3_transport,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api import client as vault_client
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.mounts.secrets import check_secret
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.cluster import read_cluster
@@ -343,7 +351,7 @@ def test_decompressed_responses_are_bounded(
 
 @pytest.mark.usefixtures("clean")
 def test_hostile_s3_server_does_not_hide_other_stores(server: SimpleNamespace, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(s3_client, "MAX_RESPONSE_BYTES", 1000)
+    monkeypatch.setattr(s3_transport, "MAX_RESPONSE_BYTES", 1000)
     credentials = {"access_key": "a", "secret_key": "b", "region": "us-east-1", "addressing_style": "path"}
     bucket = open_store({"type": "s3", "bucket": "abc", "endpoint_url": server.url, "retries": 0, **credentials})
     other = MemoryStore("other")
@@ -361,3 +369,11 @@ def test_hostile_s3_server_does_not_hide_other_stores(server: SimpleNamespace, m
         result = summarize_stores([bucket, other], 5, NOW)
         assert problem in result["stores"][0]["problem"]
         assert result["latest"]["name"] == name
+
+
+def test_a_private_member_that_a_library_has_renamed_is_an_error() -> None:
+    response = requests.Response()
+    replace_private(response, "_content", b"new")
+    assert response.content == b"new"
+    with pytest.raises(AttributeError, match="_body"):
+        replace_private(response, "_body", b"new")

@@ -63,6 +63,7 @@ for path, text in json.load(sys.stdin).items():
     compiled[path + "c"] = base64.b64encode(head + code).decode()
 json.dump(compiled, sys.stdout)
 """
+_SPACED_OPERATORS = (",", ":", "=", ":=", "+=", "==", "!=", "<", "<=", ">", ">=", "+", "-", "/", "|")
 _COMPILE_SECONDS = 60
 _PART_BYTES = 190_000
 
@@ -165,9 +166,9 @@ def _minify(code: bytes) -> bytes:
         number, column = token.start
         if token.type == tokenize.COMMENT:
             lines[number - 1] = lines[number - 1].removesuffix(token.string.encode()).rstrip()
-        elif token.exact_type in (tokenize.COMMA, tokenize.EQUAL):
+        elif token.type == tokenize.OP and token.string in _SPACED_OPERATORS:
             line = lines[number - 1].decode()
-            lines[number - 1] = (line[:column].rstrip() + token.string + line[column + 1 :].lstrip()).encode()
+            lines[number - 1] = (line[:column].rstrip() + token.string + line[token.end[1] :].lstrip()).encode()
         elif token.type in (tokenize.NEWLINE, tokenize.NL) and number < len(lines):
             # The next line is not inside a string. One space for each level of indentation is enough.
             text = lines[number].lstrip(b" ")

@@ -224,6 +224,20 @@ def estimate_memory(value: object) -> int:
     return size + sum(map(estimate_memory, value)) if isinstance(value, list) else size
 
 
+def replace_private(owner: object, name: str, value: object) -> None:
+    """Replace a private member of a library's object. Raise AttributeError if this version of the library lacks it.
+
+    A plain assignment would then succeed without an effect.
+    """
+    getattr(owner, name)
+    setattr(owner, name, value)
+
+
+def get_http_response(response: Any) -> Any:
+    """Return the `http.client.HTTPResponse` below a response of urllib3, only to put limits on it."""
+    return response._fp  # noqa: SLF001 - there is no public way, and a version without it fails here
+
+
 def limit_chunks(response: Any) -> None:
     """Make an `http.client.HTTPResponse` reject a chunk with a negative size, and limit the lines between chunks.
 
@@ -275,11 +289,11 @@ def limit_response(max_bytes: int) -> dict[str, Any]:
     """
 
     def read_body(response: Any, stream: bool = False, **_options: Any) -> None:
-        limit_chunks(getattr(response.raw, "_fp", None))
+        limit_chunks(get_http_response(response.raw))
         check_encoding(response.headers)
         if not stream or response.status_code >= 300:
             with response:
-                response._content = join_chunks(response.iter_content(16 * 1024), max_bytes)  # noqa: SLF001 - no setter
+                replace_private(response, "_content", join_chunks(response.iter_content(16 * 1024), max_bytes))
 
     return {"response": read_body}
 

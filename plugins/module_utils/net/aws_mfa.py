@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 import shlex
+from types import SimpleNamespace
 from typing import Any
 
 
@@ -15,10 +16,10 @@ def refuse_mfa_prompt(session: Any, region: str | None = None) -> None:
 
     `region` is that of the session's client, and selects the STS endpoint.
     """
-    from botocore.credentials import create_credential_resolver  # noqa: PLC0415 - optional
+    from botocore.credentials import DeferredRefreshableCredentials, create_credential_resolver  # noqa: PLC0415 - optional
     from botocore.exceptions import CredentialRetrievalError  # noqa: PLC0415
 
-    def refuse(_prompt: str) -> None:
+    def refuse() -> None:
         profile = shlex.quote(session.profile or "default")
         reason = (
             "the profile needs an MFA code, and this process has no terminal. Run "
@@ -27,10 +28,28 @@ def refuse_mfa_prompt(session: Any, region: str | None = None) -> None:
         )
         raise CredentialRetrievalError(provider="assume-role", error_msg=reason)
 
+    def load() -> Any:
+        return DeferredRefreshableCredentials(refuse, "assume-role") if _needs_code(session) else None
+
     def create_resolver() -> Any:
         resolver = create_credential_resolver(session, region_name=region)
-        resolver.get_provider("assume-role")._prompter = refuse  # noqa: SLF001 - a session has no option for it
+        resolver.insert_before("assume-role", SimpleNamespace(METHOD="refuse-mfa", load=load))
         return resolver
 
     if not os.isatty(0):
         session.lazy_register_component("credential_provider", create_resolver)
+
+
+def _needs_code(session: Any) -> bool:
+    """Return whether the session's profile, or one of its source profiles, assumes a role with an MFA device."""
+    profiles = dict(session.full_config.get("profiles", {}))
+    # Each profile is visited once, because one can be its own source.
+    profile = profiles.pop(session.profile or "default", {})
+    while "role_arn" in profile:
+        if "mfa_serial" in profile:
+            return True
+        profile = profiles.pop(profile.get("source_profile"), {})
+        if "aws_access_key_id" in profile:
+            # botocore takes the key of a source profile, and ignores its role.
+            break
+    return False

@@ -20,7 +20,15 @@ from urllib.parse import quote, urlencode
 
 from ..base.errors import CaError, KubernetesError
 from ..base.hiding.redaction import HIDDEN
-from ..base.untrusted import DataError, check_encoding, estimate_memory, join_chunks, limit_chunks, load_json
+from ..base.untrusted import (
+    DataError,
+    check_encoding,
+    estimate_memory,
+    get_http_response,
+    join_chunks,
+    limit_chunks,
+    load_json,
+)
 from .deadline import finish_in_time
 from .tls import adapt_manager, prepare_ca_file, prepare_client_file
 
@@ -132,7 +140,7 @@ class KubernetesApi:
             # urllib3 must not retry, because it would read the failed response without a limit.
             options = {"timeout": _TIMEOUT, "retries": False, "redirect": False, "preload_content": False}
             response = self._pool.request(method, self._url + path, headers=headers, body=data, **options)
-            limit_chunks(getattr(response, "_fp", None))
+            limit_chunks(get_http_response(response))
             check_encoding(response.headers)
             content = join_chunks(response.stream(16 * 1024), _MAX_BYTES)
             # A module cannot recognize a token in a message that is cut off in the middle of that token.

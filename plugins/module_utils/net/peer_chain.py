@@ -12,6 +12,8 @@ from __future__ import annotations
 import sys
 from typing import TYPE_CHECKING, Any, NamedTuple, Optional
 
+from ..base.untrusted import replace_private
+
 if TYPE_CHECKING:
     import ssl
 
@@ -38,7 +40,7 @@ class ChainReader:
     def __init__(self, context: ssl.SSLContext) -> None:
         self._message = b""
         if not HAS_VERIFIED_CHAIN:
-            context._msg_callback = self._record  # type: ignore[attr-defined]  # noqa: SLF001 - see above
+            replace_private(context, "_msg_callback", self._record)
 
     def _record(self, _sock: object, direction: str, _version: int, content: int, kind: int, data: bytes) -> None:
         if (direction, content, kind) == ("read", _HANDSHAKE, _CERTIFICATE):

@@ -33,7 +33,7 @@ from ..base.errors import (
     VaultSealedError,
     VaultUnreachableError,
 )
-from ..base.untrusted import DataError, limit_response, restrict_session
+from ..base.untrusted import DataError, get_http_response, limit_response, restrict_session
 from ..base.waiting import attempts
 from ..net.deadline import convert_parser_errors, finish_in_time, require_progress
 from ..net.tls import adapt_session, prepare_client_file
@@ -427,7 +427,7 @@ class VaultClient:
         headers = {"Accept-Encoding": "identity"}
         response = self._transport.send("GET", f"/v1/{path}", headers=headers, stream=True, timeout=timeout)
         try:
-            require_progress(getattr(response.raw, "_fp", None), first_byte_timeout)
+            require_progress(get_http_response(response.raw), first_byte_timeout)
             context = f"GET {path} at {self._transport.endpoint}"
             encoding = str(response.headers.get("Content-Encoding") or "identity")
             yield decode_chunks(self._chunks(response, path, timeout), encoding, context)

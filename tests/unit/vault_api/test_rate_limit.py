@@ -17,6 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.con
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.cluster import wait_for
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.join import choose_join_pause
 from botocore.awsrequest import AWSResponse
+from unit.vault.stores.test_s3_store import answer_requests
 from unit.vault_api.fake import OTHER, URL, Answer, FakeVault, errors, node
 from urllib3 import HTTPResponse
 
@@ -99,6 +100,6 @@ def test_s3_request_waits_as_requested(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("time.sleep", lambda seconds: current_thread() is main_thread() and slept.append(seconds))
     client = make_client({"bucket": "abc", "region": "eu", "access_key": "a", "secret_key": "s"}, 1, retries=2)
     responses = [AWSResponse("", status, {"Retry-After": "7"}, HTTPResponse(io.BytesIO())) for status in (204, 429)]
-    client.meta.events.register("before-send", lambda **_event: responses.pop())
+    answer_requests(client, lambda **_event: responses.pop())
     client.delete_object(Bucket="abc", Key="k")
     assert slept == [7]

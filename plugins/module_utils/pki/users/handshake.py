@@ -15,6 +15,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import NamedTuple, Optional
 
+from ...base.untrusted import replace_private
 from ...net.deadline import disconnect_after
 from ...net.peer_chain import split_certificates
 
@@ -71,7 +72,7 @@ def _shake_hands(connect: Connect, server_name: str, timeout: float, newest: ssl
     context.verify_mode = ssl.CERT_NONE
     context.maximum_version = newest
     # Python has no public way to see a certificate request.
-    context._msg_callback = record  # type: ignore[attr-defined]  # noqa: SLF001 - see above
+    replace_private(context, "_msg_callback", record)
     with connect() as sock, disconnect_after(sock, time.monotonic() + timeout):
         sock.settimeout(timeout)
         with context.wrap_socket(sock, server_hostname=server_name or None, do_handshake_on_connect=False) as tls:

@@ -19,22 +19,16 @@ from ...base.hiding.command_output import hide_in_output
 from ...base.hiding.redaction import Redactor
 from ...base.text import escape_line
 from ...base.times import parse_datetime
-from ...base.untrusted import DataError, estimate_memory, join_chunks, limit_chunks
+from ...base.untrusted import estimate_memory
 from ...net.aws_mfa import refuse_mfa_prompt
-from ...net.deadline import MIN_PROGRESS_BYTES, SlowResponseError, finish_in_time, require_progress
+from ...net.deadline import SlowResponseError
 from ...net.proxies import ignore_system_proxies
-from ...net.tls import adapt_manager, explain_certificate_error, find_system_trust_store, prepare_ca_file
+from ...net.tls import explain_certificate_error
 from .base import get_proxy_advice, get_retry_delay
 from .options import RETRIES, TIMEOUT
 
-CONNECT_TIMEOUT = 5
-"""Timeout in seconds. urllib3 also uses it while it sends a body, so a stalled upload times out too."""
-
-MAX_RESPONSE_BYTES = 16 * 1024 * 1024
-"""Size limit in bytes. A listing page with 1,000 keys of the maximum length is smaller than 8 MiB."""
-MAX_XML_NODES = 500_000
-"""Maximum number of elements and attributes in a response. A listing page with 1,000 keys has about 12,000."""
-MAX_NAMESPACE_LENGTH = 256
+TRANSPORT = "custodes-transport"
+"""The ID of the event handler that sends the requests."""
 MAX_PAGES = 10_000
 MAX_LISTING_SECONDS = 600
 """Time limit for all pages together, or ten times the timeout of the store if that is longer."""
@@ -115,6 +109,8 @@ def make_client(options: Mapping[str, Any], timeout: int, retries: int, *, signs
         from botocore.config import Config  # noqa: PLC0415 - not needed for directories
         from botocore.exceptions import BotoCoreError  # noqa: PLC0415
         from botocore.session import Session  # noqa: PLC0415
+
+        from .s3_transport import Transport  # noqa: PLC0415
     except ImportError as error:
         raise StoreError(
             f"Cannot use {label}: {sys.executable} cannot import boto3 ({error}). Install it: {sys.executable} -m pip "
@@ -128,10 +124,8 @@ def make_client(options: Mapping[str, Any], timeout: int, retries: int, *, signs
     config = Config(
         **(variants if options.get("endpoint_url") else {}),
         defaults_mode="legacy",
-        connect_timeout=CONNECT_TIMEOUT,
-        read_timeout=timeout,
         retries={"mode": "standard", "total_max_attempts": retries + 1},
-        proxies=dict(options.get("proxies") or {}),
+        proxies={},
         ignore_configured_endpoint_urls=True,
         # The upload has its own checksum, computed once. The caller verifies data that is read back.
         request_checksum_calculation="when_required",
@@ -158,7 +152,6 @@ def make_client(options: Mapping[str, Any], timeout: int, retries: int, *, signs
             "s3",
             region_name=options.get("region"),
             endpoint_url=options.get("endpoint_url"),
-            verify=prepare_ca_file(ca_cert) or find_system_trust_store(),
             aws_access_key_id=options.get("access_key"),
             aws_secret_access_key=options.get("secret_key"),
             aws_session_token=options.get("session_token"),
@@ -167,8 +160,7 @@ def make_client(options: Mapping[str, Any], timeout: int, retries: int, *, signs
     except (BotoCoreError, ValueError, OSError) as error:
         reason = quote_safely(options, error)
         raise StoreError(f"Cannot use {label}: {reason}. Check its options and the environment variables.") from None
-    _adapt_tls(client)
-    _limit_responses(client, label, timeout)
+    client.meta.events.register("before-send.s3", Transport(options, label, timeout).send, unique_id=TRANSPORT)
     client.meta.events.register_first("needs-retry.s3", partial(_get_rate_limit_delay, retries))
     return client
 
@@ -180,96 +172,6 @@ def _get_loader() -> Any:
 
     # A file in AWS_DATA_PATH or ~/.aws/models could replace the rules that select the endpoint.
     return Loader([Loader.BUILTIN_DATA_PATH], include_default_search_paths=False)
-
-
-def _adapt_tls(client: Any) -> None:
-    """botocore has no option for a TLS context. Its proxies get their pool classes from the session."""
-    # A version without these attributes verifies by Python's stricter rules.
-    with suppress(AttributeError):
-        session = client._endpoint.http_session  # noqa: SLF001
-        session._pool_classes_by_scheme = adapt_manager(session._manager).pool_classes_by_scheme  # noqa: SLF001
-
-
-def _limit_responses(client: Any, label: str, timeout: float) -> None:
-    """Make a botocore client raise StoreError for a response that is too large or too slow.
-
-    Object downloads have no size limit. `timeout` is the client's read timeout in seconds.
-
-    botocore has neither an option nor an event for this, so the function wraps the client's HTTP session.
-    """
-    from botocore.exceptions import ConnectionClosedError, ReadTimeoutError  # noqa: PLC0415 - optional dependency
-    from urllib3 import exceptions  # noqa: PLC0415
-
-    session = client._endpoint.http_session  # noqa: SLF001 - see above
-    send = session.send
-
-    def send_with_limit(request: Any) -> Any:
-        is_download, request.stream_output = request.stream_output, True
-        response = send(request)
-        limit_chunks(getattr(response.raw, "_fp", None))
-        if is_download and response.status_code < 300:
-            require_progress(getattr(response.raw, "_fp", None), timeout)
-            return response
-        try:
-            response._content = join_chunks(response.raw.stream(), MAX_RESPONSE_BYTES)  # noqa: SLF001 - no setter
-            _check_xml(response.content, response.status_code)
-        except DataError as error:
-            response.raw.close()
-            raise StoreError(
-                f"Cannot use the response of {label} to a {request.method} request: {error}. Check that endpoint_url "
-                "points to an S3 service."
-            ) from error
-        # botocore retries a request only after one of its own exceptions.
-        except exceptions.ReadTimeoutError as error:
-            raise ReadTimeoutError(endpoint_url=request.url, error=error) from error
-        except exceptions.HTTPError as error:
-            raise ConnectionClosedError(endpoint_url=request.url, error=error, request=request) from error
-        return response
-
-    def send_in_time(request: Any) -> Any:
-        upload_bytes = int(request.headers.get("Content-Length") or 0)
-        try:
-            return finish_in_time(partial(send_with_limit, request), timeout * (1 + upload_bytes // MIN_PROGRESS_BYTES))
-        except SlowResponseError as error:
-            # A retry is not safe, because the abandoned request may still read from the same body.
-            raise StoreError(
-                f"Cannot use the response of {label} to a {request.method} request: {error}. Check the service and "
-                "the network. If they are only slow, increase the timeout option of this store."
-            ) from error
-
-    session.send = send_in_time
-
-
-def _check_xml(body: bytes, status: int) -> None:
-    """Raise DataError for XML that would expand in botocore's parser. botocore itself handles malformed XML."""
-    from xml.parsers import expat  # noqa: PLC0415 - not needed for directories
-
-    # botocore would report this page as HTTP 500.
-    if status == 200 and body[:100].lstrip().lower().startswith((b"<!doctype html", b"<html")):
-        raise DataError("it is a web page")
-    nodes = 0
-
-    def check_doctype(_name: str, _system_id: Any, _public_id: Any, has_declarations: int) -> None:
-        # The HTML error page of a proxy has a DOCTYPE without declarations. Its status decides about a retry.
-        if has_declarations:
-            raise DataError("it contains a DTD")
-
-    def check_element(_name: str, attributes: dict[str, str]) -> None:
-        nonlocal nodes
-        nodes += 1 + len(attributes)
-        if nodes > MAX_XML_NODES:
-            raise DataError(f"it has more than {MAX_XML_NODES} XML elements and attributes")
-        for name, value in attributes.items():
-            # ElementTree copies the namespace into every name.
-            if name.startswith("xmlns") and len(value) > MAX_NAMESPACE_LENGTH:
-                raise DataError(f"it has an XML namespace of more than {MAX_NAMESPACE_LENGTH} characters")
-
-    # Use the same parser and encoding as botocore. A search for bytes would miss a DTD in UTF-16.
-    parser = expat.ParserCreate("utf-8")
-    parser.StartDoctypeDeclHandler = check_doctype
-    parser.StartElementHandler = check_element
-    with suppress(expat.ExpatError):
-        parser.Parse(body, True)
 
 
 def quote_safely(options: Mapping[str, Any], text: object) -> str:

@@ -21,10 +21,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.options import parse_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.regions import is_aws
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.s3_transport import Transport
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import StoreSpec
 from botocore.awsrequest import AWSResponse
 from botocore.exceptions import EndpointConnectionError
-from botocore.httpsession import URLLib3Session
 from unit.vault.protection.test_protect_agents import BUCKET
 from urllib3 import HTTPResponse
 
@@ -64,13 +64,13 @@ def answers(monkeypatch):
     """The responses of AWS, in order. After the last one, it is unreachable."""
     remaining = []
 
-    def send(_session, request):
+    def send(_transport, request, **_event):
         if not remaining:
             raise EndpointConnectionError(endpoint_url=request.url)
         status, headers, body = remaining.pop(0)
         return AWSResponse(request.url, status, headers, HTTPResponse(io.BytesIO(body), preload_content=False))
 
-    monkeypatch.setattr(URLLib3Session, "send", send)
+    monkeypatch.setattr(Transport, "send", send)
     monkeypatch.setenv("AWS_ACCESS_KEY_ID", "dummy")
     monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "dummy")
     return remaining

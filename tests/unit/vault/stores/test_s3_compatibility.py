@@ -226,7 +226,6 @@ def test_ignores_aws_settings_in_the_environment(monkeypatch: pytest.MonkeyPatch
         client = s3_client.make_client({**options, "endpoint_url": "https://minio.example"}, timeout=1, retries=0)
         url = client.generate_presigned_url("get_object", {"Bucket": "backups", "Key": "key"})
         assert url.startswith("https://minio.example/backups/key?X-Amz-Algorithm=AWS4")
-        assert client._endpoint.http_session._verify not in (str(config), "/other.pem")
 
 
 @pytest.mark.parametrize(

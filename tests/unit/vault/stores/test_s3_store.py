@@ -18,6 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store, s3_upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.s3 import S3Store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.s3_client import (
+    TRANSPORT,
     Bucket,
     make_client,
     timestamp,
@@ -32,6 +33,12 @@ NOW = datetime(2026, 11, 24, 6, 0, tzinfo=timezone.utc)
 NAME = "vault-20261124T053000Z.snap"
 OPTIONS = {"bucket": "backups", "prefix": "/eu/", "region": "eu-central-1", "access_key": "a", "secret_key": "s"}
 MIB = 2**20
+
+
+def answer_requests(client: Any, answer: Any) -> None:
+    """Replace the client's transport, so that no request leaves this process."""
+    client.meta.events.unregister("before-send.s3", unique_id=TRANSPORT)
+    client.meta.events.register("before-send.s3", answer)
 
 
 @pytest.fixture(scope="module")
@@ -284,7 +291,7 @@ def test_hashes_the_body_once_under_tls_and_signs_the_checksum(endpoint: str | N
         sent_requests.append(request)
         return AWSResponse(request.url, 200, {}, HTTPResponse(BytesIO(), preload_content=False))
 
-    client.meta.events.register("before-send.s3.PutObject", answer)
+    answer_requests(client, answer)
     s3_upload.put_object(Bucket(OPTIONS, client), "key", "upload it", BytesIO(b"data"), {})
 
     (request,) = sent_requests
@@ -326,7 +333,7 @@ def test_lists_without_dateutil(monkeypatch: pytest.MonkeyPatch) -> None:
     def answer(request: Any, **_unused: Any) -> AWSResponse:
         return AWSResponse(request.url, 200, {}, HTTPResponse(BytesIO(xml.encode()), preload_content=False))
 
-    client.meta.events.register("before-send.s3.ListObjectsV2", answer)
+    answer_requests(client, answer)
     monkeypatch.setattr(utils.dateutil.parser, "parse", None)
     (snapshots,) = make_store(client).list_snapshots()
     assert (snapshots.name, snapshots.size) == ("manual.snap", 5)
