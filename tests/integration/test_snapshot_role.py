@@ -368,7 +368,8 @@ def test_cronjob_has_the_same_agent_and_configuration(site: Site, tmp_path: Path
     agent = base64.b64decode(config["binaryData"]["custodes"])
     host_agent = base64.b64decode(site.run("base64", "/usr/local/bin/custodes"))
     # The agent on the host also has bytecode and the other commands.
-    sources = members(members(agent)["custodes.zip"])
+    fields = members(agent)["sources"].split(b"\0")
+    sources = dict(zip(map(bytes.decode, fields[::2]), fields[1::2], strict=True))
     on_host = {name: zipapp._minify(code) for name, code in members(host_agent).items() if name.endswith(".py")}
     differing = {name for name, _code in sources.items() - on_host.items()}
     assert differing == {"custodes/agent/pod.py", "custodes/vault/catalog/edition.py"}

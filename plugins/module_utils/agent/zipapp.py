@@ -37,7 +37,7 @@ PACKAGE = "custodes"
 EPOCH = (1980, 1, 1, 0, 0, 0)
 """Earliest time that a zip file can store. The fixed time makes the build reproducible."""
 MAIN = f"from {PACKAGE}.agent.client import delegate\n\ndelegate()\n\nfrom {PACKAGE}.agent.cli import run\n\nrun()\n"
-# zipimport cannot import from a nested archive, and botocore cannot load its data from any archive.
+# zipimport cannot read the joined sources, and botocore cannot load its data from any archive.
 _POD_MAIN = f"""import io, os, pathlib, sys, tempfile, zipfile, zlib
 
 with tempfile.TemporaryDirectory(prefix="{PACKAGE}-") as directory:
@@ -45,8 +45,12 @@ with tempfile.TemporaryDirectory(prefix="{PACKAGE}-") as directory:
         parts = sorted(pathlib.Path(os.environ["CUSTODES_LIBRARIES"]).glob("part-*"))
         libraries = zlib.decompress(b"".join(part.read_bytes() for part in parts))
         zipfile.ZipFile(io.BytesIO(libraries)).extractall(directory)
-        sys.path.insert(0, directory)
-    sys.path.insert(0, zipfile.ZipFile(__loader__.archive).extract("{PACKAGE}.zip", directory))
+    fields = zipfile.ZipFile(__loader__.archive).read("sources").split(b"\\0")
+    for name, code in zip(fields[::2], fields[1::2]):
+        path = pathlib.Path(directory, name.decode())
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_bytes(code)
+    sys.path.insert(0, directory)
     from {PACKAGE}.agent.pod import main
 
     sys.exit(main(sys.argv[1:]))
@@ -63,7 +67,6 @@ for path, text in json.load(sys.stdin).items():
     compiled[path + "c"] = base64.b64encode(head + code).decode()
 json.dump(compiled, sys.stdout)
 """
-_SPACED_OPERATORS = (",", ":", "=", ":=", "+=", "==", "!=", "<", "<=", ">", ">=", "+", "-", "/", "|")
 _COMPILE_SECONDS = 60
 _PART_BYTES = 190_000
 
@@ -106,14 +109,15 @@ def build_for_pod(interpreter: str, read: FileReader = read_package_file) -> byt
     """Build a compressed executable file that has only the snapshot command. Raises FileError, like build().
 
     `kubectl apply` copies a ConfigMap into an annotation, which is limited to 256 KiB. Compressing the sources as one
-    nested archive saves a quarter of the size, compared to compressing each file.
+    text saves a quarter of the size, compared to compressing each file.
     """
     sources = {path: _minify(code) for path, code in _package_sources(partial(_read_for_pod, read), pod).items()}
     # zipimport cannot read LZMA, so the launcher stays uncompressed.
     launcher = _pack({"__main__.py": _POD_MAIN.encode()}, _make_shebang(interpreter))
     # A Python that was built from source may lack LZMA. The agent then leaves less room for its configuration.
     compression = zipfile.ZIP_LZMA if find_spec("_lzma") else zipfile.ZIP_DEFLATED
-    return _pack({f"{PACKAGE}.zip": _pack(sources)}, launcher, compression)
+    joined = b"\0".join(field for path in sorted(sources) for field in (path.encode(), sources[path]))
+    return _pack({"sources": joined}, launcher, compression)
 
 
 def pack_pod_libraries(files: Mapping[str, bytes]) -> dict[str, bytes]:
@@ -166,9 +170,9 @@ def _minify(code: bytes) -> bytes:
         number, column = token.start
         if token.type == tokenize.COMMENT:
             lines[number - 1] = lines[number - 1].removesuffix(token.string.encode()).rstrip()
-        elif token.type == tokenize.OP and token.string in _SPACED_OPERATORS:
+        elif token.exact_type in (tokenize.COMMA, tokenize.EQUAL):
             line = lines[number - 1].decode()
-            lines[number - 1] = (line[:column].rstrip() + token.string + line[token.end[1] :].lstrip()).encode()
+            lines[number - 1] = (line[:column].rstrip() + token.string + line[column + 1 :].lstrip()).encode()
         elif token.type in (tokenize.NEWLINE, tokenize.NL) and number < len(lines):
             # The next line is not inside a string. One space for each level of indentation is enough.
             text = lines[number].lstrip(b" ")
