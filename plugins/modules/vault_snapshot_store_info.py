@@ -96,7 +96,8 @@ table:
   sample: ["prod-20261124T020000Z.snap  1h 12m  47 KiB  awskms  verified"]
 stores:
   description: Summary of each store, with the snapshot count, the number of unverified snapshots, the total size in
-    bytes, missing protections in C(warnings), and in C(ignored) the folders and files that were not considered.
+    bytes, missing protections and harmful lifecycle rules in C(warnings), and in C(ignored) the folders and files that
+    were not considered.
   returned: success
   type: list
   elements: dict
@@ -113,6 +114,7 @@ from datetime import datetime, timezone
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.bucket_check import list_bucket_warnings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.copies import describe_ignored
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.listing import (
     describe_missing,
@@ -130,7 +132,8 @@ def main() -> None:
 
     def action() -> dict[str, object]:
         stores = [open_store(options) for options in module.params["stores"]]
-        summary = summarize_stores(stores, module.params["limit"], datetime.now(timezone.utc), module.params["events"])
+        limit, events = module.params["limit"], module.params["events"]
+        summary = summarize_stores(stores, limit, datetime.now(timezone.utc), events, list_bucket_warnings)
         module.report(*map(Note, describe_missing(stores) + describe_ignored(stores)))
         return {"changed": False, **summary}
 

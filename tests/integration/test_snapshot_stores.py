@@ -21,6 +21,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RefusedError
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.bucket_check import list_bucket_warnings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.servers import server_files
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store, s3_upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.base import Store
@@ -469,16 +470,13 @@ VERSIONS, MARKERS = "NoncurrentVersionExpiration", "ExpiredObjectDeleteMarker"
         ({"Filter": {"And": {"Prefix": PREFIX, "Tags": [{"Key": "a", "Value": "b"}]}}}, [VERSIONS, MARKERS]),
     ],
 )
-def test_warns_if_deleted_log_segments_stay(moto: Moto, change, missing) -> None:
+def test_warns_if_deleted_objects_stay(moto: Moto, change, missing) -> None:
     bucket = moto.create_bucket(f"stores-{next(_numbers)}", versioned=True)
     if change is not None:
         actions = {VERSIONS: {"NoncurrentDays": 7}, "Expiration": {MARKERS: True}}
         rule = {"Status": "Enabled", "Filter": {"Prefix": PREFIX}, **actions, **change}
         moto.s3().put_bucket_lifecycle_configuration(Bucket=bucket, LifecycleConfiguration={"Rules": [rule]})
-    store = make_store(moto, bucket)
-    assert "lifecycle" not in str(store.list_weaknesses())
-    store.write_file("log/notes/a", b"a")
-    warnings = str(store.list_weaknesses())
+    warnings = str(list_bucket_warnings(make_store(moto, bucket)))
     assert [name for name in (VERSIONS, MARKERS) if name in warnings] == missing
 
 

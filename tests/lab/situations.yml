@@ -473,6 +473,13 @@ situations:
     series:
       vault_snapshot_kit_outdated: [0, 1, 0]
 
+  - alert: VaultBucketAtRisk
+    fault: The bucket's owner adds a rule that expires all objects after 90 days
+    near_miss: The bucket keeps the recommended rules
+    job: node
+    series:
+      vault_snapshot_bucket_at_risk: [0, 1, 0]
+
   - alert: VaultPkiIssuerExpiring
     fault: In 29 days, a role's certificates would outlive their issuer
     near_miss: They would in 31 days

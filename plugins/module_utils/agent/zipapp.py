@@ -135,11 +135,13 @@ def _read_for_pod(read: FileReader, path: str) -> bytes:
         raise FileNotFoundError(path)
     if path in ("vault/catalog/tampering.py", "base/disk/owned_files.py"):
         raise FileNotFoundError(path)
+    if path in ("vault/backup/bucket_check.py", "vault/stores/s3_lifecycle.py"):
+        raise FileNotFoundError(path)
     # A pod has no kubectl.
     if path in ("net/kubectl.py", "vault_api/pods/statefulset.py"):
         raise FileNotFoundError(path)
     if path == "vault/catalog/edition.py":
-        return b"READS_LOG = False\nREADS_PKI = False\nREADS_VERSIONS = False\nWRITES_KIT = False\n"
+        return read(path).replace(b"= True", b"= False")
     return read(path)
 
 

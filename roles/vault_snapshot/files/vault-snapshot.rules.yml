@@ -100,7 +100,7 @@ groups:
       severity: warning
     annotations:
       summary: The escrow snapshot of Vault{{ with or $labels.vault $labels.cluster }} cluster {{ . }}{{ end }} is outdated.
-      description: The root key or the recovery keys have changed. If the seal key is lost, today's key shares may not recover the newest snapshot. The details are in the journal of custodes-snapshot.service on {{ $labels.instance }}.
+      description: It is lost or archived, or the root key or the recovery keys have changed. If the seal key is lost, today's key shares may not recover the newest snapshot. The details are in the journal of custodes-snapshot.service on {{ $labels.instance }}.
       runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-kit-outdated.md
   - alert: VaultKitOutdated
     expr: vault_snapshot_kit_outdated == 1
@@ -109,8 +109,17 @@ groups:
       severity: warning
     annotations:
       summary: The recovery kit of Vault{{ with or $labels.vault $labels.cluster }} cluster {{ . }}{{ end }} is outdated.
-      description: The version or the nodes have changed since the kit was written, or a saved program is lost. Run protect_vault. The details are in the journal of custodes-snapshot.service on {{ $labels.instance }}.
+      description: The version or the nodes have changed since the kit was written, or a saved program or the kit's record is lost. Run protect_vault. The details are in the journal of custodes-snapshot.service on {{ $labels.instance }}.
       runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-kit-outdated.md
+  - alert: VaultBucketAtRisk
+    expr: vault_snapshot_bucket_at_risk == 1
+    keep_firing_for: 1m
+    labels:
+      severity: warning
+    annotations:
+      summary: The lifecycle rules of a bucket endanger the backups of Vault{{ with or $labels.vault $labels.cluster }} cluster {{ . }}{{ end }}.
+      description: A rule deletes or archives objects that a recovery needs, the bucket grows without limit, or the agent cannot read the rules. The details are in the journal of custodes-snapshot.service on {{ $labels.instance }}.
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-bucket-at-risk.md
   - alert: VaultRestoreTestFailed
     expr: vault_snapshot_restore_result{result="passed"} == 0
     keep_firing_for: 1m

@@ -4,9 +4,9 @@
 """Fail a part for what the assessments know about it. What they could not find out is only recorded.
 
 The part ``vault`` fails if the cluster would not survive its own loss or that of its logins, and for the findings about
-the agents, the archived log, the kit and a tampered store. ``alerting`` and ``monitoring`` fail for the verdict
-``nobody``, and for a page that can be more than an hour late. ``host_detection`` fails for a blind scanner or a failing
-webhook.
+the agents, the archived log, the kit, a tampered store and a bucket's lifecycle rules. ``alerting`` and ``monitoring``
+fail for the verdict ``nobody``, and for a page that can be more than an hour late. ``host_detection`` fails for a blind
+scanner or a failing webhook.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ _DISASTERS = ("cluster_lost", "no_login")
 _FINDINGS = (
     *("timer_disabled", "agent_missing", "agent_failing", "pods_refused"),
     *("log_archiver_missing", "log_lagging", "log_untrusted"),
-    *("backups_moved", "store_tampered", "kit_outdated", "server_file_lost"),
+    *("backups_moved", "store_tampered", "kit_outdated", "server_file_lost", "bucket_at_risk"),
 )
 """Its findings that end the backups, or keep a recovery from them. The others are about further disasters."""
 _MAX_LATENESS = 3600

@@ -29,7 +29,7 @@ DISTINCT_NAMES = (
     "VaultPkiCrlExpiring|VaultPkiIssuerExpiring|VaultPkiNotSeen|VaultRequestsFailing|"
     "VaultRestoreTestFailed|VaultRestoreTestStale|VaultSnapshotDestinationFailed|VaultSnapshotFailed|"
     "VaultSnapshotMetricsMissing|VaultSnapshotShrinking|VaultSnapshotStale|VaultStandbySiteLagging|"
-    "VaultDiskTooSmall|VaultLeasesGrowing|VaultRestoreTestSlow|VaultAuditDeviceDisabled"
+    "VaultDiskTooSmall|VaultLeasesGrowing|VaultRestoreTestSlow|VaultAuditDeviceDisabled|VaultBucketAtRisk"
 )
 COMPONENTS = "alertmanager|certificates|fluent_bit|grafana|loki|prometheus|vault"
 LABELS = (

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 from ...pki.vault_deadlines import Deadlines
+from ..backup.forecast import Forecast
 from ..catalog.kit_record import KitRecord
 from ..catalog.lineage import Identity, identify_cluster
 from ..catalog.trials.proven import Trial
@@ -325,6 +326,7 @@ class Backups:
         trials: the evidence of restore tests and of prove_vault.
         kit: the record of the recovery kit, if the store has one.
         files: the checksums of those of its programs and plugins that a recovery would find in this store.
+        forecast: what the bucket's lifecycle rules will do to the backups.
         is_escrow_folder: whether this is another store's folder for escrow snapshots.
     """
 
@@ -340,3 +342,4 @@ class Backups:
     log: Log | Unknown | None = None
     files: Sequence[str] | Unknown = ()
     is_escrow_folder: bool = False
+    forecast: Forecast | None = None

@@ -189,6 +189,8 @@ def _check_stores(estate: Estate) -> Iterator[Finding]:
             )
         if isinstance(snapshot, Snapshot) and snapshot.tampering:
             yield Finding("store_tampered", snapshot.tampering)
+        if forecast := store.forecast:
+            yield from (Finding("bucket_at_risk", text, checked=not forecast.unknown) for text in forecast.warnings)
 
 
 def _check_places(estate: Estate) -> Iterator[Finding]:

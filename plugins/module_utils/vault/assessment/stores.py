@@ -14,6 +14,7 @@ from functools import partial
 from typing import Any, NamedTuple
 
 from ...base.errors import CustodesError, FileError, MixedClustersError, S3Error, SnapshotError
+from ..backup.bucket_check import forecast_by_manifest
 from ..backup.servers.server_files import is_intact
 from ..catalog.choice import CANDIDATES
 from ..catalog.clusters import read_keys
@@ -174,6 +175,7 @@ def _observe(options: Mapping[str, Any], cluster: Cluster, now: float, request: 
         log = _read_log(store, found, snapshot, cluster)
         kit = _read_kit(store)
         backups = replace(backups, trials=read_trials(store), kit=kit, log=log, files=_read_files(options, kit))
+        backups = replace(backups, forecast=forecast_by_manifest(store, snapshot.manifest))
     return _Observed(observe_lock(backups, store, options), found)
 
 

@@ -19,6 +19,7 @@ from ..catalog.trials.proven import Trial, find_escrow_proofs
 from ..snapshot.manifest import Manifest
 from ..snapshot.passport import get_passport
 from ..stores.base import Store
+from .holdings import Holdings
 
 _SECONDS = 60.0
 """The time that one store may add to a backup."""
@@ -26,18 +27,23 @@ _ADVICE = "Run protect_vault or escrow_vault_snapshot with the recovery key shar
 
 
 class EscrowCheck(NamedTuple):
-    """The result. `is_outdated` is None if no escrow snapshot was found, or if that is not known."""
+    """The result. `is_outdated` is None if the stores have never had an escrow snapshot, or if that is not known."""
 
     is_outdated: bool | None = None
     remarks: Sequence[Remark] = ()
 
 
 def check_escrow(
-    stores: Sequence[Store], newest: Manifest, previous: Manifest | None, now: datetime, evidence: Sequence[Store] = ()
+    stores: Sequence[Store],
+    newest: Manifest,
+    previous: Manifest | None,
+    now: datetime,
+    evidence: Sequence[Store] = (),
+    holdings: Sequence[Holdings] = (),
 ) -> EscrowCheck:
     """Compare the escrow snapshots in these stores with the newest snapshot. `previous` is the snapshot before it.
 
-    `evidence` are the stores with the results of prove_vault.
+    `evidence` are the stores with the results of prove_vault. `holdings` show what the stores have had.
     """
     if newest.get("seal_type") == "shamir":
         return EscrowCheck()
@@ -50,10 +56,15 @@ def check_escrow(
             problem = str(error)
         if problem:
             remarks.append(Note(f"Cannot check the escrow snapshots in {store.label}: {problem}"))
+    archived = [location for one in holdings for location in one.archived]
+    remarks += [Note(f"The escrow snapshot {location} is in an archive storage class.") for location in archived]
+    escrows = [escrow for escrow in escrows if escrow.location not in archived]
     best = find_best(escrows, newest.get("cluster_id"), get_passport(newest))
     if best and best[1] is not Fit.CURRENT:
         proofs = find_escrow_proofs(_read_evidence(evidence), newest, now.timestamp())
         best = find_best(escrows, newest.get("cluster_id"), get_passport(newest), proofs)
+    if best is None and any(one.escrow for one in holdings):
+        return EscrowCheck(True, [*remarks, Note(f"No store has a readable escrow snapshot any longer. {_ADVICE}")])
     if best is None:
         return EscrowCheck(None, [*remarks, *_report_new_keys(newest, previous)])
     escrow, fit = best

@@ -30,8 +30,9 @@ _RUN_METRICS = {
     "data_free_bytes": "Free disk space in the data directory of this node at the last run.",
     "index": "Raft index of the last verified snapshot.",
     "keys": "Number of storage keys in the last verified snapshot.",
-    "escrow_outdated": "Whether the root key or the recovery keys have changed since the last escrow snapshot.",
-    "kit_outdated": "Whether the recovery kit has another version or other nodes, or has lost a saved program.",
+    "escrow_outdated": "Whether the last escrow snapshot is lost, or the root key or the recovery keys have changed.",
+    "bucket_at_risk": "Whether a bucket grows without limit, or its lifecycle rules may remove what a recovery needs.",
+    "kit_outdated": "Whether the recovery kit has another version or other nodes, or has lost a program or its record.",
     "audit_devices_disabled": "Number of audit devices that were disabled, as of this host's last snapshot.",
 }
 _DESTINATION_METRICS = {

@@ -96,14 +96,15 @@ def describe_kit(
     known_versions = sorted(set(filter(parse_version, versions)))
     record = KitRecord(cluster_id, known_versions, marks, obstacle, has_program, 0, sorted(files))
     # A long or unprintable text must equal its stored form, or each run would write it again.
-    return _parse({**record._asdict(), **(edition or {})})
+    return parse_kit_record({**record._asdict(), **(edition or {})})
 
 
 def _mark(node: str) -> str:
     return hashlib.sha256(node.encode()).hexdigest()[:16]
 
 
-def _parse(stored: object) -> KitRecord:
+def parse_kit_record(stored: object) -> KitRecord:
+    """Return the record in a JSON value. A missing or invalid field is empty."""
     record = KitRecord(**sanitize(stored, _FIELDS))
     return record._replace(has_program=bool(record.has_program))
 
@@ -111,7 +112,7 @@ def _parse(stored: object) -> KitRecord:
 def read_kit_record(store: Store) -> KitRecord | None:
     """Return the record of a store, if it has one. Raises FileError."""
     stored = read_if_present(store, KIT_RECORD)
-    return _parse(stored) if stored else None
+    return parse_kit_record(stored) if stored else None
 
 
 def write_kit_record(store: Store, record: KitRecord, now: float) -> bool:
@@ -145,7 +146,7 @@ def leave_note(former: Mapping[str, object], record: KitRecord, moved_to: Sequen
     store = open_store(former)
     if former["type"] == "filesystem" and not os.path.isdir(str(former["path"])):
         raise FileError("The directory does not exist.")
-    note = _parse({**record._asdict(), "moved_to": list(moved_to)})
+    note = parse_kit_record({**record._asdict(), "moved_to": list(moved_to)})
     return write_kit_record(store, note, now)
 
 

@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from datetime import datetime, timedelta
 from typing import Any
 
@@ -32,13 +32,18 @@ from .fetch import preview
 from .inventory import Inventory, take_inventory
 from .trials.restore_tests import read_restore_test
 
+Check = Callable[[Store], list[str]]
 
-def summarize_stores(stores: Sequence[Store], limit: int, now: datetime, events: str | None = None) -> dict[str, Any]:
+
+def summarize_stores(
+    stores: Sequence[Store], limit: int, now: datetime, events: str | None = None, check: Check = lambda _store: []
+) -> dict[str, Any]:
     """Return the snapshots and the state of the stores.
 
     Args:
         limit: maximum number of copies to describe. Each copy requires one request.
         events: START or START/END, to list the notable changes in the archived log.
+        check: returns further warnings about a store.
 
     Raises:
         FileError: no store can be read.
@@ -86,7 +91,10 @@ def summarize_stores(stores: Sequence[Store], limit: int, now: datetime, events:
             *describe_ignored(stores),
         ],
         "stores": [
-            {**_describe_store(store, copies, problems.get(store.label)), "ignored": inventory.ignored[store.label]}
+            {
+                **_describe_store(store, copies, problems.get(store.label), check),
+                "ignored": inventory.ignored[store.label],
+            }
             for store in stores
         ],
     }
@@ -147,13 +155,13 @@ def _format_age(age: timedelta) -> str:
     return "future" if days < 0 else f"{days}d {minutes // 60}h" if days else f"{minutes // 60}h {minutes % 60}m"
 
 
-def _describe_store(store: Store, copies: list[Copy], problem: str | None) -> dict[str, Any]:
+def _describe_store(store: Store, copies: list[Copy], problem: str | None, check: Check) -> dict[str, Any]:
     entries = [copy.entry for copy in copies if copy.store is store]
     weaknesses = []
     if problem is None:
         try:
             with isolate_store(store):
-                weaknesses = store.list_weaknesses()
+                weaknesses = store.list_weaknesses() + check(store)
         except FileError as error:
             weaknesses = [f"The store's protection settings could not be checked: {error}"]
     return {

@@ -15,6 +15,7 @@ from ...vault_api.client import VaultClient
 from ...vault_api.mounts import audit, guard
 from ...vault_api.nodes import operator
 from ...vault_api.nodes.cluster import read_cluster
+from ...vault_api.nodes.health import is_leader
 from ...vault_api.sites.standby_votes import demote_standby, plan_demotion
 from ...vault_api.sites.stored_votes import StoredVotes
 
@@ -27,7 +28,7 @@ def step_down(task: LoginTask, wait_timeout: Seconds = 30.0) -> Result:
 
     The token needs ``update`` and ``sudo`` on sys/step-down.
     """
-    was_leader = operator.is_leader(VaultClient(task.connection()))
+    was_leader = is_leader(VaultClient(task.connection()))
     if was_leader and not task.check_mode:
         with task.session() as client:
             operator.step_down(client, wait_timeout)

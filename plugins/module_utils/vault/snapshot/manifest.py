@@ -110,6 +110,10 @@ class Manifest(TypedDict, total=False):
     """Facts that the backup has read from the leader. See docs/reference/snapshot-manifest.md#dependencies."""
     audit_record: object
     """(Internal) Hashes of the audit devices, and of those that were disabled. See vault/backup/audit_loss.py."""
+    stores: object
+    """(Internal) For each destination: its retention, its escrow snapshot and the kit's record. See
+    vault/backup/holdings.py.
+    """
     flagged: str | None
     """Reason why the snapshot was flagged. See docs/guides/backups.md#a-flagged-snapshot."""
     escrow_of: dict[str, object] | None

@@ -21,6 +21,7 @@ from ...net.proxies import ignore_system_proxies
 from ...net.tls import find_system_trust_store, prepare_ca_file
 from ..snapshot.names import UNKNOWN_TIME
 from .base import make_import_error
+from .lifecycle import Lifecycle
 from .options import BUCKET, PREFIX, SDK_OPTIONS, SECRET, TEXT
 from .sdk import Properties, SdkStore, configure_session
 from .versions import FOLDER, Version
@@ -211,9 +212,9 @@ class AzureStore(SdkStore):
         has_policy = properties.has_immutability_policy and not properties.immutable_storage_with_versioning_enabled
         return bool(has_policy or properties.has_legal_hold)
 
-    def find_missing_rules(self, prefix: str) -> list[str]:  # noqa: ARG002
-        """Return nothing, because only Azure's management API has the rules."""
-        return []
+    def read_lifecycle(self) -> Lifecycle:
+        """Return no rules, because only Azure's management API has them."""
+        return Lifecycle()
 
     def accepts_lock(self) -> bool:
         return bool(self._container.get_container_properties().immutable_storage_with_versioning_enabled)

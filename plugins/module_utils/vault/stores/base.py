@@ -19,6 +19,7 @@ from ...base.times import parse_retry_after
 from ...report.model import Remark
 from ..snapshot.manifest import Manifest
 from ..snapshot.names import LOG_FOLDER, SUFFIX, is_snapshot_name, taken_at
+from .lifecycle import Lifecycle
 
 MANIFEST_SUFFIX = ".json"
 LOCK = "recovery-lock-{}" + SUFFIX
@@ -206,6 +207,9 @@ class Store(Protocol):
 
     def list_weaknesses(self) -> list[str]:
         """Return a sentence for each recommended setting that this store does not have."""
+
+    def read_lifecycle(self) -> Lifecycle:
+        """Return the settings that decide how long the service keeps an object."""
 
 
 def get_restore_test_name(name: str) -> str:

@@ -30,7 +30,7 @@ PUBLIC_FIELDS = (
     *("format", "name", "taken_at", "index", "term", "size", "sha256"),
     *("cluster_id", "seal_type", "key_counts", "flagged", "recipients", "site", "site_generation", "rpo_seconds"),
     *("escrow_of", "former_names", "copies", "since", "restored_at", "follows", "is_public"),
-    *("abandoned", "before_elections", "archives_log", "authentication", "audit_record"),
+    *("abandoned", "before_elections", "archives_log", "authentication", "audit_record", "stores"),
 )
 """The fields that the backup's retention and its comparison of snapshots need."""
 _PUBLIC_PASSPORT = ("key_generation", "root_key_mark", "recovery_key_mark", "leader_mark", "lasting_keys")

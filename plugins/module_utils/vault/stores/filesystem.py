@@ -38,6 +38,7 @@ from .base import (
     make_exists_error,
     sort_newest_first,
 )
+from .lifecycle import Lifecycle
 
 MAX_ENTRIES = 250_000
 """Limit for the files in the directory. A listed snapshot needs about 2 KiB of memory."""
@@ -256,6 +257,9 @@ class FilesystemStore(StoreType):
         """Remove partial files of any age. Keep a locked file, because a process is still writing to it."""
         partial = sorted(path for path in self._directory.glob(".*.partial") if _OWN_PARTIAL.fullmatch(path.name))
         return [f"unfinished file {path}" for path in partial if remove_unless_in_use(path)]
+
+    def read_lifecycle(self) -> Lifecycle:
+        return Lifecycle()
 
     def list_weaknesses(self) -> list[str]:
         try:

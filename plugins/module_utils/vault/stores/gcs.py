@@ -18,6 +18,7 @@ from ...base.untrusted import load_json
 from ...net.proxies import ignore_system_proxies
 from ..snapshot.names import UNKNOWN_TIME
 from .base import make_import_error
+from .lifecycle import Action, Lifecycle, Rule
 from .objects import get_content_type
 from .options import BUCKET, KEY_ID, PREFIX, SDK_OPTIONS, SECRET, TEXT
 from .sdk import Properties, SdkStore, configure_session
@@ -30,13 +31,19 @@ _CONSOLE = r"(?P<console>console)\.cloud\.google\.com"
 _KEYS = {"service_account_key": SECRET, "access_token": SECRET}
 
 
-def _expires_versions(rule: Mapping[str, Any], prefix: str) -> bool:
-    """Return whether a lifecycle rule eventually deletes every noncurrent object with a prefix."""
-    conditions = dict(rule["condition"])
-    has_prefix = prefix.startswith(tuple(conditions.pop("matchesPrefix", [""])))
-    is_for_noncurrent = not conditions.pop("isLive", False)
-    needs_only_time = conditions.keys() <= {"age", "daysSinceNoncurrentTime"}
-    return rule["action"]["type"] == "Delete" and has_prefix and is_for_noncurrent and needs_only_time
+def _iter_deletions(number: int, conditions: Mapping[str, Any]) -> Iterator[Rule]:
+    """Yield the actions of a lifecycle rule of the type Delete. Our objects have no custom time."""
+    names = set(conditions) - {"matchesPrefix", "isLive"}
+    if names & {"daysSinceCustomTime", "customTimeBefore"}:
+        return
+    days = max(conditions.get("age", 0), conditions.get("daysSinceNoncurrentTime", 0))
+    is_partial = not names <= {"age", "daysSinceNoncurrentTime"}
+    needs_earlier_version = names & {"daysSinceNoncurrentTime", "noncurrentTimeBefore", "numNewerVersions"}
+    for prefix in conditions.get("matchesPrefix", [""]):
+        if conditions.get("isLive", True) and not needs_earlier_version:
+            yield Rule(f"number {number}", Action.EXPIRE, days, prefix, is_partial=is_partial)
+        if not conditions.get("isLive"):
+            yield Rule(f"number {number}", Action.EXPIRE_VERSIONS, days, prefix, is_partial=is_partial)
 
 
 class _Upload:
@@ -256,10 +263,16 @@ class GcsStore(SdkStore):
                 return not self._bucket.test_iam_permissions(["storage.buckets.update"], **self._get_limits())
         return bool(self._bucket.retention_period and self._bucket.retention_policy_locked)
 
-    def find_missing_rules(self, prefix: str) -> list[str]:
-        self._bucket.reload(**self._get_limits())
-        has_rule = any(_expires_versions(rule, prefix) for rule in self._bucket.lifecycle_rules)
-        return ["Delete after daysSinceNoncurrentTime"] if self._bucket.versioning_enabled and not has_rule else []
+    def read_lifecycle(self) -> Lifecycle:
+        """See `Store`. All storage classes are readable immediately, so only the deletions count."""
+        with self.explain("read the lifecycle rules (storage.buckets.get)"):
+            self._bucket.reload(**self._get_limits())
+            rules: list[Rule] = []
+            for number, rule in enumerate(self._bucket.lifecycle_rules, 1):
+                if rule["action"]["type"] == "Delete":
+                    rules += _iter_deletions(number, rule["condition"])
+            lock_days = (self._bucket.retention_period or 0) / 86400
+            return Lifecycle(rules, bool(self._bucket.versioning_enabled), lock_days=lock_days)
 
     def accepts_lock(self) -> bool:
         self._bucket.reload(**self._get_limits())

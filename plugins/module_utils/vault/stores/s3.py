@@ -21,6 +21,7 @@ from ...report.model import Note, OpenPoint, Remark
 from ..snapshot.manifest import Manifest
 from ..snapshot.names import LOG_FOLDER, SUFFIX, cluster_in_name
 from .base import MANIFEST_SUFFIX, MAX_NAME_BYTES, StoredSnapshot, describe_object, is_valid_name, limit_size
+from .lifecycle import Lifecycle
 from .objects import get_content_type
 from .options import BUCKET, CONNECTION_OPTIONS, KEY_ID, LOCK_OPTIONS, PREFIX, SECRET, TEXT
 from .s3_client import Bucket, quote_safely
@@ -28,7 +29,7 @@ from .s3_encryption import DEFAULT, KEY_ADVICE, find_substitute, get_attributes,
 from .s3_lock import MODE, PROBE, DefaultLock
 from .s3_settings import list_weaknesses
 from .s3_upload import Upload, UploadedObject, is_stored, put_object
-from .s3_versions import find_missing_rules, list_layers, list_originals
+from .s3_versions import list_layers, list_originals
 from .versions import EarlierVersions, Layer, Version, VersionedStore
 
 Response = Mapping[str, Any]
@@ -326,8 +327,10 @@ class S3Store(VersionedStore):
     def list_weaknesses(self) -> list[str]:
         return list_weaknesses(self, self._bucket)
 
-    def find_missing_rules(self, prefix: str) -> list[str]:
-        return find_missing_rules(self._bucket, prefix)
+    def read_lifecycle(self) -> Lifecycle:
+        from .s3_lifecycle import read_lifecycle  # noqa: PLC0415 - the agent for pods lacks this file
+
+        return read_lifecycle(self._bucket)
 
     def _read_lock(self, name: str, head: Mapping[str, Any]) -> Mapping[str, Any]:
         if head.get("ObjectLockMode"):

@@ -19,7 +19,6 @@ Response = Mapping[str, Any]
 def list_weaknesses(store: VersionedStore, bucket: Bucket) -> list[str]:
     """See `Store`. Also name each setting that the credentials cannot read."""
     weaknesses = []
-    has_versions = False
     for operation, (setting, missing_code, check) in _CHECKS.items():
         response: Response
         try:
@@ -33,11 +32,6 @@ def list_weaknesses(store: VersionedStore, bucket: Bucket) -> list[str]:
                 continue
             response = {}
         weaknesses += [f"{store.label}: {weakness}" for weakness in check(response, store.options)]
-        if operation == "get_bucket_versioning":
-            # With suspended versioning, a deletion still leaves a marker.
-            has_versions = response.get("Status") in ("Enabled", "Suspended")
-    if has_versions:
-        weaknesses += store.check_log_lifecycle()
     return weaknesses
 
 

@@ -13,7 +13,6 @@ from collections.abc import Mapping
 from datetime import datetime
 from typing import Any
 
-from ...base.errors import S3Error
 from ..snapshot.names import LOG_FOLDER
 from .s3_client import Bucket
 from .versions import FOLDER, LIST_ACTION, Layer, Version, select_layers
@@ -34,40 +33,6 @@ def list_originals(bucket: Bucket, prefix: str, after: str) -> Layer:
         layer.update({one["Key"]: _parse_version(one) for one in page.get("Versions", ())})
         layer.update({one["Prefix"]: FOLDER for one in page.get("CommonPrefixes", ())})
     return layer
-
-
-def find_missing_rules(bucket: Bucket, prefix: str) -> list[str]:
-    """See `VersionedStore`. Raises StoreError."""
-    action = "check the lifecycle rules (s3:GetLifecycleConfiguration)"
-    try:
-        rules = bucket.send("get_bucket_lifecycle_configuration", action).get("Rules", [])
-    except S3Error as error:
-        if error.code != "NoSuchLifecycleConfiguration":
-            raise
-        rules = []
-    rules = [rule for rule in rules if _covers(rule, prefix)]
-    checks = {"NoncurrentVersionExpiration": _expires_versions, "ExpiredObjectDeleteMarker": _expires_markers}
-    return [name for name, check in checks.items() if not any(map(check, rules))]
-
-
-def _covers(rule: Mapping[str, Any], prefix: str) -> bool:
-    """Return whether a rule applies to all objects with a prefix, whatever their tags and sizes."""
-    conditions = rule.get("Filter") or {"Prefix": rule.get("Prefix", "")}
-    conditions = dict(conditions.get("And") or conditions)
-    has_prefix = prefix.startswith(conditions.pop("Prefix", ""))
-    return rule.get("Status") == "Enabled" and has_prefix and not any(conditions.values())
-
-
-def _expires_versions(rule: Mapping[str, Any]) -> bool:
-    expiration = rule.get("NoncurrentVersionExpiration", {})
-    # A segment has only one version, which NewerNoncurrentVersions would keep.
-    return bool(expiration) and not expiration.get("NewerNoncurrentVersions")
-
-
-def _expires_markers(rule: Mapping[str, Any]) -> bool:
-    expiration = rule.get("Expiration", {})
-    # An expiration by age also removes the expired markers.
-    return bool(expiration.get("ExpiredObjectDeleteMarker") or expiration.get("Days"))
 
 
 def _list_versions(bucket: Bucket, prefix: str, start: str) -> dict[str, list[Version]]:

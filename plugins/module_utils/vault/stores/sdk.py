@@ -206,9 +206,6 @@ class SdkStore(VersionedStore):
         return []
 
     def list_weaknesses(self) -> list[str]:
-        return self._check_retention() + self.check_log_lifecycle()
-
-    def _check_retention(self) -> list[str]:
         try:
             with self.explain("read the settings"):
                 # The permission to set an unlocked retention usually includes its removal.

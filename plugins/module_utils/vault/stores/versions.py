@@ -15,8 +15,8 @@ from contextlib import AbstractContextManager, contextmanager
 from datetime import datetime
 from typing import NamedTuple
 
-from ...base.errors import RefusedError, StoreError
-from ..snapshot.names import LOG_FOLDER, UNKNOWN_TIME, cluster_in_name, is_snapshot_name
+from ...base.errors import StoreError
+from ..snapshot.names import UNKNOWN_TIME, cluster_in_name, is_snapshot_name
 from .base import MANIFEST_SUFFIX, StoredSnapshot, Writer
 from .objects import ObjectStore
 
@@ -72,29 +72,6 @@ class VersionedStore(ObjectStore):
     @abstractmethod
     def download_version(self, key: str, version: Version) -> AbstractContextManager[Iterator[bytes]]:
         """Stream the content of a version."""
-
-    @abstractmethod
-    def find_missing_rules(self, prefix: str) -> list[str]:
-        """Return the lifecycle rules that the bucket still needs to remove deleted objects with a prefix."""
-
-    def check_log_lifecycle(self) -> list[str]:
-        """Return a sentence if the deleted segments of an archived log stay in the bucket."""
-        prefix = f"{self.prefix}{LOG_FOLDER}/"
-        try:
-            # A listing of the whole log would have to skip all deleted segments.
-            has_log = bool(self.list_folder(f"{LOG_FOLDER}/notes/"))
-        except RefusedError:
-            return []
-        try:
-            with self.explain("check the lifecycle rules"):
-                missing = self.find_missing_rules(prefix) if has_log else []
-        except StoreError as error:
-            return [f"{error} Check yourself that the earlier versions below {prefix} expire."]
-        weakness = (
-            f"{self.label}: the deleted segments of the archived log stay in this versioned bucket, so a listing can "
-            f"time out in a recovery. Add a lifecycle rule with {' and '.join(missing)} for all objects below {prefix}."
-        )
-        return [weakness] if missing else []
 
     def open_originals(self, folder: str, after: str = "") -> EarlierVersions:
         """Return a store with the first versions of the objects in a folder, even deleted ones. See `list_folder`."""

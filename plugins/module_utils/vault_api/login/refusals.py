@@ -20,7 +20,7 @@ from ...base.errors import Code, VaultApiError, VaultAuthError, VaultError, Vaul
 from ...base.waiting import poll
 from ..client import VaultClient
 from ..failures import POLICY_ADVICE
-from ..nodes.operator import is_leader
+from ..nodes.health import is_leader
 
 _ADDRESS_REFUSAL = re.compile(
     r'source address "([^"]{1,64})" unauthorized \w+ CIDR restrictions on the (role|secret ID)'

@@ -16,7 +16,8 @@ from typing import Any, Optional
 
 from ...base.errors import VaultAuthError, VaultError, VaultPermissionError, VaultProxyError
 from ..client import VaultClient
-from ..nodes.operator import is_leader, is_token_valid
+from ..nodes.health import is_leader
+from ..nodes.operator import is_token_valid
 from ..products import detect_product, serves_reads_on_standby
 from .secrets import SecretCheck
 

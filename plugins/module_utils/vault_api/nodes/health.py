@@ -146,6 +146,11 @@ class NodeHealth:
         return cast("NodeState", {**asdict(self), "serving": self.serving})
 
 
+def is_leader(client: VaultClient) -> bool:
+    """Return whether the node is the leader. Raises VaultError."""
+    return bool(client.request("GET", "sys/leader").get("is_self"))
+
+
 def read_health(client: VaultClient, use_token: bool = True) -> NodeHealth:
     """Read all state that a node returns without a token. If the client has a token, also read autopilot.
 

@@ -207,11 +207,6 @@ def revoke(client: VaultClient) -> bool:
     return True
 
 
-def is_leader(client: VaultClient) -> bool:
-    """Return whether the node is the leader. Raises VaultError."""
-    return bool(client.request("GET", "sys/leader").get("is_self"))
-
-
 @activity.waiting("for a new leader")
 def step_down(
     client: VaultClient,

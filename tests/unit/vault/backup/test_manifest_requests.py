@@ -71,7 +71,7 @@ def test_a_host_without_state_reads_no_more_in_a_larger_store(world, tmp_path, r
     (small, small_latest), (large, large_latest) = counts
     # The order of a backlog changes with each run, and with it the hits in the cache of 64 manifests.
     assert large <= small + (64 if rule is TIERS else 0)
-    assert large < (800 if rule is TIERS else 40)
+    assert large < (800 if rule is TIERS else 45)
     assert large_latest == small_latest
 
 

@@ -17,6 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.lineage import Identity, Line
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.names import taken_at
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.base import StoredSnapshot
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.lifecycle import Lifecycle
 from unit.vault_api.fake import URL, FakeVault
 
 NOW = datetime(2026, 11, 24, 2, 0, tzinfo=timezone.utc)
@@ -42,6 +43,7 @@ class MemoryStore:
         self.on_write: Callable[[], object] = lambda: None
         self.operations: list[tuple[str, str]] = []
         self.lock = threading.Lock()
+        self.lifecycle = Lifecycle()
 
     def _fail(self, method: str) -> None:
         if method in self.errors:
@@ -109,6 +111,9 @@ class MemoryStore:
         self._fail("clean")
         self.operations.append(("clean", ""))
         return []
+
+    def read_lifecycle(self) -> Lifecycle:
+        return self.lifecycle
 
     def list_weaknesses(self) -> list[str]:
         return [f"{self.label} has no versioning."]

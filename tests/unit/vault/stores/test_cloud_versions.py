@@ -12,6 +12,7 @@ from urllib.parse import parse_qsl, unquote, urlsplit
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.facts import Backups, Snapshot
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.locks import observe_lock
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.forecast import Usage, forecast_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.servers import server_files
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.names import UNKNOWN_TIME
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
@@ -186,12 +187,13 @@ def test_a_flat_azure_account_is_asked_only_for_its_type(service):
         (False, {"numNewerVersions": 2}, False),
     ],
 )
-def test_gcs_warns_if_deleted_segments_stay(service, is_versioned, condition, warns):
+def test_gcs_warns_of_growth_and_of_deletions(service, is_versioned, condition, warns):
     rule = {"action": {"type": "Delete"}, "condition": condition}
     settings = {"versioning": {"enabled": is_versioned}, "lifecycle": {"rule": [rule]}}
-    script(service, (200, {}, '{"items": [{"name": "eu/log/notes/a", "size": 1}]}'), (200, {}, json.dumps(settings)))
-    store = service.open("gcs", prefix="eu", object_lock_mode="COMPLIANCE", object_lock_days=1)
-    assert ["Add a lifecycle rule" in warning for warning in store.list_weaknesses()] == [True] * warns
+    script(service, (200, {}, json.dumps(settings)))
+    usage = Usage.of({"prefix": "eu", "retention": {"max_age_days": 30, "min_count": 1}}, log_days=2)
+    warnings = " ".join(forecast_store(service.open("gcs", prefix="eu"), usage).warnings)
+    assert ("without limit" in warnings, "escrow" in warnings) == (warns, "age" in condition)
 
 
 @pytest.mark.parametrize("kind", ["gcs", "azure"])

@@ -196,8 +196,8 @@ rules:
     annotations:
       summary: The escrow snapshot of Vault{{ with or $labels.vault $labels.cluster }} cluster {{ . }}{{ end }} is outdated.
       description: >-
-        The root key or the recovery keys have changed. If the seal key is lost, today's key shares may not recover the newest
-        snapshot. The details are in the journal of custodes-snapshot.service on {{ $labels.instance }}.
+        It is lost or archived, or the root key or the recovery keys have changed. If the seal key is lost, today's key shares
+        may not recover the newest snapshot. The details are in the journal of custodes-snapshot.service on {{ $labels.instance }}.
     per: [vault]
 
   - alert: VaultKitOutdated
@@ -207,8 +207,19 @@ rules:
     annotations:
       summary: The recovery kit of Vault{{ with or $labels.vault $labels.cluster }} cluster {{ . }}{{ end }} is outdated.
       description: >-
-        The version or the nodes have changed since the kit was written, or a saved program is lost. Run protect_vault. The
-        details are in the journal of custodes-snapshot.service on {{ $labels.instance }}.
+        The version or the nodes have changed since the kit was written, or a saved program or the kit's record is lost. Run
+        protect_vault. The details are in the journal of custodes-snapshot.service on {{ $labels.instance }}.
+    per: [vault]
+
+  - alert: VaultBucketAtRisk
+    expr: vault_snapshot_bucket_at_risk == 1
+    keep_firing_for: 1m
+    labels: {severity: warning}
+    annotations:
+      summary: The lifecycle rules of a bucket endanger the backups of Vault{{ with or $labels.vault $labels.cluster }} cluster {{ . }}{{ end }}.
+      description: >-
+        A rule deletes or archives objects that a recovery needs, the bucket grows without limit, or the agent cannot read
+        the rules. The details are in the journal of custodes-snapshot.service on {{ $labels.instance }}.
     per: [vault]
 
   - alert: VaultRestoreTestFailed

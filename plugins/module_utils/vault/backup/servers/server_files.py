@@ -87,11 +87,14 @@ def upload(
     return True
 
 
-def list_missing(options: Options, checksums: Collection[str]) -> list[str]:
-    """Return the checksums of the files that a store does not list. Raises CustodesError."""
-    copies = open_store(locate_plain(options)).list_snapshots() if checksums else []
-    stored = {copy.name.partition("-")[0] for copy in copies}
-    return [sha256 for sha256 in checksums if sha256 not in stored]
+def list_damaged(options: Options, checksums: Collection[str]) -> list[str]:
+    """Return the checksums of the files that a store lacks, or cannot return. Raises CustodesError."""
+    folder = open_store(locate_plain(options))
+    return [sha256 for sha256 in checksums if _inspect(folder, _list_copies(folder, sha256))]
+
+
+def _inspect(folder: Store, copies: Mapping[int, StoredSnapshot]) -> str:
+    return _find_damage(folder, copies[max(copies)]) if copies else "is missing"
 
 
 def keep(options: Options, sha256: str, program: str, report: Callable[[Remark], None]) -> bool:
@@ -101,7 +104,7 @@ def keep(options: Options, sha256: str, program: str, report: Callable[[Remark],
     """
     folder = open_store(locate_plain(options))
     copies = _list_copies(folder, sha256)
-    flaw = _find_damage(folder, copies[max(copies)]) if copies else "is missing"
+    flaw = _inspect(folder, copies)
     if not flaw:
         _extend_lock(folder, copies[max(copies)].name, get_longest_days(options), report)
         return True
@@ -138,7 +141,7 @@ def iter_exposures(options: Options, current: Collection[str]) -> Iterator[str]:
     for copy in folder.list_snapshots():
         if copy.name.partition("-")[0] in current or _read_manifest(folder, copy).get("is_public"):
             continue
-        start = _read_start(folder, copy)
+        start = read_start(folder, copy)
         if start is None or start.startswith(b"age-encryption.org/"):
             # Only the size is known, and a compiled plugin has many megabytes.
             is_program = copy.size > MAX_SECRET_BYTES
@@ -152,7 +155,7 @@ def iter_exposures(options: Options, current: Collection[str]) -> Iterator[str]:
             )
 
 
-def _read_start(store: Store, copy: StoredSnapshot) -> bytes | None:
+def read_start(store: Store, copy: StoredSnapshot) -> bytes | None:
     """Return the first bytes of a copy, or None if it is archived."""
     try:
         with store.reader(copy.name) as chunks:
@@ -219,7 +222,7 @@ def _list_copies(store: Store, sha256: str) -> dict[int, StoredSnapshot]:
 
 
 def _find_damage(store: Store, copy: StoredSnapshot) -> str:
-    if _read_start(store, copy) is None:
+    if read_start(store, copy) is None:
         return "is in an archive storage class"
     manifest = _read_manifest(store, copy)
     if not manifest:

@@ -1,0 +1,147 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test the forecast of a bucket against tables of rules, and against a simulated year of the real retention."""
+
+from __future__ import annotations
+
+import json
+import math
+from datetime import timedelta
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.forecast import Usage, forecast
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.retention import select_for_deletion
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.base import StoredSnapshot
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.s3_lifecycle import (
+    format_lifecycle_rules,
+    parse_s3_lifecycle,
+)
+from unit.vault.backup.world import NOW
+
+MIB = 2**20
+DEFAULT = {"max_age_days": 1, "min_count": 7, "hourly": 72, "daily": 30, "monthly": 12}
+OPTIONS = {"prefix": "eu", "retention": DEFAULT, "tags": {"team": "vault"}}
+(RECOMMENDED,) = json.loads(format_lifecycle_rules(["/eu/", "eu"]))["Rules"]
+KINDS = ("snapshots that", "manifests", "log", "escrow", "programs", "record")
+SNAPSHOTS, MANIFESTS, LOG, ESCROW, PROGRAMS, RECORD = KINDS
+LARGE = [SNAPSHOTS, LOG, ESCROW, PROGRAMS]
+
+
+def find_problems(rules, versioning="Enabled", options=OPTIONS, **response):
+    usage = Usage.of(options, 3600, log_days=2, cluster="prod", snapshot_bytes=5 * MIB)
+    return " ".join(forecast(parse_s3_lifecycle({"Rules": rules, **response}, versioning), usage, NOW.timestamp())[0])
+
+
+def expire(days=90, **conditions):
+    return {"Status": "Enabled", "Filter": conditions, "Expiration": {"Days": days}}
+
+
+def move(days=1, to="GLACIER", **conditions):
+    return {"Status": "Enabled", "Filter": conditions, "Transitions": [{"Days": days, "StorageClass": to}]}
+
+
+def move_versions(days):
+    moves = [{"NoncurrentDays": days, "StorageClass": "DEEP_ARCHIVE"}]
+    return {"Status": "Enabled", "Filter": {}, "NoncurrentVersionTransitions": moves}
+
+
+@pytest.mark.parametrize(
+    ("rule", "lost"),
+    [
+        (expire(), [SNAPSHOTS, MANIFESTS, ESCROW, PROGRAMS, RECORD]),
+        (expire(3650), [ESCROW, PROGRAMS, RECORD]),
+        ({**expire(), "Status": "Disabled"}, []),
+        (expire(Prefix="us/"), []),
+        (expire(Prefix="eu/other/"), []),
+        (expire(Prefix="eu/staging-"), []),
+        (expire(Prefix="eu/prod-2027"), [SNAPSHOTS, MANIFESTS]),
+        (expire(400, Prefix="eu/prod-"), []),
+        (expire(Prefix="eu/e"), [ESCROW]),
+        ({"Status": "Enabled", "Prefix": "eu/kit", "Expiration": {"Days": 1}}, [RECORD]),
+        (expire(31, Prefix="eu/log/"), []),
+        (expire(7, Prefix="eu/log/notes/"), [LOG]),
+        (expire(1, Tag={"Key": "team", "Value": "web"}), []),
+        (expire(1, Tag={"Key": "team", "Value": "vault"}), KINDS),
+        (expire(1, And={"Tags": [{"Key": "team", "Value": "vault"}, {"Key": "temporary", "Value": "yes"}]}), []),
+        (expire(1, ObjectSizeGreaterThan=MIB), LARGE),
+        (expire(And={"Prefix": "eu/prod", "ObjectSizeLessThan": MIB}), [MANIFESTS]),
+        ({**expire(), "Expiration": {"Date": NOW + timedelta(days=300)}}, KINDS),
+        ({**expire(), "Expiration": {"Date": NOW + timedelta(days=400)}}, []),
+        (move(), LARGE),
+        (move(0, "DEEP_ARCHIVE", ObjectSizeGreaterThan=0), KINDS),
+        (move(to="GLACIER_IR"), []),
+        (move(90), [ESCROW, PROGRAMS]),
+        (move(7, And={"Prefix": "eu/prod-", "ObjectSizeGreaterThan": MIB}), []),
+        (move_versions(1), LARGE),
+        (move_versions(30), []),
+    ],
+)
+def test_names_the_objects_that_a_rule_reaches(rule, lost):
+    problems = find_problems([RECOMMENDED, rule])
+    assert [kind for kind in KINDS if kind in problems] == list(lost)
+    assert bool(problems) == bool(lost)
+
+
+def test_a_bucket_can_also_archive_small_objects():
+    assert RECORD in find_problems([move()], None, TransitionDefaultMinimumObjectSize="varies_by_storage_class")
+
+
+def test_without_a_retention_a_rule_may_delete_old_snapshots():
+    assert not find_problems([expire(7, Prefix="eu/prod-")], None, {"prefix": "eu"})
+    assert SNAPSHOTS in find_problems([expire(2, Prefix="eu/prod-")], None, {"prefix": "eu"})
+
+
+@pytest.mark.parametrize(
+    ("change", "versioning", "keeps_versions", "keeps_markers"),
+    [
+        ({}, "Enabled", False, False),
+        ({"Status": "Disabled"}, "Enabled", True, True),
+        ({"Status": "Disabled"}, "Suspended", False, True),
+        ({"Status": "Disabled"}, None, False, False),
+        ({"Filter": {"Prefix": "eu/log/"}}, "Enabled", True, True),
+        ({"Filter": {"Prefix": "eu/prod-"}}, "Enabled", True, True),
+        ({"Filter": {"ObjectSizeGreaterThan": MIB}}, "Enabled", True, True),
+        ({"Expiration": {"ExpiredObjectDeleteMarker": False}}, "Enabled", False, True),
+        ({"NoncurrentVersionExpiration": {"NoncurrentDays": 1, "NewerNoncurrentVersions": 1}}, "Enabled", True, False),
+    ],
+)
+def test_reports_growth_without_a_limit(change, versioning, keeps_versions, keeps_markers):
+    problems = find_problems([{**RECOMMENDED, **change}], versioning)
+    assert ("without limit" in problems, "markers" in problems) == (keeps_versions, keeps_markers)
+
+
+def count_after_a_year(usage, noncurrent_days, lock_days):
+    """Simulate S3, which removes a version at the first midnight after its days, unless it is still locked."""
+    step, end = timedelta(days=usage.interval_days), NOW + timedelta(days=365)
+    current, ends, time = [], [], NOW
+    while time < end:
+        time += step
+        current.append(StoredSnapshot(str(time), time, 0, True))
+        # Before the last weeks, a daily pruning leaves the same snapshots, and is faster.
+        if end - time > timedelta(days=min(noncurrent_days, 30) + 3) and time.time() != NOW.time():
+            continue
+        for entry in select_for_deletion(current, time, usage.retention, lambda _entry: True):
+            current.remove(entry)
+            due = max(time.timestamp() + noncurrent_days * 86400, entry.taken_at.timestamp() + lock_days * 86400)
+            ends.append(due + -due % 86400 if due < math.inf else due)
+    return len(current) + sum(due > end.timestamp() for due in ends)
+
+
+@pytest.mark.parametrize(
+    ("rpo", "retention", "noncurrent_days", "lock_days"),
+    [
+        (3600, DEFAULT, 3, 0),
+        (4 * 3600, DEFAULT, math.inf, 0),
+        (4 * 3600, DEFAULT, 30, 0),
+        (4 * 3600, DEFAULT, 3, 90),
+        (None, {"max_age_days": 30, "min_count": 7}, 3, 0),
+        (None, {"max_age_days": 2, "min_count": 7, "weekly": 8, "monthly": 24}, 1, 0),
+    ],
+)
+def test_the_forecast_is_close_to_a_simulated_year(rpo, retention, noncurrent_days, lock_days):
+    usage = Usage.of({"prefix": "eu", "retention": retention}, rpo, snapshot_bytes=100 * MIB, program_bytes=400 * MIB)
+    rule = {**RECOMMENDED, "NoncurrentVersionExpiration": {"NoncurrentDays": noncurrent_days}}
+    lifecycle = parse_s3_lifecycle({"Rules": [rule] * (noncurrent_days < math.inf)}, "Enabled", lock_days)
+    stored = (count_after_a_year(usage, noncurrent_days, lock_days) + 1) * 100 * MIB + 400 * MIB
+    assert 1 / 1.25 < stored / forecast(lifecycle, usage, 0).stored_bytes < 1.25
