@@ -23,6 +23,7 @@
       custodes.security_dr._call:
         on_controller: inputs.selection.check
         playbook: deploy_host_detection
+        optional: true
         preload: [inputs.derivation.derive_checks, detection.hosts.check, inputs.texts.duration]
         allow_tags: true
         any_host_in: ["{{ host_detection_hosts | default('all') }}"]
@@ -103,7 +104,7 @@
   vars: *shared
   strategy: ansible.builtin.linear
   serial: "{{ host_detection_batches | default([1, '10%', '25%']) }}"
-  max_fail_percentage: "{{ host_detection_max_fail_percentage | default(10) }}"
+  max_fail_percentage: &limit "{{ host_detection_max_fail_percentage | default(10) }}"
   gather_facts: false
   become: true
   # The batch summary must be printed before the rollout stops. Errors are therefore ignored until the last task, which fails the affected hosts.
@@ -124,6 +125,7 @@
       custodes.security_dr._call:
         on_controller: detection.rollouts.add_batch
         directory: "{{ __host_detection_directory }}"
+        max_fail_percentage: *limit
       run_once: true
       register: __host_detection_summary
 

@@ -21,6 +21,7 @@
       custodes.security_dr._call:
         on_controller: inputs.selection.check
         playbook: deploy_log_pipeline
+        optional: true
         allow_tags: true
         any_host_in: ["{{ 'localhost' if __log_pipeline_in_pods else log_pipeline_hosts | default('all') }}"]
       vars:
@@ -28,6 +29,11 @@
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
       register: __custodes_start
+      tags: always
+
+    - name: End if a site.yml selects nothing of this playbook
+      ansible.builtin.meta: end_play
+      when: __custodes_start.is_left_out | default(false)
       tags: always
 
     # The lookup adds the note, which has a command.

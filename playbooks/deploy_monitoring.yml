@@ -43,12 +43,18 @@
       custodes.security_dr._call:
         on_controller: inputs.selection.check
         playbook: deploy_monitoring
+        optional: true
         allow_tags: true
         any_host_in:
           - "{{ 'localhost' if __monitoring_pods else __monitoring_hosts | default(__monitoring_patterns, true) | join(',') }}"
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
       register: __custodes_start
+      tags: always
+
+    - name: End if a site.yml selects nothing of this playbook
+      ansible.builtin.meta: end_play
+      when: __custodes_start.is_left_out | default(false)
       tags: always
 
     # Otherwise, a run with only Alertmanagers and without receivers would succeed, and do nothing.

@@ -25,11 +25,17 @@
       custodes.security_dr._call:
         on_controller: inputs.selection.check
         playbook: deploy_vault
+        optional: true
         allow_tags: true
         any_host_in: ["{{ vault_server_group | default('vault:vault_site_b' if 'vault_site_b' in groups else 'vault') }}"]
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
       register: __custodes_start
+      tags: always
+
+    - name: End if a site.yml selects nothing of this playbook
+      ansible.builtin.meta: end_play
+      when: __custodes_start.is_left_out | default(false)
       tags: always
 
     - name: Find the active site

@@ -16,6 +16,7 @@
       custodes.security_dr._call:
         on_controller: inputs.selection.check
         playbook: deploy_vault_restore_test
+        optional: true
         allow_tags: true
         any_host_in: ["{{ vault_restore_test_hosts | default('vault_restore_test') }}"]
       delegate_to: localhost

@@ -16,6 +16,7 @@
       custodes.security_dr._call:
         on_controller: inputs.selection.check
         playbook: deploy_vault_snapshots
+        optional: true
         allow_tags: true
         any_host_in:
           - "{{ 'localhost' if vault_snapshot_kubernetes_manifest | default('') else vault_snapshot_hosts | default(__vault_snapshot_groups) }}"

@@ -37,6 +37,7 @@
       custodes.security_dr._call:
         on_controller: inputs.selection.check
         playbook: protect_vault
+        optional: true
         preload: [protection.inspection.inspect_host]
         needs_nodes: true
         any_host_in: [localhost]
@@ -44,6 +45,11 @@
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
       register: __custodes_start
+      tags: always
+
+    - name: End if a site.yml selects nothing of this playbook
+      ansible.builtin.meta: end_play
+      when: __custodes_start.is_left_out | default(false)
       tags: always
 
     - name: Find the active site

@@ -18,6 +18,7 @@
       custodes.security_dr._call:
         on_controller: inputs.selection.check
         playbook: prove_log_pipeline
+        optional: true
         allow_tags: true
         any_host_in: ["{{ 'localhost' if hostvars['localhost'].fluent_bit_kubernetes | default('') else log_pipeline_hosts | default('all') }}"]
       delegate_to: localhost

@@ -16,6 +16,7 @@
       custodes.security_dr._call:
         on_controller: inputs.selection.check
         playbook: schedule_dr_drill
+        optional: true
         any_host_in: ["{{ dr_drill_schedule_hosts | default('dr_drill_controller') }}"]
       delegate_to: localhost
       run_once: true # noqa: run-once[task]

@@ -9,3 +9,6 @@ bugfixes:
   - "Monitoring: a high or critical event reaches a webhook within a minute and one run after its outage has ended, also if the clock was set back. It could wait for up to an hour."
   - "Host detection: a flood of findings of one rule no longer keeps the findings of other rules from being named."
   - "Host detection: a new password is a finding for each account that sudoers or ``doas.conf`` gives root rights."
+  - "Host detection: ``host_detection_max_fail_percentage`` counts the failures of all batches, as documented. It counted only those of the current batch."
+  - "Playbooks: an imported ``deploy_*``, ``protect_vault``, ``prove_log_pipeline`` or ``schedule_dr_drill`` does nothing if ``--tags`` or ``--limit`` selects nothing of it. It failed the whole ``site.yml``."
+  - "Recovery: a run no longer hangs if its output is closed, as with ``PYTHONUNBUFFERED=1`` and ``| head``."

@@ -155,6 +155,14 @@ def test_stops_after_a_batch_with_too_many_failures(fleet: Fleet, outcome: str) 
     assert list(result.hosts) == [f"app-0{number}" for number in range(1, 6)]
 
 
+def test_the_failures_of_all_batches_count(fleet: Fleet) -> None:
+    outcomes = ["failed", "good", "good", "failed", "good", "good"]
+    result = fleet.run(outcomes, host_detection_batches=[2], host_detection_max_fail_percentage=50)
+    assert result.rc != 0
+    assert "2 hosts have failed so far" in result.output
+    assert list(result.hosts) == [f"app-0{number}" for number in range(1, 5)]
+
+
 @pytest.mark.extra
 def test_check_mode_writes_nothing(fleet: Fleet) -> None:
     result = fleet.run(["good"] * 2, "--check")

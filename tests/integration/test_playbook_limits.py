@@ -64,6 +64,9 @@ def test_every_playbook_refuses_a_limit_without_its_hosts(tmp_path: Path) -> Non
     names, plays = [name for name in PLAYBOOKS if name not in FOR_ALL_HOSTS], []
     for name in names:
         first = yaml.safe_load((ROOT / "playbooks" / name).read_text())[0]
+        # In this file, the play would count as imported.
+        for task in first["tasks"]:
+            task.get("custodes.security_dr._call", {}).pop("optional", None)
         report = {"ansible.builtin.debug": {"msg": f"{name} refused: {{{{ ansible_failed_result.msg }}}}"}}
         plays.append(
             {**first, "tasks": [{"block": first["tasks"], "rescue": [{**report, "delegate_to": "localhost"}]}]}

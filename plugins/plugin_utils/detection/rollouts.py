@@ -34,14 +34,25 @@ def plan(task: Task, directory: FilePath) -> Result:
 
 
 @on_controller
-def add_batch(task: Task, directory: FilePath) -> Result:
-    """Add the current batch to the summary, and return the ``reasons`` of its failures by host."""
+def add_batch(task: Task, directory: FilePath, max_fail_percentage: float) -> Result:
+    """Add the current batch to the summary, and return the ``reasons`` of its failures by host.
+
+    The play's max_fail_percentage sees only the current batch. This task fails if only the total exceeds it.
+    """
     hosts = [str(host) for host in task.variables["ansible_play_batch"]]
     all_hosts = [str(host) for host in task.variables["ansible_play_hosts_all"]]
     planned = to_plain(task.variables.get("__host_detection_plan", {}))
     tried = [*all_hosts[: all_hosts.index(hosts[-1]) + 1], *planned.get("settled", ())]
     batch = Batch(hosts, all_hosts, _read_results(task, tried), planned.get("broken", ()))
     result = _summarize(task, directory, batch)
+    tolerated = max_fail_percentage * len(hosts) / 100
+    has_later_batch = hosts[-1] != all_hosts[-1]
+    if has_later_batch and len(result["reasons"]) <= tolerated < result["failures"]:
+        return {
+            "failed": True,
+            "msg": f"The rollout stops, because {result['failures']} hosts have failed so far. The table above has "
+            "their reasons.",
+        }
     return {"table": result["table"], "reasons": result["reasons"]}
 
 

@@ -11,9 +11,11 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from ansible import context
+
 from ...module_utils.base.errors import ConfigError
 from ...module_utils.base.playbooks.inventory_files import find_problems
-from ...module_utils.base.playbooks.selection import Needs, Selection, find_refusal
+from ...module_utils.base.playbooks.selection import Needs, Selection, find_refusal, has_no_host
 from ...module_utils.door.marks import Place, on_controller
 from ...module_utils.report.model import Note
 from ...module_utils.report.risks import Risk
@@ -39,6 +41,7 @@ def check(
     needs_nodes: bool = False,
     allow_tags: bool = False,
     preload: Sequence[str] = (),
+    optional: bool = False,
 ) -> Result:
     """Begin a job. An inventory file that Ansible misreads and a misspelled variable are risks.
 
@@ -52,18 +55,13 @@ def check(
         needs_nodes: fail if a misread inventory has no hosts, unless a variable names the Vault nodes.
         allow_tags: accept --tags.
         preload: functions that a later task calls for many hosts. Its first workers would each compile them.
+        optional: return ``is_left_out`` if another playbook imports this one, and selects none of its hosts or tasks.
     """
     for function in preload:
         functions.announce(function, Place.CONTROLLER)
     needs = Needs(any_host_in=any_host_in, all_hosts_in=all_hosts_in, needs_nodes=needs_nodes, allow_tags=allow_tags)
     variables = task.variables
     registry = load_registry()
-    try:
-        cut_values = check_cut_values(variables, registry.list_read_by(playbook))
-        # In a role's variables, Ansible would bury this error in the text of the template.
-        parse_pods(task.templar.template(variables.get(SHORT, "")), SHORT)
-    except ConfigError as error:
-        return {"failed": True, "msg": f"{error} Nothing was changed."}
     problems = find_problems(map(str, variables["ansible_inventory_sources"]))
     names_nodes = any(name in variables for name in ("vault_recovery_nodes", LONG, SHORT))
     selection = Selection(
@@ -73,7 +71,20 @@ def check(
         tags=variables["ansible_run_tags"],
         knows_nodes=bool(variables["groups"]["all"]) or names_nodes,
         inventory_problems=problems,
+        import_tags=set(task.definition.tags) - {"always"},
     )
+    if optional and _is_imported(playbook):
+        if not selection.has_all_tasks:
+            return {"is_left_out": True}
+        if has_no_host(needs, selection):
+            run_state.report(Note(f"{playbook} did nothing, because none of its hosts is selected."))
+            return {"is_left_out": True}
+    try:
+        cut_values = check_cut_values(variables, registry.list_read_by(playbook))
+        # In a role's variables, Ansible would bury this error in the text of the template.
+        parse_pods(task.templar.template(variables.get(SHORT, "")), SHORT)
+    except ConfigError as error:
+        return {"failed": True, "msg": f"{error} Nothing was changed."}
     of_hosts, of_controller = _collect_names(variables), variables["hostvars"]["localhost"]
     meant = find_near_misses({*map(str, variables), *of_hosts}, playbook, registry)
     ignored = _explain_misses(meant)
@@ -93,6 +104,12 @@ def check(
         risks = [risk for risk in risks if risk.name in gates]
     task.consent.require(*risks)
     return {"time": time.time()}
+
+
+def _is_imported(playbook: str) -> bool:
+    """A file with the playbook's name, such as the kit's protect-vault.yml, stands for the playbook itself."""
+    names = (Path(argument).name.removesuffix(".yml").replace("-", "_") for argument in context.CLIARGS["args"])
+    return playbook not in (name.removeprefix("custodes.security_dr.") for name in names)
 
 
 def _explain_misses(meant: Mapping[str, str]) -> dict[str, str]:

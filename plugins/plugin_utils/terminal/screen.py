@@ -87,8 +87,9 @@ class Screen:
                 self.has_text |= stream is self._stdout
                 self._progress.make_room()
         if mark not in (STEP, DETAIL):
-            stream.write(text)
-            with suppress(BrokenPipeError):
+            # An error would end Ansible's thread for the results, and the run would wait for that thread forever.
+            with suppress(OSError):
+                stream.write(text)
                 stream.flush()
 
     def _draw(self, text: str) -> None:

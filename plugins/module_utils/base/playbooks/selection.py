@@ -4,6 +4,7 @@
 """Decide whether the selected hosts and tags let a playbook do its job.
 
 Ansible skips a play without hosts, and exits with status 0. A recovery that does nothing would look like a success.
+Only a playbook that deploys something may do nothing, and only as a part of another playbook, such as a site.yml.
 """
 
 from __future__ import annotations
@@ -33,6 +34,7 @@ class Selection:
         hosts: the hosts that remain after --limit.
         match: returns the hosts of the whole inventory for a pattern.
         limit, tags: the values of --limit and --tags.
+        import_tags: the tags of the import_playbook that has brought in this playbook.
         knows_nodes: the inventory has a host, or a variable names the nodes.
         inventory_problems: a message for each file that Ansible misreads.
     """
@@ -43,6 +45,21 @@ class Selection:
     tags: Collection[str] = ("all",)
     knows_nodes: bool = True
     inventory_problems: Sequence[str] = ()
+    import_tags: Collection[str] = ()
+
+    @property
+    def has_all_tasks(self) -> bool:
+        """Whether --tags selects the tasks that have no tag of their own."""
+        names = {"all", "tagged", *self.import_tags} if self.import_tags else {"all", "untagged"}
+        return not names.isdisjoint(self.tags)
+
+
+def has_no_host(needs: Needs, selection: Selection) -> bool:
+    """Return whether none of the playbook's hosts is selected. A misread inventory says nothing about that."""
+    if selection.inventory_problems and not selection.knows_nodes:
+        return False
+    patterns = (*needs.any_host_in, *needs.all_hosts_in)
+    return all(_match(pattern, selection).isdisjoint(selection.hosts) for pattern in patterns)
 
 
 def find_refusal(needs: Needs, selection: Selection) -> str:
@@ -54,7 +71,7 @@ def find_refusal(needs: Needs, selection: Selection) -> str:
         return f"Cannot run this playbook: the inventory has no hosts. {problems} Nothing was done."
     if missing:
         return _explain_missing(missing, selection.limit)
-    if "all" not in selection.tags and not needs.allow_tags:
+    if not selection.has_all_tasks and not needs.allow_tags:
         return (
             "Cannot run this playbook with --tags: its steps depend on each other and have no tags. Nothing was done. "
             "Run it again without --tags."
@@ -62,12 +79,16 @@ def find_refusal(needs: Needs, selection: Selection) -> str:
     return ""
 
 
+def _match(pattern: str, selection: Selection) -> set[str]:
+    hosts = set(selection.match(pattern))
+    if _CONTROLLER in pattern.split(","):
+        hosts.add(_CONTROLLER)
+    return hosts
+
+
 def _iter_missing(needs: Needs, selection: Selection) -> Iterator[str]:
     for pattern in needs.any_host_in:
-        hosts = set(selection.match(pattern))
-        if _CONTROLLER in pattern.split(","):
-            hosts.add(_CONTROLLER)
-        if hosts.isdisjoint(selection.hosts):
+        if _match(pattern, selection).isdisjoint(selection.hosts):
             yield pattern if pattern == _CONTROLLER else f"a host in {pattern}"
     for pattern in needs.all_hosts_in:
         excluded = [host for host in selection.match(pattern) if host not in selection.hosts]

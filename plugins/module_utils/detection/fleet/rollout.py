@@ -115,6 +115,7 @@ def summarize_host(result: Optional[Mapping[str, Any]]) -> dict[str, Any]:
 def add_batch(directory: Path, batch: Batch, now: datetime, *, write: bool = True) -> dict[str, Any]:
     """Save the summary. Return the `format_table` lines, and the `reasons` of the batch's failures that count, by host.
 
+    `failures` is the number of such failures in all batches so far.
     `progress` is the line of totals if a later batch will show the whole table, and otherwise empty.
     If the directory cannot be written, `remarks` has an open point, and the rollout continues.
     """
@@ -123,7 +124,6 @@ def add_batch(directory: Path, batch: Batch, now: datetime, *, write: bool = Tru
     waiting = [host for host in batch.all_hosts if host not in hosts]
     counted = [host for host in failed if host not in batch.excused]
     lines = format_table(hosts, waiting)
-    # Ansible also counts the failures of earlier batches when it decides to stop.
     progress = "" if counted or not waiting else lines[-1]
     remarks = []
     if write:
@@ -135,7 +135,7 @@ def add_batch(directory: Path, batch: Batch, now: datetime, *, write: bool = Tru
         else:
             lines += ["", *_describe_files(directory, earlier, is_finished=not (failed or waiting))]
     reasons = {host: hosts[host]["reason"] for host in counted if host in batch.hosts}
-    return {"table": lines, "reasons": reasons, "progress": progress, "remarks": remarks}
+    return {"table": lines, "reasons": reasons, "failures": len(counted), "progress": progress, "remarks": remarks}
 
 
 def _read_earlier(directory: Path, names: Collection[str]) -> Hosts:

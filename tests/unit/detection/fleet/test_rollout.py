@@ -144,7 +144,8 @@ def add_batch(check: bool, directory: str) -> dict[str, Any]:
         "groups": {"all": ALL_HOSTS},
         "hostvars": {host: {"__host_detection_result": result} for host, result in RESULTS.items()},
     }
-    return run_task(build_task(variables, check_mode=check), "detection.rollouts.add_batch", directory=directory)
+    task = build_task(variables, check_mode=check)
+    return run_task(task, "detection.rollouts.add_batch", directory=directory, max_fail_percentage=10)
 
 
 @pytest.mark.parametrize("check", [True, False])

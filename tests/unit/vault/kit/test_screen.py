@@ -5,6 +5,8 @@
 
 from __future__ import annotations
 
+import io
+import os
 import subprocess
 import sys
 import threading
@@ -131,3 +133,17 @@ def test_the_progress_never_waits_for_the_lock_of_ansibles_streams(tmp_path, mon
         opened.close()
     assert not was_blocked
     assert (tmp_path / "output").read_text().startswith("Step\nThe run has stopped")
+
+
+def test_a_closed_output_raises_no_error(monkeypatch):
+    reader, writer = os.pipe()
+    os.close(reader)
+    with io.TextIOWrapper(io.FileIO(writer, "w"), write_through=True) as closed, monkeypatch.context() as patch:
+        for name in ("stdout", "stderr"):
+            patch.setattr(sys, name, closed)
+        patch.setenv(screen.OWNER, "")
+        opened = screen.Screen()
+        try:
+            assert sys.stdout.write("Text\n") == 5
+        finally:
+            opened.close()
