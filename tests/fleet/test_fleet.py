@@ -148,7 +148,6 @@ def test_the_view_shows_all_five_and_accepting_the_cron_job_leaves_the_key(fleet
     assert (record["id"], record["by"].rpartition("@")[2]) == (cron_id, os.uname().nodename)
 
 
-@pytest.mark.extra
 def test_check_mode_does_not_call_a_failing_scanner_unchanged(fleet):
     fleet.sh("broken", f"chmod 777 /var/log/security; ! {SCAN}")
     result = fleet.deploy("--check", "--limit=broken")
@@ -156,7 +155,6 @@ def test_check_mode_does_not_call_a_failing_scanner_unchanged(fleet):
     assert "/var/log/security" in result.output
 
 
-@pytest.mark.extra
 @pytest.mark.parametrize("state", ["present", "absent"])
 def test_the_files_of_the_log_role_cause_no_finding(fleet, state):
     script = f"""
@@ -198,7 +196,6 @@ def drop_in(text):
     """
 
 
-@pytest.mark.extra
 def test_a_failed_scan_stays_blind_after_reset_failed_and_a_hidden_place_is_not_scanned(fleet):
     # The record has whole seconds.
     fleet.sh("keyed", f"{drop_in('ExecStartPre=/bin/false')} sleep 1; ! {SCAN}; systemctl reset-failed")
@@ -212,7 +209,6 @@ def test_a_failed_scan_stays_blind_after_reset_failed_and_a_hidden_place_is_not_
     assert list_kinds(fleet, "keyed") == set()
 
 
-@pytest.mark.extra
 def test_the_real_crontab_shows_only_the_new_job(fleet):
     for host in ("keyed", "mined"):
         fleet.sh(host, f"echo '@daily /bin/echo {host}' | crontab -; {SCAN}; custodes detect --rebaseline --yes")
@@ -221,7 +217,6 @@ def test_the_real_crontab_shows_only_the_new_job(fleet):
     assert (row["hosts"], row["excerpt"]) == (["keyed", "mined"], ["+ @daily /bin/true"])
 
 
-@pytest.mark.extra
 def test_a_failing_source_a_wrong_group_and_a_second_name_are_reported(fleet):
     source, alias = fleet.directory / "cloud.sh", fleet.directory / "alias.json"
     source.write_text("#!/bin/sh\nexit 1\n")
@@ -234,7 +229,6 @@ def test_a_failing_source_a_wrong_group_and_a_second_name_are_reported(fleet):
     assert assessment["same_machine"] == [["mined", "alias"]]
 
 
-@pytest.mark.extra
 def test_a_full_disk_and_a_hanging_python_do_not_stop_the_others(fleet):
     fleet.sh("broken", "chmod 700 /var/log/security; mount -t tmpfs -o size=1m,mode=700 full /var/log/security")
     fleet.sh("keyed", "printf '#!/bin/sh\\nexec sleep 100\\n' > /opt/hanging; chmod 755 /opt/hanging")
@@ -246,7 +240,6 @@ def test_a_full_disk_and_a_hanging_python_do_not_stop_the_others(fleet):
     assert "/var/log/security is full" in result.output.rpartition("TASK [")[2]
 
 
-@pytest.mark.extra
 def test_a_machine_from_a_prepared_image_takes_its_baseline_after_the_first_boot(fleet):
     """A reboot of the prepared host stands for the first boot, and a slow unit for cloud-init."""
     setup = f"""

@@ -24,7 +24,6 @@ from lab.vault import VaultCluster
 Server.base_env = {"GOMAXPROCS": "1", "GOGC": "300"}
 
 SLOWEST_TEST_FILES = (
-    # These are slow with the marker `extra`.
     "test_ca_rotation.py",
     "test_predicted_pages.py",
     "test_drill_failures.py",
@@ -39,7 +38,6 @@ SLOWEST_TEST_FILES = (
     "test_guide_commands.py",
     "test_release.py",
     "test_vault_server_restart.py",
-    # These are the slowest without it.
     "test_protect.py",
     "test_quorum.py",
     "test_raft_log_disasters.py",

@@ -262,7 +262,6 @@ def test_the_second_instance_of_a_cluster_is_tested_after_its_delay(start: Calla
         assert result["receivers"][0]["marker"] in json.dumps([item.body for item in site.hooks.arrived("page")])
 
 
-@pytest.mark.extra
 def test_the_role_keeps_go_templates_and_the_playbook_asks(start: Callable[..., Site], tmp_path: Path) -> None:
     site = start()
     site.hooks.answer("chat", body={"ok": True})

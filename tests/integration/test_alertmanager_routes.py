@@ -256,7 +256,6 @@ def test_next_run_reloads_after_an_interrupted_run(site: Site, ansible: Ansible)
     assert site.uses(site.dest.read_bytes())
 
 
-@pytest.mark.extra
 def test_role_supports_check_and_diff_mode_and_is_idempotent(site: Site, tmp_path: Path) -> None:
     names = ("receivers", "default", "critical", "watchdog", "smtp", "secrets", "group", "amtool", "url", "replace")
     variables = {f"alertmanager_routes_{name}": site.options()[name] for name in names}
@@ -275,7 +274,6 @@ def test_role_supports_check_and_diff_mode_and_is_idempotent(site: Site, tmp_pat
     assert site.uses(site.theirs)
 
 
-@pytest.mark.extra
 def test_an_invalid_peer_is_refused_before_any_change(tmp_path: Path) -> None:
     invalid = {"no port": "mon-2", "an empty port": "mon-2:", "a URL": "http://mon-2:9094", "no brackets": "fd00::1"}
     cases = {case: {"alertmanager_routes_peers": ["mon-1:9094", peer]} for case, peer in invalid.items()}

@@ -381,7 +381,6 @@ def test_only_a_given_address_gets_the_password(servers, monkeypatch):
     assert logins == {servers.prometheus.url: True, servers.alertmanager.url: False}
 
 
-@pytest.mark.extra
 def test_playbook_without_an_inventory_prints_little_besides_its_report(servers, tmp_path):
     configure(servers)
     variables = {"monitoring_prometheus": servers.prometheus.url, "monitoring_rules_promtool": find_promtool()}

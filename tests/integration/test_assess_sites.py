@@ -14,7 +14,6 @@ from lab.binaries import server
 from lab.processes import wait_for
 
 
-@pytest.mark.extra
 def test_a_non_voter_counts_until_it_stops(lab):
     if server().product == "Vault":
         pytest.skip("Vault Community has no permanent non-voters.")

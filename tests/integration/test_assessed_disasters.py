@@ -9,8 +9,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 from lab.binaries import server
 from lab.disasters import start_worlds
 
-pytestmark = pytest.mark.extra
-
 ROWS = ("node_lost", "site_lost", "cluster_lost", "seal_key_lost", "secret_deleted", "no_login", "credentials_stolen")
 """The last disaster changes the bucket."""
 VERDICTS = {"s": "survives", "?": "unknown", "F": "fails"}

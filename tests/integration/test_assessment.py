@@ -45,7 +45,6 @@ def world(worlds, tmp_path):
     return worlds("one").reset(tmp_path)
 
 
-@pytest.mark.extra
 def test_playbook_writes_the_report_and_nothing_else(world, tmp_path):
     world.cron()
     cluster, s3, bucket = world.cluster, world.s3.s3(), world.store["bucket"]
@@ -81,7 +80,6 @@ def test_playbook_writes_the_report_and_nothing_else(world, tmp_path):
         assert secret not in "".join([run.output, *files])
 
 
-@pytest.mark.extra
 @pytest.mark.parametrize("place", ["in the kit", "beside the kit", "beside the locked kit"])
 def test_playbook_finds_the_store_in_the_kit(world, tmp_path, place):
     world.protected()
@@ -205,7 +203,6 @@ def test_a_listener_certificate_from_the_cluster_itself_is_found(world):
     ]
 
 
-@pytest.mark.extra
 def test_a_snapshot_of_another_cluster_and_a_sealed_cluster(worlds, world, tmp_path):
     other = worlds("shamir").reset(tmp_path)
     other.cron()
@@ -218,7 +215,6 @@ def test_a_snapshot_of_another_cluster_and_a_sealed_cluster(worlds, world, tmp_p
     assert {rows[name]["verdict"] for name in ("node_lost", "cluster_lost", "no_login")} == {"unknown"}
 
 
-@pytest.mark.extra
 def test_file_storage_is_found(worlds, tmp_path):
     world = worlds("shamir").reset(tmp_path)
     world.is_dirty = True
@@ -238,7 +234,6 @@ def test_file_storage_is_found(worlds, tmp_path):
     ]
 
 
-@pytest.mark.extra
 @pytest.mark.vault
 def test_the_pasted_fix_for_the_seal_key_works(world, tmp_path):
     """The additions replace the prompt, and select the lab's binary."""
@@ -289,7 +284,6 @@ def read_verdicts(directory):
     return {name: row["verdict"] for name, row in read_rows(directory).items()}
 
 
-@pytest.mark.extra
 def test_the_printed_assessments_work(world):
     world.cron()
     del world.store["vault_region"]
@@ -308,7 +302,6 @@ def test_the_printed_assessments_work(world):
     assert read_verdicts(directory)["cluster_lost"] == "survives"
 
 
-@pytest.mark.extra
 def test_the_printed_command_creates_recovery_keys(worlds, tmp_path):
     if server().product != "OpenBao":
         pytest.skip("Vault needs at least one recovery key share.")
@@ -324,7 +317,6 @@ def test_the_printed_command_creates_recovery_keys(worlds, tmp_path):
     assert "protect_vault" in rows["seal_key_lost"]["fix"]
 
 
-@pytest.mark.extra
 @pytest.mark.both_products
 def test_the_printed_rekey_gives_spare_key_shares(worlds, tmp_path):
     world = worlds("shamir").reset(tmp_path)
@@ -337,7 +329,6 @@ def test_the_printed_rekey_gives_spare_key_shares(worlds, tmp_path):
     assert world.assess()["seal_key_lost"]["verdict"] == "survives"
 
 
-@pytest.mark.extra
 def test_the_cluster_accepts_writes_after_a_large_snapshot_was_cut_off(world):
     world.is_dirty = True
     client = world.cluster.client()

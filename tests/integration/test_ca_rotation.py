@@ -184,7 +184,6 @@ def assert_refused(finished: Finished, *words: str) -> None:
         assert phrase in finished.flat_output, finished.output
 
 
-@pytest.mark.extra
 def test_a_root_is_rotated(start_site: Callable[..., VaultSite]) -> None:
     site = start_site("host-1")
     rotate = site.playbook(ROTATE, ca_rotation_old="root-1", ca_rotation_new="root-2", ca_rotation_ttl="2000h")
@@ -201,7 +200,6 @@ def test_a_root_is_rotated(start_site: Callable[..., VaultSite]) -> None:
     assert (site.issuers(), site.roots("host-1")) == (["root-2"], ["root-2"])
 
 
-@pytest.mark.extra
 def test_no_root_is_created_if_a_host_lacks_openssl(start_site: Callable[..., VaultSite], tmp_path: Path) -> None:
     site = start_site("host-1")
     python = tmp_path / "python"
@@ -213,7 +211,6 @@ def test_no_root_is_created_if_a_host_lacks_openssl(start_site: Callable[..., Va
     assert [issuer.name for issuer in site.pki.issuers()] == ["root-1"]
 
 
-@pytest.mark.extra
 def test_a_rotation_survives_failed_steps_and_a_kill(start_site: Callable[..., VaultSite]) -> None:
     site = start_site("host-1")
     rotate = site.playbook(ROTATE, ca_rotation_old="root-1", ca_rotation_new="root-2")
@@ -271,7 +268,6 @@ def rebuild(site: VaultSite) -> Playbook:
     return site.playbook(RECOVER, ca_rotation_new="rebuilt")
 
 
-@pytest.mark.extra
 def test_recovery_reissues_once_and_only_if_every_host_is_verified(start_site: Callable[..., VaultSite]) -> None:
     site = start_site(*HOSTS)
     recover = rebuild(site)
@@ -288,7 +284,6 @@ def test_recovery_reissues_once_and_only_if_every_host_is_verified(start_site: C
     assert assert_succeeded(recover.run(**first), site).output.count("changed=0") == 2
 
 
-@pytest.mark.extra
 def test_no_host_trusts_a_root_with_fewer_limits(start_site: Callable[..., VaultSite], tmp_path: Path) -> None:
     vault = start_site("host-1")
     assert_succeeded(vault.playbook(ROTATE, ca_rotation_old="root-1", ca_rotation_new="root-2").run("--check"), vault)
@@ -380,7 +375,6 @@ class FileCaSite:
         return result
 
 
-@pytest.mark.extra
 def test_roots_in_files_are_rotated(tmp_path: Path) -> None:
     """An unreachable host stops the rotation. A host that was added later gets only the new root."""
     site = FileCaSite(
@@ -417,8 +411,7 @@ def test_roots_in_files_are_rotated(tmp_path: Path) -> None:
     site.server.stop()
 
 
-@pytest.mark.extra
-@pytest.mark.parametrize("playbook", [ROTATE, pytest.param(RECOVER, marks=pytest.mark.weekly)])
+@pytest.mark.parametrize("playbook", [ROTATE, RECOVER])
 def test_a_server_with_its_own_client_cas_gets_the_new_root_first(tmp_path: Path, playbook: str) -> None:
     site = FileCaSite(
         tmp_path, Authority(tmp_path / "old", "old root"), Authority(tmp_path / "new", "new root"), "here"
@@ -442,7 +435,6 @@ def test_a_server_with_its_own_client_cas_gets_the_new_root_first(tmp_path: Path
         assert (site.roots("here-app"), site.renewed_hosts()) == (["old root", "new root"], ["here"])
 
 
-@pytest.mark.extra
 def test_expired_old_root_is_replaced_and_removed(tmp_path: Path) -> None:
     """The trust store role would reject an expired root, so the rotation removes that root and never adds it."""
     old, new = Authority(tmp_path / "old", "old root", days=-1), Authority(tmp_path / "new", "new root")
@@ -458,7 +450,6 @@ def test_expired_old_root_is_replaced_and_removed(tmp_path: Path) -> None:
     site.server.stop()
 
 
-@pytest.mark.extra
 def test_new_root_that_expires_first_is_accepted_if_servers_use_it(tmp_path: Path) -> None:
     """The new root replaces a lost root, and recover_ca.yml has already distributed the new root."""
     old, new = Authority(tmp_path / "old", "old root", days=90), Authority(tmp_path / "new", "new root")

@@ -309,7 +309,6 @@ def ask_go(cases: Sequence[Case]) -> list[str]:
     return list(json.loads(result.stdout))
 
 
-@pytest.mark.extra
 def test_a_chain_is_valid_if_both_clients_accept_it(cases: list[Case]) -> None:
     wrong, differences, accepted = [], set(), 0
     for case, go_error in zip(cases, ask_go(cases), strict=True):

@@ -29,7 +29,6 @@ def test_an_invalid_value_does_not_stop_a_failover(tmp_path, is_failover, expect
     assert ("it needs hosts in the inventory groups" in output) == is_failover
 
 
-@pytest.mark.extra
 @pytest.mark.parametrize("is_kept", [True, False])
 def test_an_installed_agent_keeps_its_directory_only_if_the_play_says_so(tmp_path, is_kept):
     """The facts of the host are simulated. The role refuses the relative path if it would use it."""

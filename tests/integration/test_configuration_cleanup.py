@@ -8,13 +8,11 @@ import json
 import re
 import tarfile
 
-import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.servers import configuration_snapshots
 from lab.playbook import Playbook
 from pyrage import x25519
 
 
-@pytest.mark.extra
 def test_a_failed_upload_leaves_no_archive(tmp_path):
     inventory, temporary = tmp_path / "hosts", tmp_path / "tmp"
     inventory.write_text("[ca]\na\nb\n")
@@ -46,7 +44,6 @@ IDENTITY = x25519.Identity.generate()
 KEY = "11" * 32
 
 
-@pytest.mark.extra
 def test_the_backup_authenticates_its_snapshot(tmp_path):
     (inventory := tmp_path / "hosts").write_text("[ca]\na\n")
     store = {"type": "filesystem", "path": str(tmp_path), "log_key": KEY}
@@ -60,7 +57,6 @@ def test_the_backup_authenticates_its_snapshot(tmp_path):
     assert fetched["authentic"]
 
 
-@pytest.mark.extra
 def test_a_rebuild_stops_at_a_forged_snapshot_and_leaves_no_decrypted_file(tmp_path):
     (inventory := tmp_path / "hosts").write_text("[vault]\na vault_api_addr=https://127.0.0.1:1\n")
     options = {"package": "evil", "product": "openbao", "seal_type": "shamir", "data_path": str(tmp_path / "data")}

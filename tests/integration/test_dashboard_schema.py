@@ -22,7 +22,6 @@ def validate(text: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run([binary(DASHBOARD_SCHEMA)], input=text, capture_output=True, text=True, check=False)
 
 
-@pytest.mark.extra
 def test_dashboard_matches_the_schema() -> None:
     result = validate(DASHBOARD)
     assert result.returncode == 0, result.stderr
@@ -30,7 +29,6 @@ def test_dashboard_matches_the_schema() -> None:
     assert {panel["type"] for panel in json.loads(DASHBOARD)["panels"]} == {"row", "stat", "table", "timeseries"}
 
 
-@pytest.mark.extra
 @pytest.mark.parametrize(
     ("old", "new"),
     [

@@ -90,7 +90,6 @@ def test_rehearsal_stops_nothing_and_writes_a_signed_record(site: DrillLab, tmp_
     assert f"{file.name} has an invalid signature" in tampered.flat_output
 
 
-@pytest.mark.extra
 def test_a_standing_page_fails_the_rehearsal_and_its_heartbeat(site: DrillLab, tmp_path: Path) -> None:
     site.prepare()
     page = [{"labels": {"alertname": "Standing", "severity": "critical"}}]
@@ -159,7 +158,6 @@ def full_drill(site: DrillLab, tmp_path_factory: pytest.TempPathFactory) -> Full
     return FullDrill(run, directory, metrics, damaged, [node.health() for node in site.dr.nodes])
 
 
-@pytest.mark.extra
 def test_drill_runs_all_parts(site: DrillLab, full_drill: FullDrill, capsys: pytest.CaptureFixture[str]) -> None:
     record = read_newest_record(full_drill.directory)
     assert (record["mode"], record["outcome"], record["verdict"]) == ("drill", "completed", "passed")
@@ -177,14 +175,12 @@ def test_drill_runs_all_parts(site: DrillLab, full_drill: FullDrill, capsys: pyt
     assert "renewal without the CA failed with status 1" in str(find_part(record, "certificates")["evidence"])
 
 
-@pytest.mark.extra
 def test_drill_writes_metrics_and_calls_its_hooks(site: DrillLab, full_drill: FullDrill) -> None:
     pattern = r'^custodes_drill_last_passed_timestamp_seconds{part="(\w+)"} [1-9]'
     assert re.findall(pattern, full_drill.metrics.read_text(), re.M) == sorted(site.parts)
     assert [len(site.lab.receiver.arrived(f"hook-{name}")) for name in ("start", "end")] == [1, 1]
 
 
-@pytest.mark.extra
 def test_drill_leaves_no_secrets_behind(site: DrillLab, full_drill: FullDrill) -> None:
     assert full_drill.dr_health == [501, 501, 501], "the DR cluster is empty again"
     assert not (full_drill.directory / "dr-cluster.restored").exists()
@@ -195,13 +191,11 @@ def test_drill_leaves_no_secrets_behind(site: DrillLab, full_drill: FullDrill) -
     assert all(secret not in file.read_text() for file in full_drill.directory.rglob("*.json"))
 
 
-@pytest.mark.extra
 def test_drill_skips_a_damaged_snapshot(full_drill: FullDrill) -> None:
     findings = join_findings(read_newest_record(full_drill.directory))
     assert f"Snapshot {full_drill.damaged_snapshot} cannot be used" in findings
 
 
-@pytest.mark.extra
 def test_the_damaged_snapshot_is_the_only_open_point(full_drill: FullDrill) -> None:
     assert full_drill.run.rc == 2
     assert "The run has 1 open point" in full_drill.run.flat_output, full_drill.run.output

@@ -25,8 +25,6 @@ from lab.drill import DrillLab, dr_host
 from lab.processes import wait_for
 from lab.vault import VaultCluster
 
-pytestmark = pytest.mark.extra
-
 AFTER_INJECTION_TASK = "Check the result of the step 'Inject the fault'"
 """Name of the task that runs right after a fault is injected."""
 
@@ -59,7 +57,6 @@ def _is_responding(site: DrillLab, url: str) -> bool:
             return False
 
 
-@pytest.mark.weekly
 def test_rehearsal_of_all_parts_stops_nothing(site: DrillLab, tmp_path: Path) -> None:
     site.prepare(*site.parts)
     run = site.playbook(dr_drill_records=str(tmp_path)).run()
@@ -104,7 +101,6 @@ def test_drill_keeps_others_out_and_is_rolled_back_and_recorded_after_a_kill(sit
     assert "There are no drill records" in verify.run(dr_drill_records=str(tmp_path / "another")).flat_output
 
 
-@pytest.mark.weekly
 def test_only_a_drill_cleans_up_a_killed_restore(site: DrillLab, single: VaultCluster, tmp_path: Path) -> None:
     options = {"dr_drill_records": str(tmp_path), "dr_drill_vault_hosts": ["single"]}
     drill = site.drill_playbook(**options)
@@ -125,7 +121,6 @@ def test_only_a_drill_cleans_up_a_killed_restore(site: DrillLab, single: VaultCl
     assert not Path(site.hosts["single"]["vault_recovery_lock_path"]).exists()
 
 
-@pytest.mark.weekly
 def test_drill_continues_after_failed_parts_and_waits_for_their_alerts(
     site: DrillLab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -184,7 +179,6 @@ def test_missing_isolation_fault_without_effect_and_lost_alert_fail_their_parts(
     assert "DR_DRILL_TEST did not arrive at the webhook receiver within 2 s" in join_findings(record)
 
 
-@pytest.mark.weekly
 def test_a_ca_that_does_not_return_is_reported_instead_of_the_renewal(site: DrillLab, tmp_path: Path) -> None:
     site.prepare("certificates")
     fault = site.variables["dr_drill_certificates_fault"]
@@ -239,7 +233,6 @@ def test_real_alert_aborts_the_drill(site: DrillLab, tmp_path: Path) -> None:
     assert [(part["name"], part["verdict"], part["fault"]) for part in record["parts"]] == [("logs", "skipped", None)]
 
 
-@pytest.mark.weekly
 def test_check_mode_changes_nothing(site: DrillLab, tmp_path: Path) -> None:
     site.prepare("vault", "logs")
     run = site.drill_playbook(dr_drill_records=str(tmp_path / "records")).run(

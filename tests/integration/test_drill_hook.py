@@ -11,7 +11,6 @@ import threading
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 
-import pytest
 from lab.playbook import ROOT, Playbook
 
 HOOK = ROOT / "roles/dr_drill/tasks/hook.yml"
@@ -27,7 +26,6 @@ class HeaderHandler(BaseHTTPRequestHandler):
         self.end_headers()
 
 
-@pytest.mark.extra
 def test_response_headers_do_not_stop_the_drill(tmp_path: Path) -> None:
     with HTTPServer(("127.0.0.1", 0), HeaderHandler) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()

@@ -14,8 +14,6 @@ from lab.browser import Browser
 from lab.drill_records import sample_records
 from lab.processes import LabError
 
-pytestmark = pytest.mark.extra
-
 BACKGROUND = "getComputedStyle(document.body).backgroundColor"
 WHITE = "rgb(255, 255, 255)"
 

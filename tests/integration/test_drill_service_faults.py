@@ -18,7 +18,7 @@ from lab.pki import Authority
 from lab.playbook import ROOT
 from lab.processes import wait_for
 
-pytestmark = [pytest.mark.extra, pytest.mark.openbao]
+pytestmark = pytest.mark.openbao
 
 CALL = """
 import json, sys

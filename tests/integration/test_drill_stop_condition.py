@@ -156,7 +156,6 @@ def test_killed_watcher_is_reported(fault: Runner, healthy: Path) -> None:
     assert "ended unexpectedly" in fault(state="rolled_back")["stop_reason"]
 
 
-@pytest.mark.extra
 def test_drill_is_stopped_while_its_playbook_is_blocked(
     fault: Runner, alertmanager: Alertmanager, healthy: Path
 ) -> None:

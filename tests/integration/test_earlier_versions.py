@@ -97,7 +97,6 @@ def test_the_retention_and_a_cron_job_that_overwrites_are_no_tampering(bucket):
     assert (bucket.choose().copy.entry.name, bucket.choose().tampering) == (newest, "")
 
 
-@pytest.mark.extra
 def test_the_listing_of_versions_has_several_pages(bucket):
     name = bucket.back_up(60)
     for _number in range(1001):

@@ -215,13 +215,13 @@ def read_manifest(snapshot: Path) -> Any:
     return json.loads(snapshot.with_name(f"{snapshot.name}.json").read_text())
 
 
-@pytest.mark.both_products(extra_on_vault=True)
+@pytest.mark.both_products
 def test_the_playbook_leaves_nothing_behind_and_shows_no_secret(escrowed: Escrowed) -> None:
     assert [word for word in (*escrowed.options["key_shares"], SECRET_KEY) if word in escrowed.run.output] == []
     assert_nothing_left(escrowed.options, file_count=2)
 
 
-@pytest.mark.both_products(extra_on_vault=True)
+@pytest.mark.both_products
 def test_the_escrow_snapshot_has_the_name_and_time_of_its_source(origin: Origin, escrowed: Escrowed) -> None:
     manifest, source, name = read_manifest(escrowed.snapshot), read_manifest(origin.snapshot), origin.cluster.name
     assert escrowed.snapshot.name == origin.snapshot.name.replace(f"{name}-", f"{name}-escrow-")
@@ -244,7 +244,7 @@ def test_the_audit_stanzas_are_required_and_kept(escrowed: Escrowed, ansible: An
     assert "OpenBao would remove the audit devices" in refusal["msg"]
 
 
-@pytest.mark.both_products(extra_on_vault=True)
+@pytest.mark.both_products
 def test_recover_a_cluster_after_the_loss_of_its_kms(
     lab: Lab, origin: Origin, escrowed: Escrowed, ansible: Ansible, tmp_path: Path, request: pytest.FixtureRequest
 ) -> None:

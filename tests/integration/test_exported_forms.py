@@ -13,7 +13,7 @@ import requests
 from lab.processes import wait_for
 from lab.scraped_vault import ScrapedVault
 
-pytestmark = [pytest.mark.extra, pytest.mark.both_products]
+pytestmark = pytest.mark.both_products
 
 
 def test_exported_forms(lab):

@@ -77,7 +77,6 @@ def test_every_raft_operation_names_the_storage(in_memory, tmp_path):
     )
 
 
-@pytest.mark.extra
 def test_raft_as_ha_storage_has_no_snapshots(lab, tmp_path):
     cluster = start_in_memory(lab, "ha-storage", raft_for_ha=True)
     client = connect(cluster)
@@ -94,7 +93,6 @@ def test_wrong_token_is_told_from_a_missing_policy(in_memory):
         read("s.aaaaaaaaaaaaaaaaaaaaaaaa")
 
 
-@pytest.mark.extra
 def test_token_with_one_use_is_enough(cluster, tmp_path):
     assert take_snapshot(connect(cluster, create_token(cluster, num_uses=1)), tmp_path, 30).path.exists()
     vault = {"url": cluster.addresses[-1], "ca_cert": str(cluster.ca_file), "token": create_token(cluster, num_uses=1)}
@@ -103,7 +101,6 @@ def test_token_with_one_use_is_enough(cluster, tmp_path):
     assert report.result == "success", report.problem
 
 
-@pytest.mark.extra
 def test_revoked_token_of_the_transit_seal(lab, in_memory, tmp_path):
     transit, token = in_memory.client(), create_token(in_memory)
     transit.sys.enable_secrets_engine("transit")

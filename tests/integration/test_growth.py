@@ -35,7 +35,6 @@ def read_metrics(path):
     return {name: float(value) for name, value in samples}
 
 
-@pytest.mark.extra
 @pytest.mark.both_products
 def test_a_flood_is_reported_and_the_runbook_ends_it(lab, origin, tmp_path, monkeypatch):
     cluster, client = origin.cluster, origin.cluster.client()

@@ -11,13 +11,10 @@ import re
 import shlex
 import subprocess
 
-import pytest
 from lab.documented import MODULES_PLAYBOOK, ROOT, commands
 from lab.playbook import Playbook
 from lab.processes import wait_for
 from tools import dist
-
-pytestmark = pytest.mark.extra
 
 GUIDE = "docs/guides/install.md"
 

@@ -141,7 +141,6 @@ def is_own(finding: Finding, attack: Attack, pids: set[int]) -> bool:
     return not pids.isdisjoint([*evidence.get("pids", ()), evidence.get("pid")])
 
 
-@pytest.mark.extra
 @pytest.mark.parametrize("attack", IMITATED, ids=lambda attack: attack.variant)
 def test_reports_the_variant(results: dict[Attack, Result], attack: Attack) -> None:
     code, output, pids, findings = results[attack]

@@ -97,7 +97,6 @@ def fleet(tmp_path: Path, collections: Path) -> Fleet:
     return Fleet(tmp_path, collections)
 
 
-@pytest.mark.extra
 def test_successful_rollout_runs_in_batches(fleet: Fleet) -> None:
     result = fleet.run(["good"] * 10, host_detection_batchs=1, custodes_accept_risks="ignored:host_detection_batchs")
     assert result.rc == 0, result.output
@@ -113,7 +112,6 @@ def test_successful_rollout_runs_in_batches(fleet: Fleet) -> None:
     assert "Findings: 10 high, 10 info." in result.output
 
 
-@pytest.mark.extra
 def test_invalid_option_stops_the_rollout_after_the_summary_of_the_first_host(fleet: Fleet) -> None:
     result = fleet.run(["good"] * 10, host_detection_state="away")
     assert result.rc != 0
@@ -123,7 +121,6 @@ def test_invalid_option_stops_the_rollout_after_the_summary_of_the_first_host(fl
     assert len(result.unfinished) == 10
 
 
-@pytest.mark.extra
 def test_continues_after_a_few_failures_and_retries_failed_hosts_with_limit(fleet: Fleet) -> None:
     outcomes = ["good", "good", "failed", "good", "unreachable", "good", "good", "good", "good", "good"]
     result = fleet.run(outcomes, host_detection_batches=[1, "100%"], host_detection_max_fail_percentage=30)
@@ -141,7 +138,7 @@ def test_continues_after_a_few_failures_and_retries_failed_hosts_with_limit(flee
     assert len(set(re.findall(r"^TASK \[(.*?)\]", rollout, re.MULTILINE))) <= 10, retry.output
 
 
-@pytest.mark.parametrize("outcome", [pytest.param("failed", marks=pytest.mark.extra), "unreachable"])
+@pytest.mark.parametrize("outcome", ["failed", "unreachable"])
 def test_stops_after_a_batch_with_too_many_failures(fleet: Fleet, outcome: str) -> None:
     outcomes = ["good", outcome, "good", "good", outcome, "good", "good", "good", "good"]
     result = fleet.run(outcomes, host_detection_batches=[1, 4], host_detection_max_fail_percentage=40)
@@ -163,7 +160,6 @@ def test_the_failures_of_all_batches_count(fleet: Fleet) -> None:
     assert list(result.hosts) == [f"app-0{number}" for number in range(1, 5)]
 
 
-@pytest.mark.extra
 def test_check_mode_writes_nothing(fleet: Fleet) -> None:
     result = fleet.run(["good"] * 2, "--check")
     assert result.rc == 0, result.output
@@ -171,7 +167,6 @@ def test_check_mode_writes_nothing(fleet: Fleet) -> None:
     assert not fleet.rollout_directory.exists()
 
 
-@pytest.mark.extra
 def test_the_canary_is_the_first_reachable_host(fleet: Fleet) -> None:
     result = fleet.run(["off", "failed", "good", "good"], host_detection_batches=[1, "100%"])
     assert result.rc != 0
@@ -187,7 +182,6 @@ def test_hosts_that_were_broken_before_are_named_at_the_end(fleet: Fleet) -> Non
     assert all(words in end for words in ("Missing sudo password", "scans of app-02", "scans of app-03")), result.output
 
 
-@pytest.mark.extra
 def test_a_rollout_without_a_reachable_host_replaces_the_earlier_summary(fleet: Fleet) -> None:
     assert fleet.run(["good"] * 3).rc == 0
     result = fleet.run(["off"] * 2, host_detection_batchs=1, custodes_accept_risks="ignored:host_detection_batchs")

@@ -87,7 +87,7 @@ def worlds(lab):
         yield get
 
 
-@pytest.mark.parametrize("disaster", ["cluster_lost", pytest.param("seal_key_lost", marks=pytest.mark.extra)])
+@pytest.mark.parametrize("disaster", ["cluster_lost", "seal_key_lost"])
 def test_the_recovery_has_the_right_data_after_a_theft(lab, worlds, disaster, tmp_path):
     world, s3 = worlds("one").reset(tmp_path), lab.seaweedfs
     world.is_dirty = True
@@ -128,7 +128,6 @@ def test_the_recovery_has_the_right_data_after_a_theft(lab, worlds, disaster, tm
     assert last.json()["data"]["data"] == {"value": "right"}
 
 
-@pytest.mark.extra
 @pytest.mark.parametrize(("allowed", "verdict"), [([], "survives"), (["s3:BypassGovernanceRetention"], "fails")])
 def test_the_escrow_has_the_verdict_of_the_key_that_writes_its_store(lab, worlds, allowed, verdict, tmp_path):
     world = worlds("one").reset(tmp_path)

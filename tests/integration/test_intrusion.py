@@ -33,7 +33,7 @@ from lab.playbook import Playbook, make_origin, take_snapshot
 from lab.processes import wait_for
 from lab.restored import node_options
 
-pytestmark = pytest.mark.both_products(extra_on_vault=True)
+pytestmark = pytest.mark.both_products
 
 INVISIBLE = "not visible"
 MAX_RUNS = 5

@@ -38,7 +38,7 @@ from lab.playbook import make_origin, take_snapshot
 from lab.processes import wait_for
 from lab.restored import node_options
 
-pytestmark = pytest.mark.both_products(extra_on_vault=True)
+pytestmark = pytest.mark.both_products
 SEED = int(os.environ.get("KEYS_SEED", "1"))
 SLOW_TYPES = {"rsa-3072", "rsa-4096"}
 UNDESCRIBED_TYPES = {"hmac", "chacha20-poly1305", "xchacha20-poly1305", "aes128-cbc", "aes256-cbc", "aes256-cmac"}
@@ -101,7 +101,7 @@ def use_key(live, mount, name):
     return checks
 
 
-@pytest.mark.parametrize("is_slow", [False, pytest.param(True, marks=pytest.mark.extra)], ids=["fast", "slow"])
+@pytest.mark.parametrize("is_slow", [False, True], ids=["fast", "slow"])
 def test_every_type_of_transit_key_works_after_its_mount_was_deleted(lab, origin, tmp_path, is_slow):
     client, dice, mount = connect(origin), random.Random(SEED), "all-types"  # noqa: S311
     live, created, checks = Cluster(client), set(), []

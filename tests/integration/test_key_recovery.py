@@ -35,7 +35,7 @@ from lab.operator_shell import create_home, type_command
 from lab.playbook import Playbook, make_origin, take_snapshot
 from lab.restored import create_login, node_options, read_policy
 
-pytestmark = pytest.mark.both_products(extra_on_vault=True)
+pytestmark = pytest.mark.both_products
 TEXT = base64.b64encode(b"card 4242").decode()
 MOUNTS = {"transit": "transit", "pki": "pki", "pki_int": "pki", "ssh": "ssh", "team": "kv"}
 PATHS = [f"{mount}/" for mount in MOUNTS]
@@ -275,7 +275,6 @@ class Dying(Cluster):
         return super().write(path, body)
 
 
-@pytest.mark.extra
 def test_a_run_that_dies_after_any_write_can_be_repeated(world, tmp_path):
     namespace, paths = world.namespace, Selection(["transit/", "pki/", "pki_int/", "ssh/"])
     destroy(world, namespace)
@@ -324,7 +323,6 @@ def test_new_keys_of_the_same_names_stay(world, tmp_path):
     assert compare(job, selected)["grants"] == ["pki/config/issuers"]
 
 
-@pytest.mark.extra
 def test_a_call_that_names_no_key_restores_none(world, tmp_path):
     destroy(world)
     connect(world.origin).request("DELETE", "secret/metadata/app/api")
@@ -340,7 +338,6 @@ def test_a_call_that_names_no_key_restores_none(world, tmp_path):
         world.live.read("transit/export/signing-key/signer")
 
 
-@pytest.mark.extra
 def test_a_crl_is_not_restored_without_its_issuer(world, tmp_path):
     destroy(world)
     job = make_job(world, tmp_path)
@@ -348,7 +345,6 @@ def test_a_crl_is_not_restored_without_its_issuer(world, tmp_path):
     assert {one["path"]: one["result"] for one in result["objects"]}["pki_int/crl"] == "not restored"
 
 
-@pytest.mark.extra
 def test_unreadable_keys_are_an_error_if_their_mount_was_named(world, tmp_path):
     destroy(world)
     enable(world.live, "transit")
@@ -361,7 +357,6 @@ def test_unreadable_keys_are_an_error_if_their_mount_was_named(world, tmp_path):
     assert compare(job, ["secret/app/database", "trans*"])["unrestorable"] == 0
 
 
-@pytest.mark.extra
 def test_the_operator_answers_for_each_key_on_a_terminal(world, tmp_path):
     destroy(world)
     cluster, paths = world.origin.cluster, ["transit/keys/orders", "transit/keys/mac"]
@@ -377,7 +372,6 @@ def test_the_operator_answers_for_each_key_on_a_terminal(world, tmp_path):
     assert list(world.live.list_keys("transit/keys")) == ["orders"]
 
 
-@pytest.mark.extra
 def test_keys_go_to_no_other_cluster(world, lab, tmp_path):
     other = make_origin(lab, "other", nodes=1, awskms=False, database=False)
     with pytest.raises(SecretsError, match="only to the cluster that the snapshot is from"):

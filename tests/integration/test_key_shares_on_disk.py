@@ -26,15 +26,12 @@ from lab.share_watch import CONTROLLER, watching
 from lab.sites import Sites, check, select_server, start_sites
 from lab.total_loss import RECOVER, REPLACE, start_world
 
-# CI runs the playbooks that give key shares to a module.
-IN_CI = ("diff_vault_snapshots", "escrow_vault_snapshot", "recover_vault_login", "recover_vault_secrets")
-
 
 def list_playbooks():
     registry = load_registry()
     for name in registry.playbooks:
         if any(variable.endswith(("key_shares", "unseal_keys")) for variable in registry.list_read_by(name)):
-            yield pytest.param(name, marks=[] if name in IN_CI else [pytest.mark.extra, pytest.mark.weekly])
+            yield name
 
 
 @pytest.mark.parametrize("playbook", list(list_playbooks()))

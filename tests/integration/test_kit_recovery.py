@@ -32,8 +32,6 @@ from lab.seed import seed
 from lab.terminal import Terminal
 from unit.vault.kit.test_kit import Cipher
 
-pytestmark = pytest.mark.extra
-
 PASSWORD = "pass {{ word }} ä"
 READ_LOST_WINDOW = """
 path "sys/audit" { capabilities = ["read", "sudo"] }
@@ -207,7 +205,6 @@ def test_a_quorum_recovery_stops_if_the_backups_have_left_the_store_of_its_kit(l
     assert not list(kit.glob("vault-*/*.json"))
 
 
-@pytest.mark.weekly
 def test_the_lost_window_needs_a_token_only_for_the_repair(lab, tmp_path, request):
     origin = make_origin(lab, "kit-window", nodes=1, awskms=False, database=False)
     request.addfinalizer((cluster := origin.cluster).destroy)
@@ -273,7 +270,6 @@ def test_the_quorum_recovery_asks_for_a_token_to_promote_non_voters(lab, tmp_pat
     assert cluster.root_token not in finished.output + finished.record_file.read_text()
 
 
-@pytest.mark.extra
 def test_a_kit_with_a_rotated_key_asks_for_the_new_one(lab, tmp_path, request):
     """SeaweedFS checks keys, unlike moto."""
     origin = make_origin(lab, "kit-key", nodes=1, awskms=False, database=False)

@@ -18,7 +18,7 @@ from integration.test_snapshot_reader import connect
 from lab.playbook import Playbook, make_origin, take_snapshot
 from lab.restored import node_options
 
-pytestmark = pytest.mark.both_products(extra_on_vault=True)
+pytestmark = pytest.mark.both_products
 
 
 @pytest.fixture(scope="module")

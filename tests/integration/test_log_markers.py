@@ -80,7 +80,6 @@ def test_the_playbook_fails_for_the_backend_without_the_line(tmp_path: Path) -> 
     assert f"one: second did not return the line {(tmp_path / 'first').read_text().split()[-1]}" in result.flat_output
 
 
-@pytest.mark.extra
 def test_the_proof_and_the_drill_search_the_backends_of_the_outputs(tmp_path, loki_servers):
     primary, secondary, ca_file = loki_servers
     outputs = {
@@ -109,7 +108,6 @@ def test_the_proof_and_the_drill_search_the_backends_of_the_outputs(tmp_path, lo
     assert [count_queries(loki, ca_file) for loki in (primary, secondary)] == expected
 
 
-@pytest.mark.extra
 @pytest.mark.parametrize(("binary", "problem"), [("/none", "set fluent_bit_binary"), ("/bin/true", "Cannot search")])
 def test_check_mode_fails_like_the_real_run(tmp_path, binary, problem):
     port = free_port()
@@ -128,7 +126,6 @@ def test_check_mode_fails_like_the_real_run(tmp_path, binary, problem):
     assert "Cannot reach the primary output" in result.flat_output
 
 
-@pytest.mark.extra
 def test_the_playbook_writes_a_manifest(tmp_path: Path) -> None:
     manifest = tmp_path / "map.yml"
     outputs = {
@@ -141,7 +138,6 @@ def test_the_playbook_writes_a_manifest(tmp_path: Path) -> None:
     assert all(output["host"] in manifest.read_text() for output in outputs.values())
 
 
-@pytest.mark.extra
 def test_delivery_check_is_skipped_when_the_pipeline_is_removed(tmp_path: Path) -> None:
     playbook = make_playbook(tmp_path, "deploy_log_pipeline")
     removed = playbook.run("--check", fluent_bit_state="absent")

@@ -128,7 +128,7 @@ def incident(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Inc
     origin.cluster.stop()
 
 
-@pytest.mark.both_products(extra_on_vault=True)
+@pytest.mark.both_products
 def test_the_review_names_every_change_and_invents_none(incident: Incident) -> None:
     # Three nodes' files: shuffled, doubled, compressed, and with a line that a crash has cut.
     lines = random.Random(1).sample(incident.lines, len(incident.lines))  # noqa: S311
@@ -162,7 +162,6 @@ def test_the_review_names_every_change_and_invents_none(incident: Incident) -> N
     assert "delete secret/metadata/recreated" not in commands
 
 
-@pytest.mark.extra
 def test_a_journal_from_windows_gives_the_same_review(incident: Incident) -> None:
     fields = {"__CURSOR": "s=1", "_SYSTEMD_UNIT": "vault.service"}
     text = "".join(json.dumps({**fields, "MESSAGE": line}, indent=1) + "\r\n" for line in incident.lines * 2)
@@ -194,7 +193,7 @@ def test_with_half_of_the_log_the_rest_is_not_covered(incident: Incident) -> Non
     assert not record["withdrawals"]
 
 
-@pytest.mark.both_products(extra_on_vault=True)
+@pytest.mark.both_products
 def test_without_the_backups_entries_versions_decide(incident: Incident) -> None:
     record = incident.review(incident.write("blind", [x for x in incident.lines if "raft/snapshot" not in x]))
     written = next(group for group in record["changes"] if group["kind"] == "secret written")["paths"]
@@ -281,7 +280,6 @@ def test_another_cluster_or_salt_is_recognized(incident: Incident) -> None:
     assert "not comparable" in incident.name(record, "open")["token auth/token/revoke-accessor"]
 
 
-@pytest.mark.extra
 @pytest.mark.openbao
 def test_a_search_server_is_a_source_and_the_canary_checks_it(
     incident: Incident, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -318,7 +316,7 @@ def test_a_search_server_is_a_source_and_the_canary_checks_it(
         server.kill()
 
 
-@pytest.mark.both_products(extra_on_vault=True)
+@pytest.mark.both_products
 def test_the_repair_withdraws_access_and_changes_nothing_else(
     incident: Incident, monkeypatch: pytest.MonkeyPatch
 ) -> None:

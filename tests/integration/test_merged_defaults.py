@@ -7,11 +7,9 @@ import json
 import re
 from pathlib import Path
 
-import pytest
 from lab.playbook import ROOT, Playbook
 
 
-@pytest.mark.extra
 def test_empty_dictionary_turns_a_default_off_if_ansible_merges_dictionaries(tmp_path: Path) -> None:
     names = (
         "vault_server_telemetry",

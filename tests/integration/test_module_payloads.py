@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import re
 
-import pytest
 from integration.run_ansible import Ansible, Task, task
 from tools.checkout import find_plugins
 from unit.planted_secrets import SECRET, plant_everywhere, read_spec
@@ -22,7 +21,6 @@ VALIDATION_ERROR = (
 )
 
 
-@pytest.mark.extra
 def test_every_module_starts_and_rejects_unknown_options(ansible: Ansible) -> None:
     """Also plant a secret in every option that can hold one. `run_by_playbook` searches the -vvv output for it."""
     ansible.secrets.append(SECRET)

@@ -129,7 +129,6 @@ def seconds_until(site: Site, wanted: set[str], start_time: float) -> dict[str, 
     return arrived
 
 
-@pytest.mark.extra
 def test_every_alert_arrives_in_time(site: Site, capsys: pytest.CaptureFixture[str]) -> None:
     def healthy() -> bool:
         return all(

@@ -187,7 +187,6 @@ def make_playbook(directory, groups, **variables):
     return Playbook({}, directory / "run", inventory, "playbooks/deploy_monitoring.yml")
 
 
-@pytest.mark.extra
 def test_one_run_pages_for_a_dead_log_backend_and_for_nothing_else(tmp_path):
     with start_stack(tmp_path) as stack:
         stack.certificate = f"probe_ssl_earliest_cert_expiry {time.time() + 86400}\n"
@@ -227,7 +226,6 @@ def test_one_run_pages_for_a_dead_log_backend_and_for_nothing_else(tmp_path):
         assert not server.query('ALERTS{name!="es.0"}')
 
 
-@pytest.mark.extra
 def test_the_documented_import_reads_the_operators_directory(stack, tmp_path):
     page = (ROOT / "docs/reference/alert-routing.md").read_text()
     playbook = make_playbook(
@@ -251,7 +249,6 @@ def test_the_documented_import_reads_the_operators_directory(stack, tmp_path):
     assert stack.hooks.http in (tmp_path / "written.yml").read_text()
 
 
-@pytest.mark.extra
 def test_the_run_ends_with_its_remarks_also_if_the_assessment_cannot_run(tmp_path):
     with start_stack(tmp_path) as stack:
         file = stack.prometheus.config_file

@@ -110,7 +110,6 @@ def test_only_the_login_creates_a_silence_through_the_api_or_the_cluster(tmp_pat
     assert len(get(server, "status")["cluster"]["peers"]) == (2 if is_guarded else 3)
 
 
-@pytest.mark.extra
 @pytest.mark.parametrize("is_guarded", [False, True])
 def test_the_clients_reach_the_servers_and_an_open_api_is_found(tmp_path, start, is_guarded):
     alertmanager = start(Alertmanager(tmp_path / "am", "http://127.0.0.1:1/"), is_guarded=is_guarded)
@@ -135,7 +134,6 @@ def test_the_clients_reach_the_servers_and_an_open_api_is_found(tmp_path, start,
     assert ("HTTP 401" in watchdog.check_target(target, settings, 0).problem) == is_guarded
 
 
-@pytest.mark.extra
 @pytest.mark.parametrize("is_guarded", [False, True])
 def test_the_jobs_find_the_login_without_the_variables_of_the_deployment(tmp_path, directory, start, is_guarded):
     alertmanager = start(Alertmanager(tmp_path / "am", "http://127.0.0.1:1/"), is_guarded=is_guarded)

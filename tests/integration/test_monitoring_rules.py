@@ -89,7 +89,6 @@ def count_changes(result: Finished) -> int:
     return sum(map(int, re.findall(r"changed=(\d+)", result.output)))
 
 
-@pytest.mark.extra
 def test_check_mode_writes_nothing(site: Site) -> None:
     before = site.files()
     result = site.converge("--check", "--diff", monitoring_rules_components=["vault"])
@@ -130,7 +129,6 @@ def secondary(site: Site) -> Site:
     return site
 
 
-@pytest.mark.extra
 def test_a_secondary_monitors_the_primary_with_fewer_rules(secondary: Site) -> None:
     assert set(alerts(secondary.prometheus)) == set(secondary.files()) == {"monitoring-health.yml"}
     dashboard = json.loads((secondary.rules.with_name("grafana") / "security-infrastructure.json").read_text())
@@ -169,7 +167,6 @@ REFUSED_OPTIONS = {
 }
 
 
-@pytest.mark.extra
 def test_refused_options_change_neither_files_nor_prometheus(secondary: Site) -> None:
     before, loaded = secondary.files(), secondary.prometheus.loaded_at()
     changed = {
@@ -185,8 +182,6 @@ def test_refused_options_change_neither_files_nor_prometheus(secondary: Site) ->
     assert secondary.prometheus.loaded_at() == loaded
 
 
-@pytest.mark.extra
-@pytest.mark.weekly
 def test_rules_that_prometheus_does_not_load_are_reported(secondary: Site, tmp_path: Path) -> None:
     result = secondary.converge(monitoring_rules_directory=str(tmp_path / "elsewhere"), monitoring_rules_overrides={})
     assert result.rc != 0
@@ -201,7 +196,6 @@ CHANGED_AND_NEW_FILES = {
 }
 
 
-@pytest.mark.extra
 @pytest.mark.parametrize(
     "overrides",
     [
@@ -224,8 +218,6 @@ def test_files_that_prometheus_rejects_are_rolled_back(secondary: Site, override
     assert "PrometheusDown" in alerts(secondary.prometheus)["monitoring-health.yml"]
 
 
-@pytest.mark.extra
-@pytest.mark.weekly
 def test_next_run_reloads_after_an_interrupted_run(secondary: Site) -> None:
     file = secondary.rules / "monitoring-health.yml"
     text = file.read_text()
@@ -237,8 +229,6 @@ def test_next_run_reloads_after_an_interrupted_run(secondary: Site) -> None:
     assert "PrometheusDown" in alerts(secondary.prometheus)["monitoring-health.yml"]
 
 
-@pytest.mark.extra
-@pytest.mark.weekly
 def test_the_role_removes_its_files(secondary: Site) -> None:
     assert count_changes(secondary.converge(monitoring_rules_state="absent")) > 0
     assert not secondary.files()
@@ -247,7 +237,6 @@ def test_the_role_removes_its_files(secondary: Site) -> None:
     assert count_changes(secondary.converge(monitoring_rules_state="absent")) == 0
 
 
-@pytest.mark.extra
 def test_the_manifest_for_kubernetes_has_the_same_rules(site: Site, tmp_path: Path) -> None:
     play = tmp_path / "play.json"
     role = {"name": "custodes.security_dr.monitoring_rules", "tasks_from": "kubernetes"}
@@ -317,7 +306,6 @@ def test_the_operators_configuration_is_kept(rendered: Path) -> None:
     assert [stat.S_IMODE(file.stat().st_mode) for file in (config, backup)] == [0o640, 0o640]
 
 
-@pytest.mark.extra
 def test_only_the_roles_own_configuration_is_shown_and_not_kept(site: Site, rendered: Path, tmp_path: Path) -> None:
     config, backup = tmp_path / "prometheus.yml", tmp_path / "prometheus.yml.orig"
     run = make_configure_playbook(site, tmp_path)
@@ -345,7 +333,6 @@ def test_link_owned_by_the_prometheus_user_is_refused(site: Site, tmp_path: Path
         attacker.assert_no_harm(result.output)
 
 
-@pytest.mark.extra
 def test_promtool_does_not_read_the_links_of_the_prometheus_user(site: Site, tmp_path: Path) -> None:
     with start_attacker() as attacker:
         attacker.run("mkdir rules; ln -s ../../private/file rules/planted.yml")
@@ -353,7 +340,6 @@ def test_promtool_does_not_read_the_links_of_the_prometheus_user(site: Site, tmp
         assert result.rc == 0, result.output
 
 
-@pytest.mark.extra
 def test_link_that_appears_after_the_check_is_refused(site: Site, tmp_path: Path) -> None:
     with start_attacker() as attacker:
         attacker.run("mkdir rules")

@@ -33,7 +33,7 @@ from lab.processes import wait_for
 from lab.restored import node_options
 from lab.seed import has_database
 
-pytestmark = pytest.mark.both_products(extra_on_vault=True)
+pytestmark = pytest.mark.both_products
 
 SEED = int(os.environ.get("LAB_SEED", "137"))
 PASSWORD = "only-alice-knows"
@@ -272,7 +272,6 @@ def test_logins_work_again_with_the_policies_of_their_identities(world):
     assert "sys/policies/acl/own" in summary
 
 
-@pytest.mark.extra
 @pytest.mark.usefixtures("logins")
 def test_a_second_run_moves_the_alias_that_a_login_has_created_meanwhile(world):
     disable(world, "auth/people")
@@ -412,7 +411,6 @@ def list_details(comparison):
     return {one["path"]: one["detail"] for one in comparison["differences"]}
 
 
-@pytest.mark.extra
 def test_a_disabled_issuer_issues_again_and_a_revoked_one_is_reported(world):
     world.live.write("ca/issuer/default", {"issuer_name": "root", "usage": "read-only,crl-signing"})
     restore(world, compare(world, "ca/issuer/root"))
@@ -423,7 +421,6 @@ def test_a_disabled_issuer_issues_again_and_a_revoked_one_is_reported(world):
     assert comparison["unrestorable"] == 1
 
 
-@pytest.mark.extra
 def test_a_moved_mount_is_reported_also_in_the_result(world):
     world.live.write("sys/remount", {"from": "old", "to": "new"})
     wait_for("the mount has moved", lambda: "new/" in world.live.read("sys/mounts"))
@@ -435,7 +432,6 @@ def test_a_moved_mount_is_reported_also_in_the_result(world):
     assert "1 restored, 1 not restorable" in " ".join(result["summary"])
 
 
-@pytest.mark.extra
 @pytest.mark.usefixtures("logins")
 def test_lost_secret_ids_are_named_and_a_deleted_entity_returns_with_its_method(world):
     role = "auth/fixed/role/app"

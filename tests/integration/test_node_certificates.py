@@ -163,7 +163,7 @@ def rehearsal(lab, world, tmp_path):
     assert {file: file.read_bytes() for file in kit.iterdir()} == before
 
 
-@pytest.mark.parametrize("path", ["", pytest.param("servers/sign/other", marks=pytest.mark.extra)])
+@pytest.mark.parametrize("path", ["", "servers/sign/other"])
 def test_the_playbook_lets_the_own_pki_sign(world, rehearsal, path):
     token = world.sign_token
     if path:
@@ -198,7 +198,6 @@ def list_accessors(world):
     return sorted(world.client().request("LIST", "auth/token/accessors")["data"]["keys"])
 
 
-@pytest.mark.extra
 def test_the_playbook_installs_the_files_of_another_ca_except_in_check_mode(world, rehearsal, tmp_path):
     authority = Authority(tmp_path / "tls", "another CA")
     key = authority.issue("vault-1")[1].read_text()

@@ -14,8 +14,6 @@ from lab.operator_shell import create_home, type_command
 from unit.closed_port import CLOSED
 from unit.vault.kit.test_kit import REQUEST, ROOT, Cipher
 
-pytestmark = pytest.mark.extra
-
 LIST = "ansible-playbook list-vault-snapshots.yml"
 ADVICE = re.compile(r"\(umask.*")
 

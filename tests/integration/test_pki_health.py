@@ -24,7 +24,7 @@ from cryptography import x509
 from lab.binaries import server
 from lab.pki_hierarchy import ACCEPTED, REFUSED, REJECTED, Hierarchy
 
-pytestmark = pytest.mark.both_products(extra_on_vault=True)
+pytestmark = pytest.mark.both_products
 
 DAY = 86400
 NO_CRL_SIGNING = "read-only,issuing-certificates"

@@ -58,7 +58,6 @@ def find_target_groups(playbook: str) -> set[str]:
     return {group for group in GROUPS if re.search(rf"\b{group}\b", hosts)}
 
 
-@pytest.mark.extra
 def test_every_playbook_refuses_a_limit_without_its_hosts(tmp_path: Path) -> None:
     """Run the first play of every playbook in one run."""
     names, plays = [name for name in PLAYBOOKS if name not in FOR_ALL_HOSTS], []
@@ -80,7 +79,6 @@ def test_every_playbook_refuses_a_limit_without_its_hosts(tmp_path: Path) -> Non
     assert re.findall(r"(\w+\.yml) refused: Cannot run this playbook with --limit others", output) == names, output
 
 
-@pytest.mark.extra
 @pytest.mark.parametrize(
     ("playbook", "group"),
     [(name, group) for name in PLAYBOOKS for group in sorted(find_target_groups(name))]
@@ -96,7 +94,6 @@ def test_run_that_is_limited_to_one_of_its_groups_does_not_succeed_idly(
     assert re.search(r"(unreachable|failed)=[1-9]", output), output
 
 
-@pytest.mark.extra
 def test_inventory_with_a_byte_order_mark_is_named_as_the_cause(tmp_path: Path) -> None:
     inventory = tmp_path / "hosts.ini"
     inventory.write_text("[vault]\nvault-1\n", encoding="utf-8-sig")
@@ -106,7 +103,6 @@ def test_inventory_with_a_byte_order_mark_is_named_as_the_cause(tmp_path: Path) 
     assert f"has no hosts. Ansible misreads the inventory {inventory}: line 1 begins with a" in finished.flat_output
 
 
-@pytest.mark.extra
 def test_role_fails_without_its_playbook(tmp_path: Path) -> None:
     # Use one play for all roles, because Ansible stops after a play in which every host failed.
     role = {"ansible.builtin.include_role": {"name": "custodes.security_dr.{{ inventory_hostname.split('-', 1)[1] }}"}}
@@ -122,7 +118,6 @@ def test_role_fails_without_its_playbook(tmp_path: Path) -> None:
         assert (f"Cannot run the role custodes.security_dr.{role} alone" in output) is (role in RUN_BY_A_PLAYBOOK)
 
 
-@pytest.mark.extra
 def test_hosts_can_be_selected_in_the_inventory(tmp_path: Path) -> None:
     (tmp_path / "group_vars").mkdir()
     (tmp_path / "group_vars" / "all.yml").write_text("vault_snapshot_hosts: watchdog\n")
@@ -130,7 +125,6 @@ def test_hosts_can_be_selected_in_the_inventory(tmp_path: Path) -> None:
     assert re.findall(r"fatal: \[(\S+)\]: UNREACHABLE", output) == ["host-of-watchdog"], output
 
 
-@pytest.mark.extra
 def test_work_directory_is_in_the_current_directory_without_pwd(tmp_path: Path) -> None:
     """The command sudo removes PWD."""
     defaults = Path(__file__).parents[2] / "roles/vault_recovery/defaults/main.yml"
@@ -141,7 +135,6 @@ def test_work_directory_is_in_the_current_directory_without_pwd(tmp_path: Path) 
     assert re.search(r"vault_recovery_directory: /\S+/vault-recovery", finished.output), finished.output
 
 
-@pytest.mark.extra
 def test_listing_fails_if_its_directory_does_not_exist(tmp_path: Path) -> None:
     variables = {"vault_recovery_snapshot": f"{tmp_path}/typo/"}
     finished = Playbook(variables, tmp_path / "run", None, "playbooks/list_vault_snapshots.yml").run()

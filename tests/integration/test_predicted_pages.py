@@ -12,7 +12,6 @@ from __future__ import annotations
 import sys
 from contextlib import ExitStack
 
-import pytest
 import requests
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment import report
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.job import assess
@@ -22,8 +21,6 @@ from lab.prometheus import Prometheus
 from lab.receiver import Receiver
 from lab.reports import as_text
 from lab.watched import Watched, build_our_routes, build_our_rules, find_promtool, read_stack, write_rules
-
-pytestmark = pytest.mark.extra
 
 INTERVALS = {"scrape_interval": "5s", "scrape_timeout": "5s", "evaluation_interval": "5s"}
 OVERRIDES = {"VaultSnapshotStale": {"threshold": "40s", "for": "10s"}, "HostDetectionSilent": {"threshold": "40s"}}

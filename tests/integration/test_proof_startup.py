@@ -50,7 +50,6 @@ def check(directory, old, new, addition, seal=None):
     return startup.check({"vault-1": config})
 
 
-@pytest.mark.extra
 @pytest.mark.vault
 @pytest.mark.parametrize(
     ("old", "new", "addition", "word"),

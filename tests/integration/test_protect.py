@@ -335,7 +335,6 @@ def test_each_login_does_its_job_and_nothing_else(user, tmp_path):
         recovery.request("GET", "sys/storage/raft/snapshot")
 
 
-@pytest.mark.extra
 def test_a_stopped_second_site_gets_the_agent_and_the_kit_gets_the_failover(user):
     """The host of site B is simulated."""
     standby = Host("b", {"vault_api_addr": "https://b.example.com:8200"}, {**user.host.facts, "server": {}})
@@ -378,7 +377,6 @@ def test_a_new_kit_leaves_the_login_of_the_old_kit_valid(user):
     assert check_secret(user.log_in(old), CANARY).readable
 
 
-@pytest.mark.extra
 def test_identical_objects_are_adopted_and_the_role_keeps_the_mark(user):
     user.protect()
     text = approle.plan_snapshot_policy(user.root, "auth/custodes/role/recovery")
@@ -473,7 +471,6 @@ def test_refusals_and_check_mode_change_nothing(user):
     assert "Uploads" not in user.s3.list_multipart_uploads(Bucket=user.bucket)
 
 
-@pytest.mark.extra
 def test_the_permissions_that_the_error_lists_are_enough(user):
     with pytest.raises(ProtectionError) as refusal:
         user.protect(token=create_token(user, 'path "none" { capabilities = ["read"] }'))
@@ -487,7 +484,6 @@ def create_token(user, policy):
     return user.root.request("POST", "auth/token/create", json={"policies": ["admin"]})["auth"]["client_token"]
 
 
-@pytest.mark.extra
 def test_the_usual_policy_of_an_administrator_is_enough_for_every_verdict(user, tmp_path):
     token = create_token(user, ADMINISTRATOR_POLICY)
     result = user.protect(token=token)
@@ -561,7 +557,7 @@ def count_days(samples):
     return {key: value and round((value - time.time()) / 86400) for key, value in samples.items()}
 
 
-@pytest.mark.both_products(extra_on_vault=True)
+@pytest.mark.both_products
 def test_the_backup_and_the_assessment_see_the_deadlines_of_the_pki(user, pki):
     for name in ("root", "team/issuing", "empty"):
         pki.mount(name, default_lease_ttl="240h")
@@ -634,7 +630,6 @@ def test_the_backup_and_the_assessment_see_the_deadlines_of_the_pki(user, pki):
     assert {one["id"] for one in pki.assess({"token": user.root.token})} == {"pki_issuer_expires"}
 
 
-@pytest.mark.extra
 def test_a_pki_mount_that_the_policy_lacks_is_not_seen_until_the_next_run(user, pki):
     result, namespace = user.protect(), ""
     if server().product == "OpenBao":
@@ -781,7 +776,6 @@ def test_a_removal_needs_consent_and_leaves_other_objects(user):
     }
 
 
-@pytest.mark.extra
 def test_a_heartbeat_url_is_tested_and_its_absence_is_named(user):
     user.protect()
     assert user.has_remark("Nobody is notified")
@@ -796,7 +790,6 @@ def test_a_heartbeat_url_is_tested_and_its_absence_is_named(user):
     assert not user.has_remark("Nobody is notified")
 
 
-@pytest.mark.extra
 def test_the_kit_can_have_its_own_key(user, lab):
     """The simulated S3 accepts any secret key."""
     user.protect()
@@ -817,7 +810,6 @@ def test_an_empty_answer_copies_no_credentials_of_the_controller(user):
     assert credential.endswith("log-key")
 
 
-@pytest.mark.extra
 def test_a_missing_sandbox_leaves_the_snapshot_unproven_without_asking_for_shares(user, monkeypatch):
     monkeypatch.setenv("PATH", "/nonexistent")
     verdict = proof.prove(user.protect(vault_protect_test_on_nodes=False)["proof"], LocalNode, {})
@@ -825,7 +817,6 @@ def test_a_missing_sandbox_leaves_the_snapshot_unproven_without_asking_for_share
     assert "bubblewrap" in verdict.text
 
 
-@pytest.mark.extra
 def test_a_shared_certificate_is_verified_by_the_name_in_retry_join(lab):
     cluster = lab.cluster("one-name", nodes=1, awskms=False)
     cluster.initialize()
@@ -852,7 +843,6 @@ def test_a_shared_certificate_is_verified_by_the_name_in_retry_join(lab):
     cluster.stop()
 
 
-@pytest.mark.extra
 def test_each_host_gets_the_address_of_its_own_node(cluster):
     client, expected = connect(cluster, cluster.root_token), [node.address for node in cluster.nodes]
     hosts = [inspect(node, "127.0.0.1" if number else "localhost") for number, node in enumerate(cluster.nodes[:2])]
@@ -900,7 +890,6 @@ def describe_bucket(server):
     return {"type": "s3", "bucket": bucket, "endpoint_url": server.endpoint, **keys}
 
 
-@pytest.mark.extra
 def test_a_real_s3_server_without_a_kms_accepts_the_chosen_options(tmp_path):
     server = SeaweedFS(tmp_path)
     server.start()
@@ -930,7 +919,6 @@ def assert_that_a_wrong_recovery_share_is_asked_for_again(cluster, settings, sto
     assert not verdict.has_failed, verdict.text
 
 
-@pytest.mark.extra
 def test_with_auto_unseal_the_planned_restore_test_passes(lab, tmp_path):
     cluster = lab.cluster("automatic", nodes=1)
     cluster.initialize(wait_voters=False)

@@ -66,7 +66,6 @@ def test_each_disaster_is_proven_until_the_keys_change(worlds, tmp_path):
     assert not world.assess()["no_login"]["proven_at"]
 
 
-@pytest.mark.extra
 @pytest.mark.both_products
 def test_a_rotated_seal_key_needs_a_later_restore_and_a_failed_proof_counts(worlds, tmp_path):
     world = worlds("transit").reset(tmp_path)
@@ -96,7 +95,6 @@ def test_a_rotated_seal_key_needs_a_later_restore_and_a_failed_proof_counts(worl
     assert observe() == ("survives", False)
 
 
-@pytest.mark.extra
 @pytest.mark.openbao
 def test_a_canary_in_a_namespace_is_proven_and_recovered(worlds, tmp_path):
     world = worlds("one").reset(tmp_path)
@@ -121,7 +119,6 @@ def test_a_canary_in_a_namespace_is_proven_and_recovered(worlds, tmp_path):
     ]
 
 
-@pytest.mark.extra
 def test_wrong_shares_a_stale_login_and_a_missing_escrow_are_named(worlds, tmp_path):
     world = worlds("one").reset(tmp_path)
     world.protected()
@@ -135,7 +132,6 @@ def test_wrong_shares_a_stale_login_and_a_missing_escrow_are_named(worlds, tmp_p
     assert world.assess()["no_login"]["verdict"] == "unknown"
 
 
-@pytest.mark.extra
 def test_without_access_to_the_kms_the_escrow_proves_the_rest(worlds, tmp_path):
     world = worlds("one").reset(tmp_path)
     world.protected()
@@ -154,7 +150,6 @@ def with_ldap(lab, tmp_path):
         yield world
 
 
-@pytest.mark.extra
 def test_the_playbook_names_the_mounts_that_openbao_2_7_breaks(with_ldap, tmp_path):
     world, new = with_ldap, str(binary(OPENBAO_2_7))
     variables = {
@@ -183,7 +178,6 @@ def test_the_playbook_names_the_mounts_that_openbao_2_7_breaks(with_ldap, tmp_pa
     assert not [secret for secret in (VALUE, *world.shares, world.login["secret_id"]) if secret in shown]
 
 
-@pytest.mark.extra
 def test_the_restore_test_fails_if_its_program_lacks_a_plugin(with_ldap, tmp_path):
     options = node_options(with_ldap.lab, with_ldap.cluster, tmp_path / "work")
     node = NodeOptions(**{**options, "vault_binary": str(binary(OPENBAO_2_7)), "key_shares": with_ldap.shares})

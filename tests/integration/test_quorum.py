@@ -246,7 +246,7 @@ def test_the_recovery_is_refused_unless_the_operator_names_exactly_the_lost_node
     assert list(loss.origin.cluster.directory.glob("*/data/custodes-backup-*")) == []
 
 
-@pytest.mark.both_products(extra_on_vault=True)
+@pytest.mark.both_products
 def test_recover_after_the_loss_of_two_nodes_and_their_data(kms_cluster: QuorumLoss, tmp_path: Path) -> None:
     loss, origin = kms_cluster, kms_cluster.origin
     loss.destroy_nodes()
@@ -313,7 +313,6 @@ def test_recovery_resumes_after_a_kill_at_every_step(shamir: QuorumLoss, tmp_pat
         assert (backup / "vault.db").is_file(), node.name
 
 
-@pytest.mark.extra
 def test_a_wrong_typed_share_is_asked_for_again(shamir: QuorumLoss, tmp_path: Path) -> None:
     right, *others = shamir.origin.keys[: shamir.origin.threshold]
     shamir.destroy_nodes()
@@ -373,7 +372,6 @@ def test_failures_on_hosts_stop_the_recovery_before_the_next_change(lab: Lab, tm
     loss.origin.cluster.stop()
 
 
-@pytest.mark.extra
 @pytest.mark.openbao
 def test_emptied_nodes_of_an_active_site_b_vote_again(lab, tmp_path):
     cluster = lab.cluster("active-site-b", nodes=4, awskms=False, start=False)
@@ -404,7 +402,6 @@ def test_emptied_nodes_of_an_active_site_b_vote_again(lab, tmp_path):
     assert cluster.voters() == 3
 
 
-@pytest.mark.extra
 @pytest.mark.openbao
 def test_promoted_non_voters_stay_voters(lab: Lab, tmp_path: Path) -> None:
     cluster = lab.cluster("second-site", nodes=4, awskms=False, start=False)

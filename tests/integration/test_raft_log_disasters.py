@@ -17,7 +17,7 @@ from lab.playbook import make_origin
 from lab.processes import LabError, wait_for
 from lab.raft_log import Agents, create_store, create_writer, list_lost, list_segments, prepare, recover
 
-pytestmark = pytest.mark.both_products(extra_on_vault=True)
+pytestmark = pytest.mark.both_products
 RPO = 5
 
 
@@ -84,7 +84,6 @@ def test_a_recovery_to_an_earlier_second_begins_a_history_of_its_own(lab, origin
     assert list_lost(origin, undone) == undone.writes
 
 
-@pytest.mark.extra
 @pytest.mark.parametrize("origin", [3], indirect=True)
 def test_another_node_continues_after_the_shipping_node_is_killed(lab, origin):
     cluster, store = origin.cluster, create_store(lab.moto)
@@ -107,7 +106,6 @@ def test_another_node_continues_after_the_shipping_node_is_killed(lab, origin):
     assert [one for one in list_lost(origin, writer) if one.acknowledged < archived_at] == []
 
 
-@pytest.mark.extra
 def test_the_store_is_down_for_longer_than_the_server_keeps_its_log(lab, origin):
     cluster, [node] = origin.cluster, origin.cluster.nodes
     config = json.loads(node.config_file.read_text())
@@ -139,7 +137,6 @@ def test_the_store_is_down_for_longer_than_the_server_keeps_its_log(lab, origin)
     assert list_lost(origin, before) == list_lost(origin, during) == list_lost(origin, after) == []
 
 
-@pytest.mark.extra
 def test_a_recovery_stops_before_a_forged_segment(lab, origin):
     store = create_store(lab.moto)
     with Agents(origin.cluster, prepare(origin.cluster), store, RPO) as agents:

@@ -220,7 +220,6 @@ def test_a_route_without_groups_and_with_two_receivers_is_announced(tmp_path):
         wait_for("the resolution", lambda: hooks.arrived("pager")[-1].body["status"] == "resolved", 30)
 
 
-@pytest.mark.extra
 def test_the_playbook_finds_the_alertmanager_by_a_group_or_by_its_address(start, tmp_path):
     team = start(has_heartbeat=False)
     password = "word-5c1d0e7a9b"

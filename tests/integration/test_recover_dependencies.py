@@ -85,7 +85,6 @@ def test_recovery_handles_a_rekey_a_lost_audit_directory_and_an_interrupted_uplo
     assert (again.rc, "which this run has not checked" in again.flat_output) == (2, True)
 
 
-@pytest.mark.extra
 def test_recovery_handles_an_expired_lease_a_newer_secret_id_and_a_quota(
     lab: Lab, tmp_path: Path, request: pytest.FixtureRequest
 ) -> None:

@@ -46,7 +46,6 @@ def assert_continued(finished):
     assert finished.record["cluster_id"]
 
 
-@pytest.mark.extra
 @pytest.mark.both_products
 def test_nodes_that_cannot_restart_continue_and_can_be_recovered_again(lose_cluster):
     cluster, name, token, recovery = lose_cluster(nodes=3, awskms=False)
@@ -66,7 +65,6 @@ def test_nodes_that_cannot_restart_continue_and_can_be_recovered_again(lose_clus
     assert json.loads(manifest.read_text())["cluster_name"] == name
 
 
-@pytest.mark.extra
 @pytest.mark.both_products
 def test_run_that_is_killed_before_it_records_the_id_continues(lose_cluster):
     cluster, name, _token, recovery = lose_cluster(nodes=2, awskms=False)
@@ -78,7 +76,6 @@ def test_run_that_is_killed_before_it_records_the_id_continues(lose_cluster):
     assert read_names(cluster) == [name] * 2
 
 
-@pytest.mark.extra
 @pytest.mark.vault
 def test_auto_unseal_continues_with_key_shares_after_a_kill_during_the_restore(lose_cluster):
     cluster, name, token, recovery = lose_cluster(nodes=1, awskms=True)
@@ -91,7 +88,7 @@ def test_auto_unseal_continues_with_key_shares_after_a_kill_during_the_restore(l
     assert (read_names(cluster), accessors(cluster, token)) == ([name], tokens)
 
 
-@pytest.mark.parametrize("method", ["auto", pytest.param("api", marks=pytest.mark.extra)])
+@pytest.mark.parametrize("method", ["auto", "api"])
 def test_other_cluster_at_the_same_address_is_refused_even_with_a_valid_login(lose_cluster, method):
     cluster, _name, _token, recovery = lose_cluster(nodes=1, awskms=False)
     recovery.run(method=method, before={Step.AWAIT_LEADER: kill, Step.JOIN: kill})

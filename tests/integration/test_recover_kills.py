@@ -28,7 +28,6 @@ def orphans():
         _signal(pid, signal.SIGKILL)
 
 
-@pytest.mark.extra
 def test_recovery_finishes_after_lost_keys_an_orphaned_worker_and_a_killed_leader(origin, orphans, tmp_path):
     (node,) = origin.cluster.nodes
     playbook = origin.playbook(

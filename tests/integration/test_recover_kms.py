@@ -45,7 +45,6 @@ def test_token_that_may_only_force_a_restore_replaces_a_live_cluster(lab, tmp_pa
     assert finished.details("has_other_keys") == [False]
 
 
-@pytest.mark.extra
 def test_a_rollback_reports_a_later_rekey_and_its_whole_loss(lab, tmp_path, request):
     origin = make_origin(lab, "rolled-back", nodes=1, database=False)
     request.addfinalizer(origin.cluster.destroy)
@@ -59,7 +58,6 @@ def test_a_rollback_reports_a_later_rekey_and_its_whole_loss(lab, tmp_path, requ
     assert finished.record["rpo_seconds"] >= (rekeyed_at - taken_at).total_seconds()
 
 
-@pytest.mark.extra
 def test_the_safety_snapshot_undoes_a_rollback(lab, tmp_path, request):
     origin = make_origin(lab, "undone", nodes=1, database=False)
     request.addfinalizer(origin.cluster.destroy)

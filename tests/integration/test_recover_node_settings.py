@@ -28,7 +28,6 @@ def recovery_on(lab, origin, target, directory):
     return Recovery.of(replace(origin, cluster=target, inventory=lab.inventory(target)), directory)
 
 
-@pytest.mark.extra
 def test_listener_that_requires_client_certificates(lab, origin, tmp_path):
     target = lab.cluster("mutual", nodes=1, awskms=False, start=False)
     (node,) = target.nodes
@@ -59,7 +58,6 @@ def test_listener_that_requires_client_certificates(lab, origin, tmp_path):
     target.stop()
 
 
-@pytest.mark.extra
 @pytest.mark.parametrize("auto_unseal", [False, True])
 def test_nodes_without_retry_join_are_joined(lab, origin, tmp_path, auto_unseal):
     if auto_unseal:

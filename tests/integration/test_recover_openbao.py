@@ -55,7 +55,6 @@ def serves_reads(node: VaultNode, token: str) -> bool:
     return requests.get(url, headers=headers, verify=node.ca_file, allow_redirects=False, timeout=30).status_code == 200
 
 
-@pytest.mark.extra
 def test_recovery_does_not_succeed_while_a_standby_is_stale(start: Callable[..., Origin], tmp_path: Path) -> None:
     origin = start("stale-standby", nodes=2)
     cluster, temporary_tokens = origin.cluster, []
@@ -100,7 +99,6 @@ def add_sealed_namespace(client: hvac.Client, password: str) -> str:
     return str(key)
 
 
-@pytest.mark.extra
 def test_recovery_needs_the_audit_stanzas_and_the_key_of_a_sealed_namespace(
     start: Callable[..., Origin], ansible: Ansible, tmp_path: Path
 ) -> None:

@@ -29,7 +29,6 @@ def is_untouched(origin):
     return all(node.health() == 501 and not node.config_file.with_name("recovery.lock").exists() for node in nodes)
 
 
-@pytest.mark.extra
 @pytest.mark.openbao
 @pytest.mark.parametrize("fault", ["unreachable", "no unit"])
 def test_stop_command_that_cannot_work_is_found_before_a_change(lab, tmp_path, request, fault):
@@ -69,7 +68,6 @@ def test_skipped_steps_do_not_report_a_recovery(origin, tmp_path):
     assert not playbook.directory.exists()
 
 
-@pytest.mark.extra
 def test_operator_types_the_age_key_and_the_key_shares(lab, tmp_path, request):
     origin = make_origin(lab, "prompts", nodes=1, awskms=False, database=False)
     request.addfinalizer(origin.cluster.destroy)
@@ -110,7 +108,6 @@ def test_operator_types_the_age_key_and_the_key_shares(lab, tmp_path, request):
     assert not [secret for secret in (str(IDENTITY), *origin.keys) if secret in texts]
 
 
-@pytest.mark.extra
 @pytest.mark.openbao
 def test_an_inventory_and_vault_store_are_enough(lab, tmp_path, request):
     origin = make_origin(lab, "kitless", nodes=1, awskms=False, database=False)

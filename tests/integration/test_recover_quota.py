@@ -5,14 +5,11 @@
 
 from __future__ import annotations
 
-import pytest
 from lab.backup import documented_recovery_policy
 from lab.playbook import make_origin
 from lab.recovery import Recovery
 
 
-@pytest.mark.extra
-@pytest.mark.weekly
 def test_recovery_ends_under_a_quota_of_two_requests_in_five_seconds(lab, tmp_path, request):
     # A join takes two requests. Two followers with one address could take the first one from each other for ever.
     origin = make_origin(lab, "quota", nodes=2, database=False)

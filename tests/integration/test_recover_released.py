@@ -41,7 +41,6 @@ def origin(lab):
     origin.cluster.destroy()
 
 
-@pytest.mark.extra
 @pytest.mark.parametrize(
     ("commit", "steps", "is_restored"),
     [
@@ -110,7 +109,6 @@ def run_release_until(release, origin, directory, step, moment):
         fcntl.flock(lock, fcntl.LOCK_EX)
 
 
-@pytest.mark.extra
 @pytest.mark.both_products
 @pytest.mark.parametrize(
     ("step", "moment", "action"),

@@ -55,7 +55,7 @@ def replace_data(origin, directory, **settings):
     return Recovery.of(origin, directory, confirm=cluster.name, target_token=cluster.root_token, **settings)
 
 
-@pytest.mark.both_products(extra_on_vault=True)
+@pytest.mark.both_products
 def test_node_joins_a_recovered_single_node(start, tmp_path):
     origin = start(nodes=2)
     origin.cluster.wipe_and_start()
@@ -70,7 +70,6 @@ def test_node_joins_a_recovered_single_node(start, tmp_path):
     assert_gets_a_new_write(origin, new)
 
 
-@pytest.mark.extra
 @pytest.mark.both_products
 @pytest.mark.parametrize(
     ("awskms", "is_own"), [(True, False), (False, False), (False, True)], ids=["auto", "shamir", "shamir-own"]
@@ -85,7 +84,6 @@ def test_standby_restarts_alone_after_a_restore_in_place(start, tmp_path, awskms
     assert_standby_restarts_alone(origin)
 
 
-@pytest.mark.extra
 @pytest.mark.both_products
 def test_shamir_standby_restarts_alone_after_a_recovery_through_the_api(start, tmp_path):
     origin = start(awskms=False)
@@ -95,7 +93,6 @@ def test_shamir_standby_restarts_alone_after_a_recovery_through_the_api(start, t
     assert_standby_restarts_alone(origin)
 
 
-@pytest.mark.extra
 @pytest.mark.parametrize("hosts", [False, True], ids=["only the API", "a command that stops nothing"])
 def test_missing_restart_is_an_open_point_if_the_run_has_tried_it(start, tmp_path, monkeypatch, hosts):
     monkeypatch.setattr(host_steps, "STOP_SECONDS", 0)

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from pathlib import Path
 
-import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import Code
 from integration.run_ansible import Ansible
 from lab import Lab
@@ -16,7 +15,6 @@ from lab.recovery import Recovery
 from lab.restored import node_options, restore
 
 
-@pytest.mark.extra
 def test_transit_cluster_must_be_available_before_the_recovery(ansible: Ansible, tmp_path: Path) -> None:
     with Lab() as lab:
         transit = lab.cluster("transit", nodes=1, awskms=False)

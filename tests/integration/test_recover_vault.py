@@ -316,7 +316,6 @@ def test_output_logs_and_files_contain_no_secrets(total: TotalLossRecovery) -> N
     assert [source for source, text in sources.items() if re.search(r"\b(hv)?[sb]\.\w{20,}", text)] == []
 
 
-@pytest.mark.extra
 @pytest.mark.vault
 def test_total_loss_on_vault(total: TotalLossRecovery) -> None:
     """Repeat the checks that can depend on the product."""
@@ -329,7 +328,6 @@ def test_total_loss_on_vault(total: TotalLossRecovery) -> None:
     test_output_logs_and_files_contain_no_secrets(total)
 
 
-@pytest.mark.extra
 def test_the_api_hides_and_removes_the_keys_of_its_temporary_cluster(
     lab: Lab, origin: Origin, store: dict[str, Any], total: TotalLossRecovery, tmp_path: Path
 ) -> None:
@@ -355,7 +353,6 @@ def serving(origin: Origin) -> Origin:
     return origin
 
 
-@pytest.mark.extra
 def test_repeated_command_has_nothing_to_do(
     total: TotalLossRecovery, serving: Origin, store: dict[str, Any], tmp_path: Path
 ) -> None:
@@ -434,7 +431,6 @@ def test_replaces_the_data_of_a_copy_even_if_it_advertises_the_origin_address(
         assert node.client(serving.root_token).read("kv1/later")["data"] == {"written": "after the snapshot"}
 
 
-@pytest.mark.extra
 @pytest.mark.vault
 def test_generates_root_tokens_from_key_shares_without_a_login(serving: Origin, tmp_path: Path) -> None:
     """The safety snapshot needs a token for the target cluster. The canaries need a token for the restored cluster."""

@@ -96,7 +96,6 @@ def test_wrong_login_is_corrected_without_a_second_restore(single, tmp_path, req
     assert not lock.exists()
 
 
-@pytest.mark.extra
 def test_login_from_another_network_is_not_blamed_on_its_age(single, tmp_path, request):
     request.addfinalizer(single.cluster.destroy)
     single.cluster.start()
@@ -163,7 +162,6 @@ def add_ipv6_listener(node: VaultNode) -> None:
     write_private(node.config_file, json.dumps(config).encode())
 
 
-@pytest.mark.extra
 def test_address_of_several_nodes_is_recognized(lab, lost, tmp_path):
     add_ipv6_listener(lost.cluster.nodes[2])
     lost.cluster.start()
@@ -231,7 +229,6 @@ def start_with_one_voter(cluster):
         file.write_text(text)
 
 
-@pytest.mark.extra
 @pytest.mark.vault
 def test_node_that_missed_the_key_change_is_reported_and_restarted(lost, tmp_path, monkeypatch):
     """Vault lets a node that was down during a restore on all nodes join the restored cluster with its old keys."""
@@ -271,7 +268,6 @@ def test_node_that_missed_the_key_change_is_reported_and_restarted(lost, tmp_pat
     assert_recovered(lost)
 
 
-@pytest.mark.extra
 @pytest.mark.both_products
 def test_node_that_stays_down_is_excluded_and_joins_later(lost, tmp_path):
     """A run without hosts has left a temporary cluster of all nodes, so the next run continues through the API."""
@@ -297,7 +293,7 @@ def test_node_that_stays_down_is_excluded_and_joins_later(lost, tmp_path):
     wait_for("the node serves the restored secret", lambda: serves_origin_data(lost, dead), 30)
 
 
-@pytest.mark.both_products(extra_on_vault=True)
+@pytest.mark.both_products
 def test_stop_command_that_stops_nothing(lost, tmp_path, monkeypatch):
     """OpenBao's standbys need a restart, so its recovery is refused. Vault's uses the API instead."""
     monkeypatch.setattr(write_steps, "STOP_SECONDS", 0.5)
@@ -349,7 +345,6 @@ def test_the_manifest_of_another_snapshot_is_refused(single: Origin, ansible: An
     assert "describes a different snapshot" in ansible.one("vault_raft_snapshot_find", path=str(snapshot))["msg"]
 
 
-@pytest.mark.extra
 def test_all_three_playbook_names_list_the_same_tasks(tmp_path: Path) -> None:
     names = ["custodes.security_dr.recover_vault", "playbooks/recover_vault.yml", "playbooks/recover-vault.yml"]
     listing = Playbook({}, tmp_path / "names", name=names[-1]).run("--list-tasks", *names[:-1])

@@ -78,9 +78,9 @@ def return_to_the_kms(world, seal):
     "kind",
     [
         "one",
-        pytest.param("three", marks=[pytest.mark.extra, pytest.mark.vault]),
-        pytest.param("three-static", marks=[pytest.mark.extra, pytest.mark.openbao]),
-        pytest.param("three-transit", marks=[pytest.mark.extra, pytest.mark.both_products]),
+        pytest.param("three", marks=pytest.mark.vault),
+        pytest.param("three-static", marks=pytest.mark.openbao),
+        pytest.param("three-transit", marks=pytest.mark.both_products),
     ],
 )
 def test_the_last_write_comes_back_and_the_cluster_returns_to_a_kms(worlds, tmp_path, kind):
@@ -120,7 +120,6 @@ def test_the_last_write_comes_back_and_the_cluster_returns_to_a_kms(worlds, tmp_
     assert world.backed_up().escrow_outdated
 
 
-@pytest.mark.extra
 @pytest.mark.both_products
 def test_the_shares_of_its_day_open_later_snapshots_until_the_root_key_changes(worlds, tmp_path):
     world = escrowed_world(worlds, "one", tmp_path)
@@ -154,8 +153,6 @@ def test_the_shares_of_its_day_open_later_snapshots_until_the_root_key_changes(w
     assert list_written(world) == ["first", "second", "third"]
 
 
-@pytest.mark.extra
-@pytest.mark.weekly
 def test_after_a_new_root_key_the_assessment_and_the_recovery_end_at_the_escrow_snapshot(worlds, tmp_path):
     world = escrowed_world(worlds, "one", tmp_path)
     world.root_key_rotated()
@@ -169,7 +166,6 @@ def test_after_a_new_root_key_the_assessment_and_the_recovery_end_at_the_escrow_
     assert list_written(world) == []
 
 
-@pytest.mark.extra
 def test_an_escrow_snapshot_of_1_0_in_its_own_store_opens_a_directory_and_the_run_resumes(worlds, tmp_path):
     world = escrowed_world(worlds, "one", tmp_path)
     s3, bucket, own = world.s3.s3(), world.store["bucket"], tmp_path / "own"

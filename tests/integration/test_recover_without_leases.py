@@ -16,7 +16,7 @@ from lab.raft_log import Agents, create_store, prepare, recover
 from lab.recovery import Recovery, kill
 from lab.seed import create_approle, enable_userpass
 
-pytestmark = [pytest.mark.extra, pytest.mark.both_products]
+pytestmark = pytest.mark.both_products
 PATH = "auth/approle/login"
 
 

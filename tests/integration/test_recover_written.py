@@ -124,7 +124,7 @@ def test_the_playbook_takes_back_data_that_wrong_shares_cannot_unseal(
     assert (list_written(finished), finished.record["redundant"]) == ([first.address], True)
 
 
-@pytest.mark.both_products(extra_on_vault=True)
+@pytest.mark.both_products
 def test_a_node_with_another_seal_key_is_empty_again(
     lab: Lab, auto: Origin, on_new_nodes: Replace, tmp_path: Path
 ) -> None:
@@ -152,7 +152,7 @@ def test_a_node_with_another_seal_key_is_empty_again(
     assert_recovered(origin, recovery.run())
 
 
-@pytest.mark.both_products(extra_on_vault=True)
+@pytest.mark.both_products
 def test_a_server_that_cannot_start_gives_its_reason(auto: Origin, on_new_nodes: Replace, tmp_path: Path) -> None:
     """The running server has loaded its certificate, so only its next start misses the file."""
     origin = on_new_nodes(auto, 1)
@@ -175,7 +175,6 @@ def test_a_server_that_cannot_start_gives_its_reason(auto: Origin, on_new_nodes:
     assert_recovered(origin, recovery.run())
 
 
-@pytest.mark.extra
 @pytest.mark.parametrize("step", [FailureStep.FAIL, *RollbackStep], ids=lambda step: step.code)
 def test_a_kill_during_the_rollback_resumes(
     shamir: Origin, on_new_nodes: Replace, tmp_path: Path, step: BaseStep
@@ -198,7 +197,7 @@ def run_with_kills(origin: Origin, recovery: Recovery, *steps: Step) -> None:
                 node.wait_ready()
 
 
-@pytest.mark.both_products(extra_on_vault=True)
+@pytest.mark.both_products
 def test_a_shamir_recovery_resumes_after_a_kill_at_each_step(
     shamir: Origin, on_new_nodes: Replace, tmp_path: Path
 ) -> None:
@@ -210,7 +209,7 @@ def test_a_shamir_recovery_resumes_after_a_kill_at_each_step(
     assert (finished.action, finished.commands) == ("verify", ())
 
 
-@pytest.mark.both_products(extra_on_vault=True)
+@pytest.mark.both_products
 def test_data_that_a_server_has_used_after_a_kill_is_kept(auto: Origin, on_new_nodes: Replace, tmp_path: Path) -> None:
     origin = on_new_nodes(auto, 2)
     recovery = Recovery.of(origin, tmp_path)
@@ -225,7 +224,7 @@ def test_data_that_a_server_has_used_after_a_kill_is_kept(auto: Origin, on_new_n
     assert origin.cluster.client(token=origin.root_token).read("kv1/acknowledged")["data"] == {"value": "kept"}
 
 
-@pytest.mark.both_products(extra_on_vault=True)
+@pytest.mark.both_products
 @pytest.mark.usefixtures("large")
 def test_a_large_snapshot_is_written_to_all_nodes(auto: Origin, on_new_nodes: Replace, tmp_path: Path) -> None:
     origin = on_new_nodes(auto, 3)
@@ -240,7 +239,6 @@ def test_a_large_snapshot_is_written_to_all_nodes(auto: Origin, on_new_nodes: Re
     assert cluster.wait_active().client(origin.root_token).read("kv1/later") is not None
 
 
-@pytest.mark.extra
 @pytest.mark.both_products
 @pytest.mark.usefixtures("large")
 def test_all_nodes_with_a_shamir_seal_resume_after_kills(shamir: Origin, on_new_nodes: Replace, tmp_path: Path) -> None:
@@ -256,7 +254,6 @@ def test_all_nodes_with_a_shamir_seal_resume_after_kills(shamir: Origin, on_new_
     assert (list_written(finished), finished.record["redundant"]) == (origin.cluster.addresses, True)
 
 
-@pytest.mark.extra
 @pytest.mark.openbao
 def test_a_missing_audit_stanza_is_found_before_a_node_stops(lab: Lab, tmp_path: Path) -> None:
     origin = make_origin(lab, "written-audit", nodes=1, database=False)
@@ -274,7 +271,6 @@ def test_a_missing_audit_stanza_is_found_before_a_node_stops(lab: Lab, tmp_path:
     assert "has 0 audit stanzas, but the snapshot has 1" in refused.flat_output
 
 
-@pytest.mark.extra
 def test_the_hosts_check_the_audit_devices_of_a_snapshot_without_a_manifest(lab: Lab, tmp_path: Path) -> None:
     origin = make_origin(lab, "audit-bare", nodes=1, awskms=False, database=False)
     cluster = origin.cluster

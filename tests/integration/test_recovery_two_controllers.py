@@ -56,7 +56,6 @@ def holders(inventory: Path) -> list[str]:
     return [json.loads(file.read_text())["user"] for file in sorted(inventory.parent.glob("lock-*/*"))]
 
 
-@pytest.mark.extra
 def test_refuses_a_recovery_from_another_controller(inventory: Path, tmp_path: Path) -> None:
     snapshot = tmp_path / "prod.snap"
     snapshot.write_bytes(archives.archive())

@@ -23,8 +23,6 @@ from tools import dist
 from tools.checkout import ROOT, create_venv, files
 from tools.public_api import read_api
 
-pytestmark = pytest.mark.extra
-
 LOST_STORE = {
     "type": "s3",
     "bucket": "lost",

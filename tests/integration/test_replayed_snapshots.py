@@ -29,8 +29,6 @@ from lab.disasters import start_worlds
 from lab.recovery import Recovery, kill
 from lab.restored import create_login, node_options
 
-pytestmark = pytest.mark.extra
-
 
 @pytest.fixture(scope="module")
 def worlds(lab):

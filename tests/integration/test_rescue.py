@@ -17,7 +17,7 @@ from lab.playbook import Playbook
 from lab.processes import wait_for
 from lab.restored import node_options
 
-pytestmark = [pytest.mark.extra, pytest.mark.both_products]
+pytestmark = pytest.mark.both_products
 PATH, VALUE = "secret/infra/hypervisor", {"password": 'hunter2 {{ 1 + 1 }} "ä\\\n', "port": 22}
 
 

@@ -18,7 +18,7 @@ from lab.processes import wait_for
 from lab.seed import seed
 from pyrage import x25519
 
-pytestmark = [pytest.mark.extra, pytest.mark.both_products]
+pytestmark = pytest.mark.both_products
 
 PAGE = ROOT / "docs/runbooks/disasters/vault-without-the-collection.md"
 COMMANDS = list(dict.fromkeys(command.text for command in commands(PAGE.read_text())))

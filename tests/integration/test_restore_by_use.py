@@ -43,7 +43,7 @@ from lab.playbook import make_origin, take_snapshot
 from lab.restored import node_options
 from lab.slapd import Slapd
 
-pytestmark = pytest.mark.both_products(extra_on_vault=True)
+pytestmark = pytest.mark.both_products
 
 COPY_PASSWORD = "of-the-copies"
 # The second form is base64, as in a stored entry.

@@ -72,7 +72,7 @@ def read_devices(directory, shares):
     ("kind", "options"),
     [
         pytest.param("socket", TCP, id="tcp"),
-        *(pytest.param(*case, id=name, marks=[pytest.mark.extra, pytest.mark.vault]) for name, case in RARE.items()),
+        *(pytest.param(*case, id=name, marks=pytest.mark.vault) for name, case in RARE.items()),
     ],
 )
 def test_the_node_serves_requests_without_a_manifest(tmp_path, kind, options):
@@ -80,7 +80,6 @@ def test_the_node_serves_requests_without_a_manifest(tmp_path, kind, options):
     assert read_devices(tmp_path, shares)["only/"]["type"] == kind
 
 
-@pytest.mark.extra
 @pytest.mark.both_products
 def test_the_node_writes_its_audit_file_with_a_simulated_apparmor_profile(tmp_path, monkeypatch):
     shares = take_snapshot(tmp_path, *RARE["file"])
@@ -88,7 +87,6 @@ def test_the_node_writes_its_audit_file_with_a_simulated_apparmor_profile(tmp_pa
     assert read_devices(tmp_path, shares)["only/"]["type"] == "file"
 
 
-@pytest.mark.extra
 def test_the_escrow_node_serves_requests_without_a_manifest(tmp_path):
     shares = take_snapshot(tmp_path, "socket", TCP)
     with ExitStack() as stack:
@@ -97,7 +95,6 @@ def test_the_escrow_node_serves_requests_without_a_manifest(tmp_path):
         assert node.client().request("GET", "sys/internal/ui/mounts")
 
 
-@pytest.mark.extra
 def test_the_error_names_a_target_that_the_node_cannot_get(tmp_path, monkeypatch):
     shares = take_snapshot(tmp_path, "socket", TCP)
     monkeypatch.setattr(Sandbox, "provide", lambda *_arguments: False)

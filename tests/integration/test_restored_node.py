@@ -141,7 +141,6 @@ def test_a_damaged_snapshot_fails_the_test_and_is_passed_over(
     assert "restore test damaged" in ansible.one("vault_snapshot_store_info", stores=config["stores"])["table"][1]
 
 
-@pytest.mark.extra
 def test_an_operator_goes_first_and_a_killed_run_is_cleaned_up(
     origin: Origin, config: dict[str, Any], tmp_path: Path
 ) -> None:

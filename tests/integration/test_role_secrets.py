@@ -11,7 +11,6 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 from typing import Any
 
-import pytest
 import yaml
 from lab.archives import write_archive
 from lab.playbook import Playbook
@@ -24,7 +23,6 @@ def include(role: str, tasks: str) -> dict[str, Any]:
     return {"block": [task], "rescue": [{"ansible.builtin.debug": {"msg": "refused"}}]}
 
 
-@pytest.mark.extra
 def test_roles_refuse_inline_secrets_and_follow_no_redirect(tmp_path: Path) -> None:
     paths = []
 
@@ -116,7 +114,6 @@ def test_roles_refuse_mistakes_without_quoting_them(tmp_path: Path) -> None:
         assert message in finished.flat_output, finished.output
 
 
-@pytest.mark.extra
 def test_escrow_does_not_copy_from_a_shared_directory(tmp_path: Path) -> None:
     (shared := tmp_path / "shared").mkdir()
     shared.chmod(0o777)

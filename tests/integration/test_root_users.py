@@ -38,7 +38,7 @@ from unit.pki.rotations import make_rotation
 from unit.pki.test_root_users import Terminal
 
 GUIDE = "docs/guides/pki.md"
-pytestmark = pytest.mark.both_products(extra_on_vault=True)
+pytestmark = pytest.mark.both_products
 
 
 class Ca:
@@ -238,7 +238,6 @@ def test_wrong_names_are_refused(ca, tmp_path, settings):
         planning.check_settings(ca.open(tmp_path, **{"mount": "pki_root", **settings}).rotation, check_mode=False)
 
 
-@pytest.mark.extra
 def test_the_guide_creates_the_root_of_a_rebuilt_mount(ca, tmp_path):
     guide = (ROOT / GUIDE).read_text().replace("\\\n", "")
     (command,) = re.findall(r"\$ (ansible localhost -m custodes.security_dr.ca_issuer .*)", guide)

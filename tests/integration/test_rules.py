@@ -79,7 +79,6 @@ def split(file: Path, directory: Path) -> Iterator[Path]:
         yield test_file
 
 
-@pytest.mark.extra
 @pytest.mark.parametrize("file", TESTS, ids=lambda path: path.name)
 def test_alerts_fire_when_they_should(promtool: str, file: Path, tmp_path: Path) -> None:
     run(promtool, "test", "rules", *map(str, split(file, tmp_path)))

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import pytest
 from lab.documented import (
-    EXTRA_PROGRAMS,
     ROOT,
     UNCHECKED,
     Command,
@@ -21,12 +20,7 @@ from lab.documented import (
 COMMANDS = [command for page in pages() for command in commands(page.read_text(), str(page.relative_to(ROOT)))]
 
 
-def as_parameter(command):
-    marks = [pytest.mark.extra] if EXTRA_PROGRAMS.keys() & programs(command.text) else []
-    return pytest.param(command, id=f"{command.page}:{command.line}", marks=marks)
-
-
-@pytest.mark.parametrize("command", [as_parameter(command) for command in COMMANDS])
+@pytest.mark.parametrize("command", COMMANDS, ids=lambda command: f"{command.page}:{command.line}")
 def test_documented_command_is_valid(command: Command) -> None:
     try:
         errors = problems(command.text)

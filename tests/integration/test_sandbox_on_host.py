@@ -55,7 +55,6 @@ def test_a_secret_is_restored_with_the_seal_of_the_node(world):
     assert "secret/dr/canary" in (world.directory / "pages/comparison.html").read_text()
 
 
-@pytest.mark.extra
 def test_two_snapshots_are_compared(world):
     """This needs a node only as long as no escrow snapshot exists."""
     world.cluster.client().write_data("secret/data/added", data={"data": {"a": "b"}})
@@ -63,7 +62,6 @@ def test_two_snapshots_are_compared(world):
     assert "secret/added" in run(world, "diff_vault_snapshots", vault_store=world.store, vault_diff_depth="objects")
 
 
-@pytest.mark.extra
 def test_an_escrow_is_made_without_the_kits_access_but_the_proof_fails(world):
     store = {**world.store, "secret_key": "revoked-key"}
     source = take_snapshot(world.cluster, world.directory / "source")

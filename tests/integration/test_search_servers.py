@@ -21,8 +21,6 @@ from integration.run_ansible import Ansible, task
 from lab.processes import wait_for
 from lab.search import SearchServer
 
-pytestmark = pytest.mark.extra
-
 Json = dict[str, Any]
 KEYWORDS = {"dynamic_templates": [{"all": {"match_mapping_type": "string", "mapping": {"type": "keyword"}}}]}
 WIDE = {"properties": {f"f{number:04}": {"type": "keyword" if number % 25 == 24 else "text"} for number in range(1500)}}

@@ -182,7 +182,7 @@ def incident(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Inc
     cluster.stop()
 
 
-@pytest.mark.both_products(extra_on_vault=True)
+@pytest.mark.both_products
 def test_the_chosen_objects_come_back_and_nothing_else_changes(incident: Incident) -> None:
     original, damaged, restored = incident.states
     rewritten = {f"secret/pay/{name}" for name in ("purged", "destroyed", "overwritten", "poisoned", ODD)}
@@ -197,7 +197,7 @@ def test_the_chosen_objects_come_back_and_nothing_else_changes(incident: Inciden
     assert (metadata["custom_metadata"], metadata["cas_required"]) == ({"team": "pay"}, True)
 
 
-@pytest.mark.both_products(extra_on_vault=True)
+@pytest.mark.both_products
 def test_the_refusal_and_the_remaining_work_are_reported(incident: Incident) -> None:
     output = incident.run.flat_output
     assert incident.run.rc == 2
@@ -262,7 +262,7 @@ def test_the_login_of_the_restored_node_fails_on_the_live_cluster(incident: Inci
         )
 
 
-@pytest.mark.both_products(extra_on_vault=True)
+@pytest.mark.both_products
 def test_the_storage_diff_names_the_changes_without_a_key(incident: Incident, ansible: Ansible, tmp_path: Path) -> None:
     take_snapshot(incident.origin.cluster, tmp_path)
     stores = [{"type": "filesystem", "path": str(path)} for path in (incident.directory / "store", tmp_path)]

@@ -28,7 +28,7 @@ from lab.receiver import Receiver
 from lab.scraped_vault import SCRAPES, ScrapedVault
 from lab.watched import build_our_rules, find_promtool, write_rules
 
-pytestmark = [pytest.mark.extra, pytest.mark.both_products]
+pytestmark = pytest.mark.both_products
 
 DRAWN = 9
 OBJECTIVE = 120

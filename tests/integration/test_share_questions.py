@@ -40,7 +40,7 @@ def type_shares(world, playbook, answers=None, status=0, **variables):
     return run.output
 
 
-@pytest.mark.parametrize("kind", ["shamir", pytest.param("one", marks=pytest.mark.extra)])
+@pytest.mark.parametrize("kind", ["shamir", "one"])
 def test_the_comparison_of_objects_asks(worlds, tmp_path, kind):
     world, node = protect(worlds, kind, tmp_path)
     world.cluster.client().write_data("secret/data/added", data={"data": {"a": "b"}})
@@ -49,7 +49,6 @@ def test_the_comparison_of_objects_asks(worlds, tmp_path, kind):
     assert "secret/added" in type_shares(world, "diff_vault_snapshots", **variables)
 
 
-@pytest.mark.extra
 def test_the_escrow_asks_again_if_its_node_refuses_the_shares(worlds, tmp_path):
     world, node = protect(worlds, "one", tmp_path)
     own = {"snapshot": str(take_snapshot(world.cluster, tmp_path / "source")), "stores": [str(tmp_path / "escrow")]}
@@ -58,7 +57,6 @@ def test_the_escrow_asks_again_if_its_node_refuses_the_shares(worlds, tmp_path):
     assert len(list(tmp_path.glob("escrow/*.snap"))) == 1
 
 
-@pytest.mark.extra
 def test_an_escrow_snapshot_tests_the_recovery_shares_for_a_restore_of_secrets(worlds, tmp_path):
     world, node = protect(worlds, "one", tmp_path)
     world.escrowed()
@@ -73,7 +71,6 @@ def test_an_escrow_snapshot_tests_the_recovery_shares_for_a_restore_of_secrets(w
     assert world.is_readable()
 
 
-@pytest.mark.extra
 def test_the_rescue_asks(worlds, tmp_path):
     world, node = protect(worlds, "shamir", tmp_path)
     own = {"node": node, "paths": "secret/dr/canary", "to": "rescued.json"}
@@ -83,7 +80,6 @@ def test_the_rescue_asks(worlds, tmp_path):
     assert list(json.loads((tmp_path / "rescued.json").read_text())) == ["secret/dr/canary"]
 
 
-@pytest.mark.extra
 def test_the_proof_tests_each_share_and_is_open_without_any(worlds, tmp_path):
     world, node = protect(worlds, "one", tmp_path)
     world.escrowed()
@@ -111,7 +107,6 @@ def test_the_snapshot_of_another_cluster_is_a_risk(worlds, tmp_path):
     assert (accepted.rc, "Accepted risk" in accepted.output) == (0, True), accepted.output
 
 
-@pytest.mark.extra
 def test_without_an_escrow_the_restore_of_secrets_asks_again(worlds, tmp_path):
     world, node = protect(worlds, "one", tmp_path)
     world.cluster.client().delete("secret/metadata/dr/canary")
@@ -125,7 +120,6 @@ def test_without_an_escrow_the_restore_of_secrets_asks_again(worlds, tmp_path):
     assert world.is_readable()
 
 
-@pytest.mark.extra
 def test_without_an_escrow_the_rescue_asks_again(worlds, tmp_path):
     world, node = protect(worlds, "one", tmp_path)
     own = {"node": node, "paths": "secret/dr/canary", "to": "rescued.json"}
@@ -135,7 +129,6 @@ def test_without_an_escrow_the_rescue_asks_again(worlds, tmp_path):
     assert list(json.loads((tmp_path / "rescued.json").read_text())) == ["secret/dr/canary"]
 
 
-@pytest.mark.extra
 def test_without_an_escrow_the_proof_asks_again(worlds, tmp_path):
     world, node = protect(worlds, "one", tmp_path)
     first, second, third = world.origin.keys

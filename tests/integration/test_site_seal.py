@@ -22,7 +22,7 @@ from lab.binaries import server
 from lab.cloud import Moto
 from lab.vault import VaultCluster
 
-pytestmark = [pytest.mark.extra, pytest.mark.both_products]
+pytestmark = pytest.mark.both_products
 
 
 class Unit:

@@ -375,7 +375,6 @@ def test_reports_a_token_that_is_bound_to_another_network(run: BackupJob, small:
     assert "token_bound_cidrs" in output.getvalue()
 
 
-@pytest.mark.extra
 def test_handles_the_loss_of_the_leader_during_the_download(
     run: BackupJob, disposable: VaultCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -510,7 +509,6 @@ for line in sys.stdin:
 """Fork a run for each input line. The line gives the seconds until the run is killed, or 0 for never."""
 
 
-@pytest.mark.extra
 def test_killed_runs_leave_only_valid_snapshots(run: BackupJob, small: VaultCluster, tmp_path: Path) -> None:
     config = tmp_path / "config.json"
     retention = {"retention": {"max_age_days": 0, "min_count": MIN_RETAINED}}

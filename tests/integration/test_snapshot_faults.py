@@ -181,7 +181,6 @@ def _wait_for_successor(cluster: VaultCluster, standby: VaultNode) -> VaultNode:
     return successor
 
 
-@pytest.mark.extra
 def test_snapshot_fails_if_the_leader_is_killed(
     healthy_cluster: VaultCluster, directory: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -202,7 +201,6 @@ def test_snapshot_fails_if_the_leader_is_killed(
     assert _names(directory) == ["x.snap", "x.snap.json"]
 
 
-@pytest.mark.extra
 def test_snapshot_fails_if_the_leader_hangs(
     ansible: Ansible, healthy_cluster: VaultCluster, directory: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -247,7 +245,6 @@ def stored(healthy_cluster: VaultCluster, directory: Path) -> Path:
     ).path
 
 
-@pytest.mark.extra
 def test_fails_if_the_leader_is_killed_after_the_upload(
     healthy_cluster: VaultCluster, stored: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -259,7 +256,6 @@ def test_fails_if_the_leader_is_killed_after_the_upload(
     assert "Read its log before you restore again" in str(excinfo.value)
 
 
-@pytest.mark.extra
 def test_fails_if_the_leader_restarts_as_a_standby(
     healthy_cluster: VaultCluster, stored: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -278,7 +274,6 @@ def test_fails_if_the_leader_restarts_as_a_standby(
     assert "It is unknown whether the new leader has the snapshot" in str(excinfo.value)
 
 
-@pytest.mark.extra
 def test_fails_if_the_leader_is_killed_during_the_upload(
     healthy_cluster: VaultCluster, stored: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -15,8 +15,6 @@ import pytest
 import yaml
 from tools.checkout import ROOT
 
-pytestmark = pytest.mark.extra
-
 
 @pytest.mark.parametrize("overridden", [False, True], ids=["vault_store", "vault_snapshot_destinations"])
 def test_cronjob_follows_the_objective_and_keeps_what_is_installed(tmp_path: Path, overridden: bool) -> None:

@@ -27,9 +27,6 @@ from lab.pki import Authority, write_private
 from lab.playbook import Finished, Playbook
 from lab.processes import LabError, wait_for
 
-# Each run of the role takes many seconds of CPU time.
-pytestmark = pytest.mark.extra
-
 DEPLOY = "playbooks/deploy_vault_snapshots.yml"
 SNAPSHOTS = "/var/backups/vault"
 METRICS = "/var/lib/prometheus/node-exporter/vault_snapshot.prom"

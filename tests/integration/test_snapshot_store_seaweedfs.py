@@ -26,8 +26,6 @@ from lab.cloud import SeaweedFS
 from lab.faulty import FaultyS3, Refusal, like_backblaze, like_r2
 from unit.vault.raft_log import test_log_archive as log
 
-pytestmark = pytest.mark.extra
-
 PART_MIB = 5
 """The smallest part that S3 and SeaweedFS accept."""
 LARGE = os.urandom(PART_MIB * 2**20 + 1000)

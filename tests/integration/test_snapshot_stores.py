@@ -222,7 +222,6 @@ def test_listing_reads_every_page_and_stays_under_its_prefix(moto: Moto, bucket:
     assert len(proxy.seen) == 2
 
 
-@pytest.mark.extra
 @pytest.mark.usefixtures("default_parts")
 def test_memory_does_not_grow_with_the_snapshot(moto: Moto, bucket: str) -> None:
     before = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
@@ -387,7 +386,6 @@ def test_truncated_read_fails(moto: Moto, bucket: str, faulty: FaultyS3) -> None
         content(store)
 
 
-@pytest.mark.extra
 @pytest.mark.usefixtures("default_parts")
 def test_slow_connection_does_not_time_out(moto: Moto, bucket: str, faulty: FaultyS3) -> None:
     """An 8 MiB part takes longer than the 5 s connect timeout."""

@@ -12,7 +12,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites import record as sites
 from lab.processes import wait_for
 
-pytestmark = [pytest.mark.extra, pytest.mark.openbao]
+pytestmark = pytest.mark.openbao
 
 
 def test_non_voters_report_their_copy_and_add_no_failure_tolerance(lab, tmp_path, monkeypatch):

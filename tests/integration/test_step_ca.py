@@ -20,8 +20,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.step_ca i
 from integration.run_ansible import Ansible, task
 from lab.step_ca import PROVISIONER, StepCaServer
 
-pytestmark = pytest.mark.extra
-
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[StepCaServer]:

@@ -75,7 +75,7 @@ def lacks_mount(client, path):
     return False
 
 
-@pytest.mark.both_products(extra_on_vault=True)
+@pytest.mark.both_products
 def test_only_a_restore_changes_the_mark_of_the_leader_within_a_term(cluster, tmp_path):
     client, file = cluster.client(), take_snapshot(cluster, tmp_path / "first")
     client.write("sys/mounts/later", type="kv")

@@ -41,7 +41,6 @@ from lab.recovery import Recovery
 from pyrage import x25519
 from unit.vault.raft_log import test_log_archive as log
 
-KINDS = [pytest.param(kind, marks=() if kind in ("filesystem", "s3") else pytest.mark.extra) for kind in TYPES]
 IDENTITY = x25519.Identity.generate()
 RECIPIENTS = {"age_recipients": [str(IDENTITY.to_public())]}
 _numbers = itertools.count()
@@ -54,7 +53,7 @@ def create(lab: Lab, kind: str) -> dict[str, Any]:
     return {**(lab.gcs if kind == "gcs" else lab.azure).create(name), "prefix": PREFIX, "part_size_mib": 5}
 
 
-@pytest.fixture(params=KINDS)
+@pytest.fixture(params=list(TYPES))
 def options(lab: Lab, request: pytest.FixtureRequest, tmp_path: Path) -> dict[str, Any]:
     if request.param == "filesystem":
         return {"type": "filesystem", "path": str(tmp_path / "snapshots")}
@@ -197,7 +196,6 @@ def test_errors_name_the_store(options: dict[str, Any], monkeypatch: pytest.Monk
             open_store({**options, **change}).list_snapshots()
 
 
-@pytest.mark.extra
 def test_a_protection_that_the_service_does_not_report_fails_the_copy(lab: Lab) -> None:
     # The emulator has neither customer-managed keys nor object retention.
     options = {**create(lab, "gcs"), "object_lock_mode": "COMPLIANCE", "object_lock_days": 3, "kms_key_id": "a/key"}
@@ -208,7 +206,6 @@ def test_a_protection_that_the_service_does_not_report_fails_the_copy(lab: Lab) 
     assert (note.kind, "does not report" in note.text) == ("note", True)
 
 
-@pytest.mark.extra
 def test_azure_checks_the_credentials_and_errors_hide_them(lab: Lab, closed_address: str) -> None:
     options = create(lab, "azure")
     expiry = datetime.now(timezone.utc) + timedelta(hours=1)
@@ -222,7 +219,6 @@ def test_azure_checks_the_credentials_and_errors_hide_them(lab: Lab, closed_addr
     assert token.rpartition("sig=")[2][:8] not in str(error.value)
 
 
-@pytest.mark.extra
 def test_an_encrypted_snapshot_is_recovered_from_the_store_that_has_the_newest(lab: Lab, tmp_path: Path) -> None:
     origin = make_origin(lab, "sealed", nodes=1, database=False)
     cluster, retention = origin.cluster, {"max_age_days": 0.000001, "min_count": 2}

@@ -63,14 +63,12 @@ def node(lab, shell, tmp_path):
     cluster.destroy()
 
 
-@pytest.mark.extra
 @pytest.mark.parametrize("text", sorted(DIAGNOSIS))
 def test_a_diagnosis_command_answers(cluster, shell, text):
     shell.connect(cluster)
     assert shell.run(text).strip()
 
 
-@pytest.mark.extra
 @pytest.mark.both_products
 def test_a_leaked_secret_id_is_destroyed_and_replaced(node, shell):
     connection = {"url": node.addresses[0], "ca_cert": str(node.ca_file)}
@@ -87,7 +85,6 @@ def test_a_leaked_secret_id_is_destroyed_and_replaced(node, shell):
     log_in(deploy(current_secret_id=leaked["secret_id"]))
 
 
-@pytest.mark.extra
 @pytest.mark.both_products
 def test_a_ca_is_rebuilt_extended_and_replaced(node, shell):
     def read(path):
@@ -115,7 +112,6 @@ def test_a_ca_is_rebuilt_extended_and_replaced(node, shell):
     assert re.search(r"auto_rebuild +true", shell.run(find("vault read pki/config/crl")))
 
 
-@pytest.mark.extra
 @pytest.mark.both_products
 def test_a_lost_node_is_replaced_and_the_leader_steps_down(lab, shell, tmp_path, request):
     cluster = lab.cluster(tmp_path.name, awskms=False)
@@ -148,7 +144,6 @@ def test_a_lost_node_is_replaced_and_the_leader_steps_down(lab, shell, tmp_path,
     wait_for("another node is the leader", has_new_leader)
 
 
-@pytest.mark.extra
 @pytest.mark.both_products
 def test_audit_devices_are_checked_and_tokens_revoked(node, shell):
     assert "audit.log" in shell.run(find("vault audit list"))
@@ -161,14 +156,12 @@ def test_audit_devices_are_checked_and_tokens_revoked(node, shell):
     assert not any(node.client(token=token).is_authenticated() for token in (other, own))
 
 
-@pytest.mark.extra
 @pytest.mark.both_products
 def test_a_plugin_is_reloaded(node, shell):
     node.client().sys.enable_secrets_engine("kv")
     assert "Success" in shell.run(find("vault plugin reload"), {"NAME": "kv"})
 
 
-@pytest.mark.extra
 def test_a_database_mount_is_repaired(lab, node, shell):
     client, postgres = node.client(), lab.postgres
     enable_database(client, postgres)
@@ -186,7 +179,6 @@ def test_a_database_mount_is_repaired(lab, node, shell):
     assert client.read("database/creds/readonly")["data"]["username"]
 
 
-@pytest.mark.extra
 def test_ansible_vault_encrypts_and_shows_secrets(node, shell):
     seeded = seed(node)
     secret = seeded.value["value"]
@@ -203,7 +195,6 @@ def test_ansible_vault_encrypts_and_shows_secrets(node, shell):
         assert secret in shell.run(f"{find('ansible-vault view')} {name}")
 
 
-@pytest.mark.extra
 def test_the_deletion_of_a_simulated_kms_key_is_canceled(lab, shell):
     key = {"KEY_ID": lab.moto.create_kms_key()}
     shell.env |= {**lab.moto.environment, "PYTHONPATH": str(binary(AWS_CLI).parents[1])}
@@ -218,7 +209,6 @@ def test_the_deletion_of_a_simulated_kms_key_is_canceled(lab, shell):
     assert states == ["PendingDeletion", "Disabled", "Enabled"]
 
 
-@pytest.mark.extra
 def test_an_auditor_creates_the_drill_report(shell):
     (shell.home / "records").mkdir()
     for name, record in (records := sample_records(2)):
@@ -228,7 +218,6 @@ def test_an_auditor_creates_the_drill_report(shell):
         assert records[-1][1]["id"] in (shell.home / name).read_text()
 
 
-@pytest.mark.extra
 def test_ansible_builder_finds_the_definition_and_the_artifact(shell):
     """Only create the build context, because `build` pulls a base image. tests/matrix builds on another image."""
     artifact = dist.build(shell.home / "build" / "dist")

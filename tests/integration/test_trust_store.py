@@ -222,7 +222,6 @@ def test_hooks_learn_of_a_removal(debian: Debian, pki: Callable[[str], Authority
         debian.apply(("old", old, "absent"))
 
 
-@pytest.mark.extra
 @needs_keytool
 @pytest.mark.parametrize("kind", ["PKCS12", "JKS"])
 def test_manages_roots_in_a_java_keystore(tmp_path: Path, pki: Callable[[str], Authority], kind: str) -> None:

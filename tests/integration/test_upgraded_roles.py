@@ -25,7 +25,6 @@ def run_role(tmp_path, role, tasks_from, variables, *more_tasks):
     assert finished.rc == 0, finished.output
 
 
-@pytest.mark.extra
 @as_root
 def test_the_snapshot_agent_installs_a_list_of_requirements(tmp_path):
     wheels, home = tmp_path / "wheels", tmp_path / "home"

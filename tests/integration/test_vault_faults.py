@@ -288,7 +288,6 @@ def test_leader_is_found_if_the_listener_redacts_addresses(lab: Lab, ansible: An
     cluster.stop()
 
 
-@pytest.mark.extra
 @pytest.mark.openbao
 def test_redundancy_check_does_not_wait_for_a_permanent_non_voter(lab: Lab) -> None:
     cluster = lab.cluster("non-voter", awskms=False, start=False)

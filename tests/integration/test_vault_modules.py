@@ -61,7 +61,7 @@ def _changed(results: list[dict[str, Any]]) -> list[bool]:
     return [result["changed"] for result in results]
 
 
-@pytest.mark.extra
+@pytest.mark.slow
 @pytest.mark.vault
 def test_playbook_hides_keys_tokens_and_values_and_refuses_to_show_them(
     ansible: Ansible, cluster: VaultCluster, seeded: Seed, fresh: VaultCluster
@@ -294,7 +294,7 @@ def test_takes_snapshots_to_a_file_and_to_a_directory(
     assert {path.stat().st_mode & 0o777 for path in (file, *directory.iterdir())} == {0o600}
 
 
-@pytest.mark.extra
+@pytest.mark.slow
 @pytest.mark.usefixtures("seeded")
 def test_playbooks_take_list_and_compare_snapshots(cluster: VaultCluster, tmp_path: Path) -> None:
     old = take_snapshot(cluster, store := tmp_path / "store")

@@ -10,7 +10,7 @@ import json
 import pytest
 from lab.playbook import Playbook
 
-pytestmark = [pytest.mark.vault, pytest.mark.extra]
+pytestmark = pytest.mark.vault
 
 
 def test_the_device_is_enabled_or_an_open_point(lab, tmp_path):

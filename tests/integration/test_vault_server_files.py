@@ -83,7 +83,6 @@ def rendered(lab: Lab, node: VaultNode, tmp_path_factory: pytest.TempPathFactory
     return dict(zip(cases, json.loads(file.read_text()), strict=True))
 
 
-@pytest.mark.extra
 def test_systemd_reads_every_value_unchanged(rendered: dict[str, str], tmp_path: Path) -> None:
     files = {"vault.env": rendered["environment"], "custodes.env": environment_file(TEXTS)}
     program = "import json, os; print(json.dumps(dict(os.environ)))"
@@ -102,7 +101,6 @@ def test_systemd_reads_every_value_unchanged(rendered: dict[str, str], tmp_path:
     assert environments["vault.env"]["NUMBER"] == "8"
 
 
-@pytest.mark.extra
 def test_vault_starts_on_an_ipv6_address(rendered: dict[str, str], node: VaultNode) -> None:
     config = rendered["loopback"]
     assert f'cluster_addr  = "https://[::1]:{node.cluster_port}"' in config

@@ -14,9 +14,7 @@ from lab.playbook import Playbook
 from lab.processes import wait_for
 
 
-@pytest.mark.extra
 @pytest.mark.openbao
-@pytest.mark.weekly
 def test_site_b_follows_a_site_without_addresses_once_it_has_key_shares(lab, tmp_path):
     cluster = lab.cluster("follow", nodes=2, awskms=False, start=False)
     leader, follower = cluster.nodes

@@ -106,7 +106,6 @@ def make_directory(path: Path, mode: int) -> Path:
     return path
 
 
-@pytest.mark.extra
 def test_only_a_verified_program_in_a_directory_of_root_runs(
     tmp_path: Path, root_only: Path, binary: Path, archive: Path
 ) -> None:
@@ -139,7 +138,6 @@ def test_only_a_verified_program_in_a_directory_of_root_runs(
     assert not (root_only / "unverified").exists()
 
 
-@pytest.mark.extra
 def test_check_mode_changes_nothing_and_refuses_group_write_access_only_with_an_acl(
     tmp_path: Path, root_only: Path, binary: Path, archive: Path
 ) -> None:
@@ -165,7 +163,6 @@ def test_check_mode_changes_nothing_and_refuses_group_write_access_only_with_an_
     assert set(root_only.rglob("*")) == before
 
 
-@pytest.mark.extra
 @pytest.mark.parametrize("kind", ["binary", "archive"])
 def test_a_release_is_installed_once_and_a_planted_program_is_replaced_before_it_runs(
     tmp_path: Path, root_only: Path, kind: str, request: pytest.FixtureRequest

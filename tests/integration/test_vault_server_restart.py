@@ -83,7 +83,6 @@ def nodes(lab: Lab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator
     cluster.stop()
 
 
-@pytest.mark.extra
 def test_restarts_never_overlap(nodes: Nodes, tmp_path: Path) -> None:
     inventory, cluster, restarts = nodes
     (program := tmp_path / "new-version").write_text("#!/bin/sh\necho 'Vault v9.9.9, built today'\n")

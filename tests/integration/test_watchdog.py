@@ -97,7 +97,6 @@ def site(tmp_path: Path) -> Iterator[Site]:
             alertmanager.kill()
 
 
-@pytest.mark.extra
 def test_notifies_the_webhook_of_failures_silences_and_recoveries(site: Site) -> None:
     assert site.check()["findings"] == []
     site.prometheus.kill()

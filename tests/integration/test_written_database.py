@@ -26,7 +26,6 @@ def check(directory, entries):
         assert bbolt("get", "--format=hex", path, "data", key).stdout.decode().strip() == value.hex()
 
 
-@pytest.mark.extra
 @given(shapes, st.integers(0, 1000))
 def test_bbolt_accepts_random_entries(tmp_path_factory, shape, seed):
     directory = tmp_path_factory.getbasetemp() / "checked-database"
@@ -34,20 +33,17 @@ def test_bbolt_accepts_random_entries(tmp_path_factory, shape, seed):
     check(directory, make_entries(shape, seed))
 
 
-@pytest.mark.extra
 @pytest.mark.parametrize("name", SHAPES)
 def test_bbolt_accepts_extreme_entries(tmp_path, name):
     check(tmp_path, make_entries(SHAPES[name]))
 
 
-@pytest.mark.extra
 def test_bbolt_refuses_keys_in_the_wrong_order(tmp_path):
     path = make_database(tmp_path, [("key-1", b""), ("key-2", b"")])
     path.write_bytes(path.read_bytes().replace(b"key-1", b"key-3"))
     assert bbolt("check", path).returncode != 0
 
 
-@pytest.mark.extra
 def test_a_disk_that_fills_up_leaves_no_database(tmp_path, tiny):
     snapshot, sha256 = make_snapshot(tmp_path, make_entries([(6000, 40, 1000)]))
     with pytest.raises(OSError, match="No space left"), (tiny / "vault.db").open("wb") as file:

@@ -49,7 +49,6 @@ _VARIABLE = re.compile(r"\b[a-z][a-z0-9]*(?:_[a-z0-9]+)+\b")
 MODULES_PLAYBOOK = "snapshot.yml"
 """This playbook exists only in the guide to the modules. test_guide_commands.py runs its commands."""
 
-# `make ci` does not download these programs.
 EXTRA_PROGRAMS = {program.name: program for program in (KUBECTL, HELM)}
 _RUN_ELSEWHERE = ("ansible-builder", "ansible-vault", "aws")
 

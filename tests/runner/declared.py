@@ -112,7 +112,7 @@ MODULES = Tests(
     name="openbao",
     paths=("integration",),
     marked=("quick",),
-    unmarked=("extra",),
+    unmarked=("slow",),
     server="openbao",
     options=("--verbose", "--tb=short"),
 )
@@ -167,7 +167,7 @@ CI: list[Lane] = [
 YEARS = [_on_hosts(server, "story", server=server, env=LONG) for server in ("openbao", "vault")]
 INTEGRATION = [
     _on_loopback("openbao", "integration", unmarked=("quick",), workers=3),
-    _on_loopback("modules", "integration/test_vault_modules.py", marked=("extra",)),
+    _on_loopback("modules", "integration/test_vault_modules.py", marked=("slow",)),
     _on_loopback("vault", "integration", server="vault", marked=ON_VAULT, workers=3),
 ]
 ON_HOSTS = [

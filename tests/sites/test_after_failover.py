@@ -22,8 +22,6 @@ from lab.processes import wait_for
 from lab.site_network import NAMES
 from lab.sites import check
 
-pytestmark = pytest.mark.extra
-
 A, B = list(NAMES["a"]), list(NAMES["b"])
 WIPE = r"""
 get() { sed -n "s/.*\"$1\": \"\(.*\)\".*/\1/p" /etc/custodes/site.json; }
@@ -39,7 +37,6 @@ def lose_site_a(sites, failover, **changes):
 
 
 @pytest.mark.openbao
-@pytest.mark.weekly
 def test_the_agent_and_the_playbooks_act_on_site_b(sites, failover, tmp_path):
     def run(name, *arguments, **variables):
         return check(sites.playbook(name, tmp_path / name, **variables).run(*arguments, timeout=TIMEOUT))
@@ -89,7 +86,6 @@ def test_the_agent_and_the_playbooks_act_on_site_b(sites, failover, tmp_path):
     assert sites.list_voters("a") == A
 
 
-@pytest.mark.weekly
 def test_site_b_is_lost_while_active_and_deploy_vault_replaces_a_host(sites, failover, tmp_path):
     check(failover("b").run())
     if not sites.follows:
@@ -109,7 +105,6 @@ def test_site_b_is_lost_while_active_and_deploy_vault_replaces_a_host(sites, fai
 
 
 @pytest.mark.vault
-@pytest.mark.weekly
 def test_an_encrypted_staged_snapshot_restores_and_its_lost_window_is_repaired(sites, failover, tmp_path):
     sites.network.run(A, "systemctl stop custodes-snapshot.timer custodes-snapshot.service")
     sites.network.run(B, "systemctl stop custodes-standby.timer custodes-standby.service")

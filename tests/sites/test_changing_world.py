@@ -20,8 +20,6 @@ from lab.site_network import NAMES
 from lab.sites import check
 from lab.writer import MOUNT
 
-pytestmark = pytest.mark.extra
-
 A, B = list(NAMES["a"]), list(NAMES["b"])
 
 

@@ -15,7 +15,7 @@ from lab.playbook import ROOT
 from lab.sites import check
 
 # A drill treats both products alike, and a failover of OpenBao has fewer tasks.
-pytestmark = [pytest.mark.extra, pytest.mark.openbao]
+pytestmark = pytest.mark.openbao
 
 SCHEMA = json.loads((ROOT / "docs/reference/schemas/drill-record.schema.json").read_text())
 
@@ -54,7 +54,6 @@ def list_verdicts(part):
     return [part["verdict"], part["measurements"]["failover_verdict"], part["measurements"]["failback_verdict"]]
 
 
-@pytest.mark.weekly
 def test_rehearsal_moves_nothing_and_the_drill_returns_after_a_failover_that_failed_halfway(sites, drill, tmp_path):
     layout = read_layout(sites)
     check(drill.run(dr_drill_mode="rehearsal"))

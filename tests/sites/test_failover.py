@@ -33,8 +33,6 @@ from lab.site_network import NAMES
 from lab.sites import HOSTS, check
 from lab.writer import MOUNT
 
-pytestmark = pytest.mark.extra
-
 A, B = list(NAMES["a"]), list(NAMES["b"])
 STABLE_SECONDS = 12
 """Autopilot demotes a former permanent non-voter within three rounds, which take 2 s each in these tests."""

@@ -17,7 +17,7 @@ from lab.site_network import NAMES, ROUTER
 from lab.sites import Sites, check
 from lab.writer import MOUNT
 
-pytestmark = [pytest.mark.extra, pytest.mark.openbao]
+pytestmark = pytest.mark.openbao
 
 A, B = list(NAMES["a"]), list(NAMES["b"])
 WIPE = "systemctl stop openbao; find /opt/openbao/data -mindepth 1 -delete"
@@ -47,7 +47,6 @@ def assess(sites: Sites, directory: Path) -> dict[str, Any]:
     return {one["id"]: one for one in (*result["disasters"], *result["findings"])}
 
 
-@pytest.mark.weekly
 def test_nodes_join_in_turn_and_a_voter_is_reported_and_demoted(sites: Sites, tmp_path: Path) -> None:
     voter, first, second = B
     leader = sites.wait_leader("a")

@@ -95,7 +95,7 @@ def look_up():
         return client.request("GET", "auth/token/lookup-self")["data"]["id"]
 
 
-@pytest.fixture(scope="module", params=["collection", pytest.param("cli", marks=pytest.mark.extra)])
+@pytest.fixture(scope="module", params=["collection", "cli"])
 def client(request):
     if request.param == "collection":
         return look_up
