@@ -258,6 +258,16 @@ def test_only_a_certificate_issued_now_counts(fingerprint, not_before, is_valid,
         assert part.clock() == NOW + 120
 
 
+def test_neither_a_hook_nor_the_test_alert_counts_as_the_alert_of_a_miner():
+    alerting = running("alerting", lambda *_call: {"sent": NOW}, alerting_labels={})
+    steps.run(alerting, Step(Code.SEND_ALERT), {})
+    detection = running("host_detection", lambda *_call: {"answer": {}})
+    steps.run(detection, Step(Code.START_MINER, host="app-2"), {})
+    alert, miner = alerting.calls[-1][1]["labels"]["drill"], detection.calls[-1][1]["marker"]
+    hook = f"drill-{alerting.progress.drill_id}"
+    assert (miner in alert, alert in miner, miner in hook, alert in hook) == (False,) * 4
+
+
 def test_lost_miner_alert_quotes_the_summary_of_the_scan():
     part = running("host_detection", lambda *_call: ABSENT, {"miners": {"app-2": {"since": NOW}}})
     steps.run(part, Step(Code.SCAN), {"rc": 0, "stdout": "/.drill-1-miner-1-x/xmrig\nLog store: down.\nprivate"})

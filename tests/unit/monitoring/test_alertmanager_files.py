@@ -129,6 +129,12 @@ def test_a_configuration_that_amtool_rejects_changes_nothing(site: Site) -> None
     assert (site.state(), site.validated_configs[-1]) == (before, OTHER.decode())
 
 
+def test_the_reason_of_amtool_is_shown_without_a_quoted_secret(site):
+    site.amtool = (1, 'FAILED: receiver "first": unsupported scheme "hunter2"\n' + "usage\n" * 1000)
+    with pytest.raises(AlertingError, match=r'FAILED: receiver "first": unsupported scheme \(not shown\)'):
+        site.run()
+
+
 @pytest.mark.parametrize("first", [True, False])
 def test_a_configuration_that_alertmanager_rejects_is_rolled_back(site: Site, first: bool) -> None:
     site.dest.write_text("theirs")

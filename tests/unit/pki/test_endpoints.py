@@ -16,7 +16,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 from OpenSSL import SSL
 
-from .test_chain import DAY, INTERMEDIATE, NOW, ROOT, VALID_LEAF
+from .test_chain import DAY, INTERMEDIATE, NOW, ROOT, RSA_ROOT, VALID_LEAF, make_cert
 
 BUNDLE = Bundle(ROOT.pem, "the bundle")
 CHAIN = [VALID_LEAF.certificate, INTERMEDIATE.certificate]
@@ -60,6 +60,18 @@ def test_server_name_replaces_the_host() -> None:
         [Endpoint("10.0.0.7", 636, "www.example.com")], [], BUNDLE, fetch_chain=fake_fetch_chain
     )
     assert result.to_dict(0)["valid"]
+
+
+@pytest.mark.parametrize(("preferred", "other"), [("ECDSA", "RSA"), ("RSA", "ECDSA")])
+def test_both_certificates_of_a_server_are_verified(preferred, other):
+    chains = {"ECDSA": CHAIN, "RSA": [make_cert("expired", ROOT, key=RSA_ROOT.key, valid_until=-DAY / 2).certificate]}
+
+    def fetch_chain(endpoint, _timeout):
+        return chains[endpoint.key_type or preferred]
+
+    results = verify_endpoints([Endpoint("www.example.com", 443)], [], BUNDLE, fetch_chain=fetch_chain)
+    assert [result.name for result in results] == ["www.example.com:443", f"www.example.com:443 ({other})"]
+    assert [result.to_dict(0)["valid"] for result in results] == [preferred == "ECDSA", other == "ECDSA"]
 
 
 def test_minimum_validity() -> None:

@@ -273,6 +273,13 @@ class TestSystem:
         host.apply(make_root("old", OLD, "absent"))
         assert host.commands_run[-1] == "openssl"
 
+    def test_hash_link_of_a_removed_root_does_not_hide_a_root_with_its_subject(self, host: Host) -> None:
+        host.apply(make_root("old", OLD), make_root("rebuilt", REBUILT))
+        for number, name in enumerate(("old", "rebuilt")):
+            (host.links / f"0a1b2c3d.{number}").symlink_to(f"{name}.pem")
+        host.apply(make_root("old", OLD, "absent"), make_root("rebuilt", REBUILT))
+        assert [link.name for link in host.links.iterdir() if link.stem == "0a1b2c3d"] == ["0a1b2c3d.1"]
+
     @pytest.mark.parametrize("state", ["present", "absent"])
     def test_other_certificate_with_the_same_name_is_kept(self, host: Host, state: str) -> None:
         host.apply(make_root("root", OLD))

@@ -114,6 +114,7 @@ def test_a_large_snapshot_needs_a_manifest(tmp_path, monkeypatch):
     monkeypatch.setattr(assessment_stores, "MAX_DOWNLOAD", 100)
     (tmp_path / "raft.snap").write_bytes(archives.dated(NOW - 60))
     assert observe(tmp_path).doubt
+    assert observe(tmp_path).taken_at == NOW - 60
     name = own(tmp_path, 600).name
     assert (observe(tmp_path).name, observe(tmp_path).was_read, observe(tmp_path).doubt) == (name, False, None)
 

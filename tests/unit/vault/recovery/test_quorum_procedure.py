@@ -17,6 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Host, Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.quorum import observation as check
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.quorum import vote_steps
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.quorum.decide import decide
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.quorum.plan import Plan
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.quorum.progress import (
@@ -124,3 +125,13 @@ def test_a_released_journal_continues_with_its_plan(tmp_path, source, slash):
     assert ("write_peers" in asked) == (done < 3)
     if done == 2:
         assert asked["write_peers"]["peers"] == plan["peers"]
+
+
+def test_the_planned_voters_are_promoted(start, monkeypatch):
+    context = start(auth={"token": "root"})
+    peers = [{"id": "a", "non_voter": False}, {"id": "b", "non_voter": True}, {"id": "c", "non_voter": False}]
+    context.journal.put(QuorumRun(plan=mock.Mock(peers=peers)))
+    monkeypatch.setattr(context, "session", mock.MagicMock())
+    monkeypatch.setattr(vote_steps.operator, "promote", promote := mock.Mock())
+    Step.PROMOTE.perform(context)
+    promote.assert_called_once_with(mock.ANY, ["a", "c"], mock.ANY)

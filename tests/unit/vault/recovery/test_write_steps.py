@@ -3,6 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Test the steps that write data directories and take them back. The hosts and the nodes are simulated."""
 
+from contextlib import nullcontext
+from dataclasses import asdict
 from unittest.mock import Mock
 
 import pytest
@@ -238,6 +240,22 @@ def test_a_node_that_was_only_stopped_is_forgotten_when_it_runs_again(begin, mon
     simulate_running(context, monkeypatch, running)
     preflight_steps.forget_emptied_nodes(context)
     assert context.state["written"] == remembered
+
+
+@pytest.mark.parametrize("needs_restart", [True, False])
+def test_a_plan_that_needs_a_restart_is_refused_if_a_stop_command_cannot_work(begin, monkeypatch, needs_restart):
+    context = begin("", None, [EMPTY] * 3)
+    reports = {name: {"stop_problem": "systemd has no unit vault." if name == "b" else ""} for name in "abc"}
+    context.journal.get(RestoreRun).reports = reports
+    planned = asdict(RestorePlan(standby_reads=needs_restart)) | {"action": "initialize", "summary": "", "risks": []}
+    result = dict.fromkeys(("seal_type", "key_threshold", "checks", "product", "versions")) | planned
+    monkeypatch.setattr(preflight_steps, "_make_plan", lambda *_arguments: result)
+    monkeypatch.setattr(preflight_steps, "check_addresses", Mock())
+    monkeypatch.setattr(preflight_steps.plan_summary, "iter_nodes", lambda *_arguments: [])
+    monkeypatch.setattr(preflight_steps, "_show_plan", Mock())
+    refusal = pytest.raises(RecoveryError, match=r"b: systemd has no unit vault\. Nothing was restored")
+    with refusal if needs_restart else nullcontext():
+        preflight_steps.plan(context)
 
 
 def test_a_lost_node_that_the_operator_leaves_out_is_not_awaited(begin):
