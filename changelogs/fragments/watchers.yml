@@ -5,6 +5,7 @@ minor_changes:
   - "Host detection: a listener in another network namespace is a finding, unless it belongs to a container that root has started. After the upgrade, accept or allow those that you expect, such as the ports of rootless containers."
 bugfixes:
   - "Monitoring: the watchdog notifies while its disk is full or read-only, and reports the disk. The scanner, the watchdog and the canary keep their state in ``/run`` for that time, so they neither repeat nor miss an alert."
+  - "Backups: the agents upload their snapshots and the Raft log while their state directory is read-only or missing, and report the disk as an open point. They backed up nothing."
   - "Monitoring: the agents update their metrics on a full disk."
   - "Monitoring: a high or critical event reaches a webhook within a minute and one run after its outage has ended, also if the clock was set back. It could wait for up to an hour."
   - "Host detection: a flood of findings of one rule no longer keeps the findings of other rules from being named."

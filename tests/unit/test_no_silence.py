@@ -16,6 +16,7 @@ import json
 import random
 import shutil
 from collections.abc import Callable
+from datetime import timedelta
 from pathlib import Path
 from typing import Any
 
@@ -27,10 +28,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.ca
 from ansible_collections.custodes.security_dr.plugins.module_utils.net import transport
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.transport import HttpError, Response
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import delivery
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import state as backup_state
 from jinja2 import Template
 from unit.broken_disk import FAULTS, Disk
 from unit.detection.test_detection_job import Host, get_rules
 from unit.monitoring import test_canary_job, test_watchdog_job
+from unit.vault.backup.test_job import world  # noqa: F401 - a fixture
 
 ROOT = Path(__file__).parents[2]
 PAGER = {"name": "pager", "type": "pagerduty", "token": "simulated", "url": "https://127.0.0.1/pager"}
@@ -101,51 +104,51 @@ def use_longest_backoff(monkeypatch: pytest.MonkeyPatch, **options: Any) -> None
 
 @pytest.mark.parametrize("seed", make_seeds(4, 16))
 def test_the_watchdog_pages_for_each_outage(disk: Disk, pager: Pager, monkeypatch, seed: int) -> None:
-    chance, world = random.Random(seed), test_watchdog_job.World(disk.path)
+    chance, servers = random.Random(seed), test_watchdog_job.World(disk.path)
     config = test_watchdog_job.make_config(state_directory=str(disk.path), delivery={"destinations": [PAGER]})
-    world.settings, world.post = watchdog.Settings.from_config(config), pager.post
-    world.other_servers = ["one"] * chance.choice([0, 100])
+    servers.settings, servers.post = watchdog.Settings.from_config(config), pager.post
+    servers.other_servers = ["one"] * chance.choice([0, 100])
     use_longest_backoff(monkeypatch)
 
     def run(count: int) -> None:
         for _number in range(count):
-            world.run_watchdog()
+            servers.run_watchdog()
 
     run(1)
     # The last state on the disk may show an outage as reported.
-    world.unreachable = chance.choice(["", "9090"])
+    servers.unreachable = chance.choice(["", "9090"])
     run(3)
     has_spare = break_disk(disk, disk.path, seed, chance)
     for _outage in range(2):
-        world.unreachable = ""
+        servers.unreachable = ""
         run(3)
         assert "heartbeat.missing" not in pager.open.values() or not has_spare or pager.find("state.damaged")
         pager.pages = [page for page in pager.pages if page["rule"] != "heartbeat.missing"]
-        world.unreachable = "9090"
-        pager.fail_during(world.run_watchdog, chance.choice([0, 8]), chance)
-        world.now += chance.choice(CLOCK_STEPS)
+        servers.unreachable = "9090"
+        pager.fail_during(servers.run_watchdog, chance.choice([0, 8]), chance)
+        servers.now += chance.choice(CLOCK_STEPS)
         run(WATCHDOG_BUDGET_RUNS)
         pages = [page for page in pager.find("heartbeat.missing") if page["state"] == "new"]
         assert len(pages) == 1 if has_spare else pages
     assert pager.find("state.unwritable") or not has_spare
-    assert world.run_watchdog()["problem"]
+    assert servers.run_watchdog()["problem"]
 
-    disk.fault, world.unreachable = "", ""
+    disk.fault, servers.unreachable = "", ""
     run(1)
-    assert world.run_watchdog()["problem"] is None
+    assert servers.run_watchdog()["problem"] is None
     assert not job_state.JobState(disk.path).is_in_memory
     assert set(pager.open.values()) <= {"state.damaged"} or not has_spare
 
 
 def test_a_restart_of_prometheus_pages_nobody_while_the_disk_is_full(disk: Disk) -> None:
-    world = test_watchdog_job.World(disk.path)
-    world.run_watchdog()
+    servers = test_watchdog_job.World(disk.path)
+    servers.run_watchdog()
     disk.create_spare(disk.path)
     disk.fault = "full"
     for status in (200, 503, 200):
-        world.ready_status = status
-        world.run_watchdog()
-    assert [event["rule"] for event in world.received] == ["state.unwritable"]
+        servers.ready_status = status
+        servers.run_watchdog()
+    assert [event["rule"] for event in servers.received] == ["state.unwritable"]
 
 
 def make_host(disk: Disk, pager: Pager, monkeypatch: pytest.MonkeyPatch) -> Host:
@@ -234,6 +237,26 @@ def test_the_metrics_of_the_canary_show_a_failure_although_the_disk_is_full(disk
     vault.run()
     *_others, failed = (line for line in vault.metrics.read_text().splitlines() if line.endswith("} 1"))
     assert failed.startswith("vault_canary_step_failed")
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_the_backup_uploads_and_reports_its_disk(disk: Disk, world, seed: int) -> None:  # noqa: F811
+    chance, directory = random.Random(seed), disk.path / "state"
+    assert world.run(state_directory=str(directory)).outcome.is_success
+    has_spare = break_disk(disk, directory, seed, chance)
+    names = []
+    for _night in range(2):
+        world.now += timedelta(days=1, seconds=chance.choice([-600, 0, 600]))
+        report = world.run(state_directory=str(directory))
+        names.append(report.snapshot["name"])
+        assert names[-1] in world.store("a").data
+        (point,) = report.outcome.open_points
+        assert str(directory) in point.text
+    disk.fault = ""
+    world.now += timedelta(days=1)
+    assert world.run(state_directory=str(directory)).outcome.is_success
+    # The retention deletes only the snapshots that this host knows as its own.
+    assert set(names) <= set(backup_state.load(directory).own_snapshots["a"]) or not has_spare
 
 
 @pytest.mark.parametrize("fault", ["", *FAULTS])

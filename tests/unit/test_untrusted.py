@@ -208,7 +208,7 @@ def test_log_backends(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_snapshot_state(tmp_path: Path) -> None:
     for body in hostile({"last_success": 1.0, "runs_since_read_back": 1, "last_good": {"key_counts": {"a": 1}}}):
-        (tmp_path / state.STATE).write_bytes(body)
+        (tmp_path / "state.json").write_bytes(body)
         with suppress(CustodesError):
             loaded = state.load(tmp_path)
             loaded.read_back_is_due(7)

@@ -45,7 +45,7 @@ class RaftLog:
         """Run this command. Return the exit code. Raises ConfigError."""
         enable_site_packages()
         # Each command imports its own dependencies: detection must run without hvac.
-        from ..base.disk.run_lock import locked  # noqa: PLC0415
+        from ..base.disk.job_state import JobState  # noqa: PLC0415
         from ..report.outcome import Outcome  # noqa: PLC0415
         from ..vault.backup.log_node import OwnNode  # noqa: PLC0415
         from ..vault.raft_log.service import Service  # noqa: PLC0415
@@ -67,7 +67,7 @@ class RaftLog:
             for number in (signal.SIGTERM, signal.SIGINT):
                 signal.signal(number, lambda received, _frame: signals.append(received))
             is_outdated = watch_mounts(config)
-            with locked(mailbox.directory, "run of the log archive"):
+            with JobState(mailbox.directory).lock("run of the log archive"):
                 Service(node.options, node, mailbox, report).run(lambda: bool(signals) or is_outdated())
             if not signals:
                 report("The host has replaced a file that this service reads. systemd restarts the service.")

@@ -11,6 +11,7 @@ from types import SimpleNamespace
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli, raft_log, snapshot
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.job_state import JobState
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import BusyError, SnapshotError
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import heartbeat
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import job, restore_note, state
@@ -63,7 +64,7 @@ def test_the_heartbeat_reports_the_archive_and_the_snapshot_succeeds(
 def test_a_service_that_starts_during_a_backup_knows_the_time_of_its_snapshot(host, tmp_path):
     manifest = {"name": "prod.snap", "sha256": "ab" * 32, "index": 7, "term": 2, "taken_at": "2027-01-02T16:39:00Z"}
     manifest["answered_at"] = "2027-01-02T16:39:00.500Z"
-    state.save(tmp_path, state.State(last_success=1798900000.0, last_good=manifest))
+    state.save(JobState(tmp_path), state.State(last_success=1798900000.0, last_good=manifest))
     assert raft_log_node.OwnNode(host.config, {}).read_snapshot().stored_by == 1798907940.5
 
 

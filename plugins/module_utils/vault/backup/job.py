@@ -17,7 +17,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Protocol
 
-from ...base.disk.run_lock import locked
+from ...base.disk.job_state import JobState
 from ...base.errors import (
     BusyError,
     ConfigError,
@@ -188,7 +188,7 @@ def run_job(
         report.duration = round(monotonic() - start_time, 3)
         return report
     try:
-        with locked(settings.state_directory, "snapshot run"):
+        with run.disk.lock("snapshot run"):
             try:
                 run.load_state()
                 run.attempt()
@@ -201,11 +201,6 @@ def run_job(
     except BusyError as error:
         # The run that holds the lock writes the state and the metrics, so this one must not.
         report.fail(error)
-    except FileError as error:
-        # Load the state first, so that recording this failure does not erase the state of previous runs.
-        run.load_state()
-        report.fail(error)
-        run.record(now())
     return report
 
 
@@ -230,6 +225,7 @@ class _Run:
         self.client = client
         self.now, self.monotonic = now, monotonic
         self.download_start = 0.0
+        self.disk = JobState(settings.state_directory)
         self.state = State()
         self.state_error: NewerFormatError | None = None
         self.healthy_manifest: Manifest | None = None
@@ -543,15 +539,13 @@ class _Run:
         for upload in verified:
             self.state.remember(upload.label, self.healthy_manifest)
         # A store can stall the pruning until the process is killed. If this fails, `record` reports it.
-        with suppress(FileError):
-            save(self.settings.state_directory, self.state)
+        save(self.disk, self.state)
 
     def _forget(self, label: str, names: set[str]) -> None:
         """Forget snapshots before they are deleted. Afterwards, any writer of the store can reuse their names."""
         if names:
             self.state.own_snapshots[label] = [name for name in self.state.own_snapshots[label] if name not in names]
-            with suppress(FileError):
-                save(self.settings.state_directory, self.state)
+            save(self.disk, self.state)
 
     def _build_manifest(self, source: Source, name: str, info: SnapshotInfo, taken_at: datetime) -> Manifest:
         if self.settings.rpo:
@@ -709,11 +703,10 @@ class _Run:
             state.last_success = ended.timestamp()
             due = state.read_back_is_due(self.settings.read_back_every)
             state.runs_since_read_back = 0 if due else state.runs_since_read_back + 1
-        try:
-            if not self.state_error:
-                save(self.settings.state_directory, state)
-        except FileError as error:
-            report.remarks.append(OpenPoint(str(error)))
+        if not self.state_error:
+            save(self.disk, state)
+        if self.disk.problem:
+            report.remarks.append(OpenPoint(self.disk.problem))
         if path := self.settings.metrics_file:
             free = read_free_bytes(self.settings.data_directory)
             _write_metrics(

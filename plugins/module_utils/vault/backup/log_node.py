@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from ...base.disk.files import new_file
+from ...base.disk.job_state import JobState
 from ...base.errors import BusyError, ConfigError, FileError, SnapshotError
 from ...base.times import parse_exact_time, parse_time
 from ...base.untrusted import sanitize
@@ -81,11 +82,11 @@ class OwnNode:
             prune_log(archive, {self._leader.owner, *map(name_owner, former_names)}, since, now)
 
     def read_snapshot(self) -> OwnSnapshot | None:
-        path = self._settings.state_directory / state.STATE
+        path = JobState(self._settings.state_directory).path
         changed_at = _read_change_time(path)
         if changed_at == self._state_time:
             return self._snapshot
-        known = state.load(path.parent)
+        known = state.load(self._settings.state_directory)
         manifest: Mapping[str, Any] = known.last_good or {}
         if manifest and manifest != self._manifest and not manifest.get("flagged"):
             member = Member(manifest["name"], manifest["sha256"], manifest["index"], parse_time(manifest["taken_at"]))

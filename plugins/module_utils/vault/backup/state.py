@@ -10,6 +10,7 @@ from datetime import datetime
 from pathlib import Path
 
 from ...base.disk.files import read_own_json, write_json
+from ...base.disk.job_state import JobState
 from ...base.errors import FileError
 from ...base.formats import check_format
 from ...base.untrusted import DataError, check_types
@@ -17,7 +18,6 @@ from ..snapshot.manifest import Manifest, check_fields
 from ..snapshot.names import time_in_name
 from ..snapshot.passport import get_passport
 
-STATE = "state.json"
 FORMAT = 1
 MAX_OWN_SNAPSHOTS = 10_000
 """Limits the size of the state if no destination has retention rules."""
@@ -72,7 +72,7 @@ class State:
 
 def load(directory: Path) -> State:
     """Read the state, which is empty before the first run. Raises FileError if it is damaged or newer."""
-    path = directory / STATE
+    path = JobState(directory).path
     try:
         fields = read_own_json(path)
         check_format(fields, path, FORMAT)
@@ -91,6 +91,6 @@ def load(directory: Path) -> State:
         raise FileError(f"{path} is damaged: {error}.") from error
 
 
-def save(directory: Path, state: State) -> None:
-    """Write the state. Raises FileError."""
-    write_json(directory / STATE, {"format": FORMAT, **asdict(state)})
+def save(disk: JobState, state: State) -> None:
+    """Write the state. A failure is in `disk.problem`."""
+    disk.save(lambda path: write_json(path, {"format": FORMAT, **asdict(state)}))

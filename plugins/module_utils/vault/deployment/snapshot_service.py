@@ -15,6 +15,7 @@ from functools import partial
 from pathlib import Path
 
 from ...base.disk.files import read_json
+from ...base.disk.job_state import JobState
 from ...base.disk.service_paths import Permissions, ensure_directory
 from ...base.errors import FileError, ServiceError
 from ...base.host.journal import read_last_run
@@ -24,7 +25,6 @@ from ...services.desired_state import DesiredState, File
 from ...services.program import AGENT, Builder
 from ...services.service import CommandRunner, Outcome, Service
 from ...vault_api.sites.record import STAGE_DIRECTORY
-from ..backup.state import STATE
 from ..node.agent.environment import INTERPRETER
 from ..node.agent.jobs import SnapshotJob
 from ..node.agent.messages import LOGIN_FAILED, OTHER_JOB, SNAPSHOT_DONE
@@ -87,7 +87,7 @@ class SnapshotService(Service):
     def _read_last_snapshot(self) -> str:
         """Return the name of the last snapshot that the agent has verified in a store, or ""."""
         with suppress(FileNotFoundError, FileError, KeyError, TypeError):
-            state = read_json(self.host.path(self.desired.config["state_directory"]) / STATE)
+            state = read_json(JobState(self.host.path(self.desired.config["state_directory"])).path)
             return str(state["last_good"]["name"])
         return ""
 

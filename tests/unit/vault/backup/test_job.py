@@ -598,11 +598,11 @@ class TestConfig:
         assert world.run().result == "failed"
         assert world.metric("last_run_result", '{result="failed"}') == 1
 
-    def test_fails_if_the_state_directory_cannot_be_created(self, world: World) -> None:
+    def test_uploads_if_the_state_directory_cannot_be_created(self, world: World) -> None:
         (world.directory / "state").write_text("a file")
         report = world.run()
-        assert "Set state_directory to a directory" in (report.problem or "")
-        assert world.metric("last_run_result", '{result="failed"}') == 1
+        assert "Set state_directory to a directory" in report.outcome.open_points[0].text
+        assert NAME in world.store("a").data
 
     def test_unwritable_metrics_are_an_open_point(self, world: World) -> None:
         report = world.run(metrics_file=str(world.directory / "missing" / "x.prom"))

@@ -26,6 +26,7 @@ from types import SimpleNamespace
 
 import pytest
 import yaml
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.job_state import JobState
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     ConfigurationError,
     NewerFormatError,
@@ -137,7 +138,7 @@ def test_a_snapshot_with_a_newer_manifest_is_not_pruned(tmp_path):
 def test_state_opens_whole(tmp_path, commit):
     directory = copy(commit, "snapshot_state", tmp_path)
     old = json.loads((directory / "state.json").read_text())
-    state.save(directory, state.load(directory))
+    state.save(JobState(directory), state.load(directory))
     old.pop("format", None)
     assert old.items() <= asdict(state.load(directory)).items()
 

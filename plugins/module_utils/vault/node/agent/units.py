@@ -11,6 +11,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import PurePath
 
+from ....base.disk.job_state import name_spare
 from ....services.program import AGENT
 from ....vault_api.sites.record import STAGE_DIRECTORY
 
@@ -95,7 +96,8 @@ class SnapshotUnits:
             "AccuracySec=1s",
             "Persistent=true",
         )
-        service = self._format_service(purpose, "snapshot --once", [self.state_directory, *self.directories])
+        writable = [f"-{self.state_directory}", *self.directories]
+        service = self._format_service(purpose, "snapshot --once", writable, *self._format_spare())
         return {f"custodes-snapshot{self.suffix}.service": service, f"custodes-snapshot{self.suffix}.timer": timer}
 
     def format_standby(self) -> dict[str, str]:
@@ -144,6 +146,7 @@ class SnapshotUnits:
             *(f"BindReadOnlyPaths={_quote_optional(path)}" for path in sorted(visible.difference(writable))),
             *(f"BindPaths={_quote_optional(path)}" for path in (*writable, self._metrics_mount) if path),
             *(f"InaccessiblePaths={_quote_optional(path)}" for path in sorted(hidden)),
+            *self._format_spare(),
             "",
             "[Install]",
             "WantedBy=multi-user.target",
@@ -155,6 +158,14 @@ class SnapshotUnits:
         # The user prometheus owns /var/lib/prometheus, and could replace a subdirectory with a link that systemd
         # cannot resolve. The service would then fail to start, so the unit names the directory itself.
         return re.sub(r"^/var/lib/prometheus/.*", "/var/lib/prometheus", self.metrics_directory)
+
+    def _format_spare(self) -> list[str]:
+        return [
+            "# The state is kept here while the disk is full or read-only.",
+            f"RuntimeDirectory={name_spare(self.state_directory)}",
+            "RuntimeDirectoryMode=0700",
+            "RuntimeDirectoryPreserve=yes",
+        ]
 
     def _format_start(self, purpose: Sequence[str]) -> list[str]:
         return [
@@ -175,7 +186,7 @@ class SnapshotUnits:
             *(f"LoadCredential={name}:{path}" for name, path in sorted(self.credentials.items())),
         ]
 
-    def _format_service(self, purpose: Sequence[str], command: str, writable: Sequence[str]) -> str:
+    def _format_service(self, purpose: Sequence[str], command: str, writable: Sequence[str], *further: str) -> str:
         metrics = self._metrics_mount
         return _format(
             *self._format_start(purpose),
@@ -190,6 +201,7 @@ class SnapshotUnits:
             "ProtectSystem=strict",
             *(f"ReadWritePaths={directory}" for directory in writable if directory),
             *([f"ReadWritePaths=-{metrics}"] if metrics else []),
+            *further,
             *_HARDENING,
         )
 
