@@ -58,7 +58,8 @@ def is_reporting(found):
 
 
 def test_no_code_warns(nodes, texts):
-    assert [name for name, found in nodes.items() if uses(found, "warn", "warning")] == []
+    # The callback has no warning of its own. It passes on those that Ansible has put into a result.
+    assert [name for name, found in nodes.items() if uses(found, "warn", "warning")] == ["callback/brief.py"]
     assert [name for name, text in texts.items() if PRINTED_WARNING.search(text)] == []
 
 
