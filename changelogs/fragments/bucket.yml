@@ -10,3 +10,4 @@ breaking_changes:
 bugfixes:
   - "Backups: a deleted or archived escrow snapshot, program or record of the kit no longer goes unnoticed. The agent
     stores it again where it can, and otherwise fires ``VaultEscrowOutdated`` or ``VaultKitOutdated``."
+  - "Backups: a run with a clock that is far ahead no longer deletes recent snapshots."

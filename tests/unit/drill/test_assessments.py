@@ -17,6 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.as
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.estate import Estate
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.facts import Lock, NoSnapshot
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.job import conclude
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.forecast import Forecast
 from unit.drill.samples import running, settings
 from unit.vault.assessment.test_agents import KIT, hosts, raft
 from unit.vault.assessment.test_assessment import CLUSTER, NOW, STORE
@@ -38,6 +39,8 @@ def judge_vault(**outcome):
         ({"stores": [replace(STORE, lock=Lock())]}, []),
         ({"stores": [replace(WITH_PROGRAM, files=["f" * 64])]}, []),
         ({"stores": [WITH_PROGRAM]}, ["server_file_lost"]),
+        ({"stores": [replace(STORE, forecast=Forecast(["It grows without limit."], 0))]}, ["bucket_at_risk"]),
+        ({"stores": [replace(STORE, forecast=Forecast([], 0, "The rules are unreadable."))]}, []),
         ({"stores": [replace(STORE, snapshot=NoSnapshot("It is empty."))]}, ["cluster_lost"]),
         ({"hosts": hosts(b={"timer_problem": "stopped"})}, ["timer_disabled"]),
         ({"hosts": hosts(b={"access_problem": "It cannot use the bucket."})}, ["agent_failing"]),

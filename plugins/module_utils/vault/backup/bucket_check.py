@@ -37,7 +37,8 @@ def forecast_by_manifest(store: Store, manifest: Manifest) -> Forecast:
     # A manifest is untrusted, and that of an earlier release has no entry.
     with suppress(ConfigError, LookupError, TypeError, ValueError, AttributeError, OverflowError):
         recorded = {**entry["options"], "prefix": usage.prefix}
-        usage = Usage.of(recorded, rpo, float(entry["log_days"]), usage.cluster, usage.snapshot_bytes)
+        recorded_usage = Usage.of(recorded, rpo, float(entry["log_days"]), usage.cluster, usage.snapshot_bytes)
+        return forecast_store(store, recorded_usage)
     return forecast_store(store, usage)
 
 

@@ -31,7 +31,6 @@ from ...base.errors import (
 from ...base.host import textfile
 from ...base.times import parse_exact_time
 from ...base.untrusted import MAX_ITEMS, sanitize
-from ...net.deadline import run_within
 from ...report.model import Note, OpenPoint, Remark
 from ...report.outcome import REMARKS, Outcome
 from ...vault_api.client import BALANCER_TRIES, VaultClient
@@ -40,31 +39,23 @@ from ...vault_api.login import auth
 from ...vault_api.login.refusals import explaining_denials
 from ...vault_api.products import replication_problem
 from ...vault_api.survey import Survey
-from ..catalog import edition
 from ..catalog.abandoned import iter_abandoned, list_recorded, record_kept
 from ..catalog.clusters import advise
 from ..catalog.copies import MAX_CLOCK_SKEW, MAX_COMPARED
-from ..catalog.kit_record import KitRecord, check_kit, find_newest, read_kit_record, write_kit_record
 from ..catalog.lineage import Identity, Line, Relation, identify, identify_cluster, list_replaced_names, relate
 from ..snapshot.archive import SnapshotInfo
 from ..snapshot.manifest import Manifest, Origin, build_manifest
-from . import audit_loss, locks, metrics, pki_metrics, readiness, take
+from . import audit_loss, metrics, pki_metrics, readiness, take
 from .capacity import read_free_bytes
 from .dependencies import read_dependencies
 from .download import Source
-from .escrow_check import check_escrow
-from .holdings import Holdings, restore_escrow
 from .key_loss import KeyComparison
-from .lock_times import find_fixed_days
 from .restore_note import RestoreNote, read_note
 from .schedule import describe_load, read_rpo
-from .servers import server_files
-from .settings import Destination, Settings
+from .settings import Settings
 from .state import State, load, save
 from .take import Upload
-
-_CHECK_SECONDS = 60.0
-"""The time that a check of one store may add to a backup."""
+from .upkeep import Upkeep
 
 
 class Site(Protocol):
@@ -231,12 +222,10 @@ class _Run:
         self.healthy_manifest: Manifest | None = None
         self.line = Line(Identity())
         self.restore: RestoreNote | None = None
-        self.has_lost_file = False
-        self.holdings: dict[str, Holdings] = {}
-        """By the label of each destination, also of those that are not due."""
         self.pki_text: str | None = None
         """The PKI metrics. None keeps those of the previous run."""
         self.uploads = [Upload(destination) for destination in settings.destinations]
+        self.upkeep = Upkeep(settings, self.uploads, started, report.remarks)
         self.keys = KeyComparison(self.uploads, settings.max_key_loss_percent)
 
     def load_state(self) -> None:
@@ -280,7 +269,8 @@ class _Run:
             self.claim = self.site.claim(self.uploads, health.get("cluster_id"))
         self._read_restore(health.get("cluster_id"))
         self.line = self._trace(self._expect_identity(health))
-        self._observe_holdings(self.line.own.cluster_id)
+        self.upkeep.uploads = self.uploads
+        self.upkeep.observe(self.line, self.state.last_snapshot)
         skip_reason = self._get_skip_reason()
         if skip_reason:
             self._skip(skip_reason)
@@ -288,9 +278,10 @@ class _Run:
             is_own_snapshot = (last_valid or {}).get("name") == (self.state.last_snapshot or {}).get("name")
             if is_own_snapshot:
                 self.pki_text = None
-                self._check_kit(self.state.last_snapshot or {})
-            self._check_escrow(last_valid, None)
-            self._check_buckets(last_valid or {})
+                self.upkeep.inspect_programs()
+            # A store with age returns only the public fields of a manifest.
+            last_valid = self.state.last_snapshot if is_own_snapshot else last_valid
+            self._check_stores(last_valid or {}, None, checks_kit=is_own_snapshot)
             return
         previous = self._find_last_valid_manifest()
         auth.authenticate(client, self.settings.vault, self.environ)
@@ -325,12 +316,8 @@ class _Run:
                     forget = partial(self._forget, upload.label)
                     upload.maintain(partial(upload.prune, requested_at, self.line, own_names, forget, newest))
                 upload.maintain(partial(upload.report_generations, self.line, newest))
-                upload.maintain(partial(self._keep_server_files, upload))
-                upload.maintain(partial(self._keep_escrow, upload))
-                upload.maintain(partial(self._keep_locked, upload))
-        self._check_escrow(snapshot.manifest, previous)
-        self._check_kit(snapshot.manifest)
-        self._check_buckets(snapshot.manifest)
+                self.upkeep.repair(upload, self.state)
+        self._check_stores(snapshot.manifest, previous)
 
     def _connect(self) -> tuple[VaultClient, Mapping[str, Any]]:
         """Return a client and its node's health. A chart's Service also leads new connections to sealed pods."""
@@ -435,100 +422,11 @@ class _Run:
         self.pki_text, notes = pki_metrics.read(leader, now, self.settings.name, has_namespaces=has_namespaces)
         self.report.remarks += notes
 
-    def _list_reachable(self) -> list[Destination]:
-        failed = [upload.destination for upload in self.uploads if upload.problem]
-        return [destination for destination in self.settings.destinations if destination not in failed]
-
-    def _observe_holdings(self, cluster_id: str) -> None:
-        for destination in self.settings.destinations:
-            label = destination.store.label
-            # The same path can be another directory on each host, so only its own manifests describe it.
-            is_shared = destination.options.get("type") != "filesystem"
-            stored = [upload.find_last_good(self.line) for upload in self.uploads if is_shared or upload.label == label]
-            own = [one for one in (self.state.last_snapshot, *stored) if one and one.get("cluster_id") == cluster_id]
-            self.holdings[label] = Holdings.recall(label, () if self.settings.accept_flagged else own)
-        for destination in self._list_reachable():
-            observe = self.holdings[destination.store.label].observe
-            run_within(partial(observe, destination, cluster_id, self.started), _CHECK_SECONDS)
-
-    def _check_escrow(self, newest: Manifest | None, previous: Manifest | None) -> None:
-        reachable = self._list_reachable()
-        stores = [destination.escrow_store for destination in reachable if destination.escrow_store]
-        evidence = [destination.store for destination in reachable]
-        holdings = [self.holdings[store.label] for store in evidence]
-        found = check_escrow(stores, newest or {}, previous, self.started, evidence, holdings)
-        self.report.escrow_outdated = found.is_outdated
-        self.report.remarks += found.remarks
-
-    def _check_kit(self, newest: Manifest) -> None:
-        stores = [upload.destination.store for upload in self.uploads if not upload.problem]
-        is_outdated, notes = check_kit(stores, newest)
-        records = [self.holdings[store.label].kit for store in stores]
-        if is_outdated is None and find_newest(records, newest.get("cluster_id")):
-            is_outdated = True
-            notes.append(Note("No store has a readable record of the recovery kit any longer. Run protect_vault."))
-        self.report.kit_outdated = self.has_lost_file or is_outdated
-        self.report.remarks += notes
-
-    def _check_buckets(self, newest: Manifest) -> None:
-        if not edition.READS_LIFECYCLE:
-            return
-        from .bucket_check import check_stores  # noqa: PLC0415 - the agent for pods lacks this file
-
-        warnings = check_stores([one.store for one in self._list_reachable()], newest, _CHECK_SECONDS)
-        self.report.bucket_at_risk = bool(warnings)
-        self.report.remarks += map(Note, warnings)
-
-    def _keep_escrow(self, upload: Upload) -> None:
-        holdings = self.holdings[upload.label]
-        if not holdings.lacks_escrow:
-            return
-        subject = f"The escrow snapshot {holdings.escrow} is missing from {upload.label}."
-        try:
-            restore_escrow(upload.destination, holdings.escrow)
-        except FileError as error:
-            upload.report(Note(f"{subject} {error}"))
-        else:
-            upload.report(Note(f"{subject} It was uploaded again from its earlier version. Check the lifecycle rules."))
-
-    def _keep_kit_record(self, upload: Upload) -> KitRecord | None:
-        """Return the store's record, or else the remembered one, which is then stored again."""
-        # `_check_kit` reports an unreadable record.
-        with suppress(FileError):
-            if stored := read_kit_record(upload.store):
-                return stored
-        record = self.holdings[upload.label].kit
-        with suppress(FileError):
-            if record and write_kit_record(upload.store, record._replace(written_at=0), record.written_at):
-                upload.report(Note(f"The kit's record was lost from {upload.label}, and is stored again."))
-        return record
-
-    def _keep_server_files(self, upload: Upload) -> None:
-        """The programs are stored only once, so a lifecycle rule can delete them, and their lock would end."""
-        destination, record = upload.destination, self._keep_kit_record(upload)
-        if record is None:
-            return
-        is_due = self.state.is_first_of_day(upload.label) or find_fixed_days(destination.store)
-        try:
-            checksums = record.files if is_due else server_files.list_damaged(destination.options, record.files)
-            for sha256 in checksums:
-                if not server_files.keep(destination.options, sha256, self.settings.program, upload.report):
-                    self.has_lost_file = True
-        except (CustodesError, OSError) as error:
-            text = f"Cannot check the saved programs: {error}"
-            # Without a lock to extend, the backup only reads them.
-            upload.report(OpenPoint(text) if destination.lock_days else Note(text))
-
-    def _keep_locked(self, upload: Upload) -> None:
-        own_names = self.state.own_snapshots.get(upload.label, ())
-        try:
-            locks.keep_escrow_locked(upload.destination, self.started)
-            if self.state.is_first_of_day(upload.label):
-                locks.keep_locked(upload.destination, upload.entries, own_names, self.started)
-        except FileError as error:
-            text = f"Cannot maintain the locks in {upload.label}: {error}"
-            # A lock that the user has not asked for must not page.
-            upload.report(OpenPoint(text) if upload.destination.lock_days else Note(text))
+    def _check_stores(self, newest: Manifest, previous: Manifest | None, *, checks_kit: bool = True) -> None:
+        report, upkeep = self.report, self.upkeep
+        report.escrow_outdated = upkeep.check_escrow(newest, previous)
+        report.kit_outdated = upkeep.check_kit(newest) if checks_kit else None
+        report.bucket_at_risk = upkeep.check_buckets(newest)
 
     def _remember(self) -> None:
         """Add the verified copies of a healthy snapshot to this host's state."""
@@ -571,9 +469,7 @@ class _Run:
         manifest["state_size"] = info.state_size
         manifest["max_key_loss_percent"] = self.settings.max_key_loss_percent
         manifest["archives_log"] = any(destination.log_days for destination in self.settings.destinations)
-        manifest["stores"] = {
-            one.store.label: self.holdings[one.store.label].describe(one) for one in self.settings.destinations
-        }
+        manifest["stores"] = self.upkeep.describe()
         self.line = self._trace(identify(manifest))
         self._record_line(manifest)
         manifest["flagged"] = self._get_flag_reason(info, origin)

@@ -16,7 +16,7 @@ import threading
 import time
 from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta, timezone
 from functools import partial
 from time import sleep
@@ -26,7 +26,7 @@ from ...base.errors import FileError, ManifestError, RefusedError, SnapshotError
 from ...base.times import format_exact_time
 from ...net.deadline import MIN_PROGRESS_BYTES, run_within, start_in_thread
 from ...report.model import Note, OpenPoint, Remark
-from ..catalog.abandoned import list_recorded
+from ..catalog.abandoned import KEPT_SECONDS, list_recorded
 from ..catalog.clusters import Seen, read_sample
 from ..catalog.copies import Copy, find_future_dated, isolate_store, iter_valid_copies, list_store
 from ..catalog.generations import describe_previous, estimate_generations
@@ -34,12 +34,14 @@ from ..catalog.lineage import Line, Relation, identify
 from ..snapshot.archive import SnapshotInfo, SnapshotReader
 from ..snapshot.authentication import Keyring
 from ..snapshot.manifest import Manifest
-from ..snapshot.names import cluster_in_name
+from ..snapshot.names import UNKNOWN_TIME, cluster_in_name
 from ..snapshot.passport import get_passport
 from ..stores.base import Store, StoredSnapshot
+from ..stores.clock import find_clock_doubt
 from ..stores.encrypted import EncryptedStore
 from .download import Source, file_name
 from .pruning import delete_snapshots, select_expired
+from .schedule import DAY
 from .settings import Destination
 
 MAX_QUEUED_CHUNKS = 8
@@ -305,10 +307,11 @@ class Upload:
                 if self._manifest and self._manifest["name"] not in {entry.name for entry in self.entries}:
                     raise StoreError("its listing lacks the new snapshot, so a recovery cannot find it either.")
                 if rule := self.destination.retention:
+                    rule = replace(rule, max_age_days=self._confirm_days(now, rule.max_age_days))
                     expired = select_expired(
                         self.store, self.entries, now, rule, line, own_names, self._note_skipped, newest
                     )
-                    expired = self._spare_abandoned(expired)
+                    expired = self._spare_abandoned(expired, now)
                     expired = self._spare_bases(expired, now)
                     self._note_orphans(now, rule.max_age_days, expired)
                     if forget:
@@ -320,11 +323,20 @@ class Upload:
             self.prune_problem = str(error)
             self.report(OpenPoint(f"Cannot delete old snapshots from {self.label}: {error}"))
 
-    def _spare_abandoned(self, expired: list[StoredSnapshot]) -> list[StoredSnapshot]:
+    def _confirm_days(self, now: datetime, days: float) -> float:
+        """Return the age, by this host's clock, at which an object is certainly that many days old."""
+        earlier = [entry.taken_at.timestamp() for entry in self.entries if UNKNOWN_TIME < entry.taken_at < now]
+        return days + find_clock_doubt(self.store, [now.timestamp(), *earlier], days * DAY) / DAY
+
+    def _spare_abandoned(self, expired: list[StoredSnapshot], now: datetime) -> list[StoredSnapshot]:
         if self.has_lost_manifests:
             # This run has not seen which snapshots are abandoned.
             return []
         kept = {one.name for one in list_recorded(self._manifest)}
+        # A clock that is ahead has already dropped these from the new manifest.
+        since = now.timestamp() - self._confirm_days(now, KEPT_SECONDS / DAY) * DAY
+        if now.timestamp() - since > KEPT_SECONDS + DAY:
+            kept.update(one.name for one in list_recorded(self.last_good or {}) if one.at > since)
         return [entry for entry in expired if entry.name not in kept]
 
     def _spare_bases(self, expired: list[StoredSnapshot], now: datetime) -> list[StoredSnapshot]:
@@ -332,7 +344,7 @@ class Upload:
             return expired
         from .log_retention import list_needed_snapshots  # noqa: PLC0415 - the agent for pods lacks this file
 
-        since = now - timedelta(days=self.destination.log_days)
+        since = now - timedelta(days=self._confirm_days(now, self.destination.log_days))
         stored = {entry.name for entry in self.entries if entry.has_manifest}
         needed = list_needed_snapshots(self.store, stored, since.timestamp(), now.timestamp())
         return [entry for entry in expired if entry.name not in needed]

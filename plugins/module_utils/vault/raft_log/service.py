@@ -21,6 +21,7 @@ from ...base.waiting import poll
 from ...net.deadline import start_in_thread
 from ..snapshot.archive import SnapshotInfo
 from ..stores.base import Store
+from ..stores.clock import find_clock_doubt
 from . import metrics
 from .archive import Archive, open_archive
 from .entries import RaftLogError, UnknownOperationError
@@ -210,9 +211,10 @@ class Service:
         self._is_backing_up = False
 
     def prune(self, shipper: Shipper) -> None:
-        # One reading of a clock that is ahead must not expire the log.
-        now = min(time.time(), self._pruned_at[shipper.label] + _PRUNE_SECONDS)
-        self._pruned_at[shipper.label] = time.time()
+        readings = (time.time(), self._pruned_at[shipper.label])
+        self._pruned_at[shipper.label] = readings[0]
+        # The store's last listing may be older than a jump of the clock, so it cannot confirm the time.
+        now = readings[0] - find_clock_doubt(None, readings, math.inf, _PRUNE_SECONDS)
         if self._leader and shipper.chain:
             with self._attempt(f"delete old segments from {shipper.label}"):
                 self._node.prune(shipper.archive, now - self._options.keep_days * 24 * HOUR, now)

@@ -7,9 +7,12 @@ from __future__ import annotations
 
 import json
 import math
-from datetime import timedelta
+import random
+from collections import Counter
+from datetime import UTC, datetime, timedelta
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.bucket_check import list_bucket_warnings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.forecast import Usage, forecast
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.retention import select_for_deletion
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.base import StoredSnapshot
@@ -17,7 +20,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.
     format_lifecycle_rules,
     parse_s3_lifecycle,
 )
-from unit.vault.backup.world import NOW
+from lab.lifecycle import Version, apply_rules
+from unit.vault.backup.world import NOW, MemoryStore
 
 MIB = 2**20
 DEFAULT = {"max_age_days": 1, "min_count": 7, "hourly": 72, "daily": 30, "monthly": 12}
@@ -109,6 +113,85 @@ def test_without_a_retention_a_rule_may_delete_old_snapshots():
 def test_reports_growth_without_a_limit(change, versioning, keeps_versions, keeps_markers):
     problems = find_problems([{**RECOMMENDED, **change}], versioning)
     assert ("without limit" in problems, "markers" in problems) == (keeps_versions, keeps_markers)
+
+
+@pytest.mark.parametrize(
+    ("entry", "is_lost"),
+    [
+        ({"options": {"retention": DEFAULT}, "log_days": 0}, True),
+        ({"options": {"retention": None}, "log_days": 0}, False),
+        (None, False),
+        ("text", False),
+        ({"options": [], "log_days": "x"}, False),
+        ({"options": {"retention": {**DEFAULT, "hourly": 10**400}}, "log_days": 0}, False),
+        ({"options": {"tags": 1, "object_lock_mode": "x", "interval_hours": []}, "log_days": 0}, False),
+    ],
+)
+def test_uses_the_retention_in_a_manifest_unless_it_is_invalid(entry, is_lost):
+    store = MemoryStore("a")
+    store.lifecycle = parse_s3_lifecycle({"Rules": [expire(Prefix="prod-")]}, None)
+    store.add(datetime.now(UTC) - timedelta(hours=1), stores={"a": entry})
+    assert (SNAPSHOTS in str(list_bucket_warnings(store))) is is_lost
+
+
+def draw_rule(draw):
+    """Return a lifecycle rule that the owner of a bucket might add, for a store with the prefix eu."""
+    prefixes = ["", "eu", "eu/", "eu/prod-", "eu/escrow/", "eu/server-files/", "eu/kit", "eu/log/", "eu/tmp/", "us/"]
+    further = [
+        *[{}] * 4,
+        {"ObjectSizeGreaterThan": draw.choice([0, 100_000])},
+        {"ObjectSizeLessThan": 100_000},
+        {"Tags": [{"Key": "team", "Value": draw.choice(["vault", "web"])}]},
+    ]
+    conditions = {"Prefix": draw.choice(prefixes), **draw.choice(further)}
+    days, storage_class = draw.choice([1, 7, 30, 90, 365]), draw.choice(["GLACIER", "DEEP_ARCHIVE", "GLACIER_IR"])
+    today = datetime.now(UTC).replace(hour=0, minute=0, second=0, microsecond=0)
+    timing = draw.choice([{"Days": days}] * 3 + [{"Date": today + timedelta(days=days - 1)}])
+    noncurrent = {"NoncurrentDays": days, **draw.choice([{}, {"NewerNoncurrentVersions": 1}])}
+    actions = [
+        *[{"Expiration": timing}, {"Transitions": [{**timing, "StorageClass": storage_class}]}] * 2,
+        {"NoncurrentVersionExpiration": noncurrent},
+        {"NoncurrentVersionTransitions": [{**noncurrent, "StorageClass": storage_class}]},
+    ]
+    return {
+        "ID": f"rule-{draw.getrandbits(32)}",
+        "Status": draw.choice(["Enabled"] * 5 + ["Disabled"]),
+        "Filter": {"And": conditions} if len(conditions) > 1 else conditions,
+        **draw.choice(actions),
+    }
+
+
+NEEDED = [
+    ("eu/prod-20270101T000000Z.snap", 5 * MIB, 2),
+    ("eu/prod-20270101T000000Z.snap.json", 4000, 2),
+    ("eu/log/chain/hour/segment", 300, 2),
+    ("eu/log/chain/hour/large-segment", MIB, 2),
+    ("eu/escrow/prod-escrow.snap", 5 * MIB, 400),
+    ("eu/escrow/prod-escrow.snap.json", 4000, 400),
+    ("eu/server-files/abc-1.snap", 400 * MIB, 400),
+    ("eu/server-files/abc-1.snap.json", 300, 400),
+    ("eu/kit-record.snap.json", 900, 400),
+]
+"""The key, the size, and the age in days of each object that a recovery reads."""
+
+
+def test_no_drawn_rule_harms_a_recovery_without_a_problem():
+    now, outcomes = datetime.now(UTC), Counter()
+    end = now + timedelta(days=364)
+    usage = Usage.of(OPTIONS, 3600, log_days=2, cluster="prod", snapshot_bytes=5 * MIB)
+    for seed in range(2000):
+        draw = random.Random(seed)  # noqa: S311
+        rules = [RECOMMENDED, *(draw_rule(draw) for _ in range(draw.randint(1, 2)))]
+        is_harmed = False
+        for key, size, age in NEEDED:
+            stored = [Version("1", end - timedelta(days=age), size, is_locked=True, tags=OPTIONS["tags"])]
+            current = apply_rules(rules, key, stored, end)[-1]
+            is_harmed |= current.is_marker or current.storage_class in ("GLACIER", "DEEP_ARCHIVE")
+        problems = forecast(parse_s3_lifecycle({"Rules": rules}, "Enabled"), usage, now.timestamp()).problems
+        assert problems or not is_harmed, (seed, rules)
+        outcomes[is_harmed, bool(problems)] += 1
+    # The other problems are about older snapshots and earlier versions, which this judge does not read.
+    assert min(outcomes[True, True], outcomes[False, False]) > 2 * outcomes[False, True], outcomes
 
 
 def count_after_a_year(usage, noncurrent_days, lock_days):

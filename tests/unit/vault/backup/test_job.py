@@ -754,3 +754,5 @@ def test_each_backup_replaces_a_lost_program_or_reports_the_kit(world, monkeypat
     report = world.run(program=str(program))
     assert (report.outcome.is_success, report.kit_outdated) == (True, not has_program)
     assert [file.read_bytes() for file in folder.glob("*.snap")] == [b"program"] * has_program
+    skipped = world.run(min_interval=7200)
+    assert (skipped.result, skipped.kit_outdated) == ("skipped", not has_program)

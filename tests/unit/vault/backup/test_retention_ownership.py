@@ -13,6 +13,12 @@ from unit.vault.backup.test_job import DAY, NAME, world  # noqa: F401 - fixture
 from unit.vault.backup.world import CLUSTER_ID, LINE, NOW, MemoryStore
 
 
+@pytest.fixture(autouse=True)
+def _confirm_the_time(monkeypatch):
+    """These histories skip months. Simulate a store whose clock confirms every time."""
+    monkeypatch.setattr(MemoryStore, "clock_offset", 10**9, raising=False)
+
+
 def prune(store, own_names, min_count=1):
     upload = Upload(Destination(store, retention=Retention(30, min_count)))
     upload.prune(NOW, LINE, own_names)

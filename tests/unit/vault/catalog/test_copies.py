@@ -33,6 +33,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.observation import _read_history
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.filesystem import FilesystemStore
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import StoreSpec
 from lab import archives
 from unit.vault.backup.test_job import STATE, serve
@@ -77,11 +78,13 @@ class Prefix(World):
 
 
 @pytest.fixture
-def prefix(vault, tmp_path):
+def prefix(vault, tmp_path, monkeypatch):
     node(vault, URL, 200)
     vault.on("GET", "sys/storage/raft/autopilot/state", errors(), 404)
     vault.on("POST", "auth/approle/login", {"auth": {"client_token": "hvs.login"}})
     vault.on("POST", "auth/token/revoke-self", status=204)
+    # These histories skip weeks. Simulate a store whose clock confirms every time.
+    monkeypatch.setattr(FilesystemStore, "clock_offset", 10**9, raising=False)
     return Prefix(vault, tmp_path)
 
 

@@ -89,6 +89,8 @@ def upload(
 
 def list_damaged(options: Options, checksums: Collection[str]) -> list[str]:
     """Return the checksums of the files that a store lacks, or cannot return. Raises CustodesError."""
+    if not checksums:
+        return []
     folder = open_store(locate_plain(options))
     return [sha256 for sha256 in checksums if _inspect(folder, _list_copies(folder, sha256))]
 
