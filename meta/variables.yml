@@ -34,6 +34,8 @@ written:
   vault_protect_agent: In a kit, the settings of the agents.
   vault_protect_store: In a kit, the options of the store for a CronJob.
   vault_protect_heartbeat: In a kit, the heartbeat of the backups.
+  vault_protect_heartbeat_ca: In a kit, the certificates that verify a heartbeat URL from the prompt.
+  vault_protect_further_keys: In a kit, the further stores for which it has its own key.
   vault_protect_heartbeat_url: In a kit of an earlier release, the URL of that heartbeat.
   vault_protect_previous_auth: In a kit, the logins that older snapshots contain.
   vault_protect_spare_auth: In a kit, a spare login that takes snapshots.
@@ -229,7 +231,7 @@ playbooks:
       vault_protect_prove_again: "Restore a new snapshot although an earlier one is proven. Default: false."
       vault_protect_test_on_nodes: "With auto-unseal, restore a snapshot every night in a sandbox on a standby node. Default: true."
       vault_protect_save_program: "Upload the server's program and plugins to the store. Default: true."
-      vault_kit_store_credentials: "Key with which the kit reads the store, or `ask`. Default: that of the last run, or the answer to a question."
+      vault_kit_store_credentials: "Key with which the kit reads the first store, a list with one for each bucket, or `ask`. Default: that of the last run, or the answer to a question."
       vault_kit_directory: "Directory on the controller for the recovery kit. Default: the kit that the run is inside of, or else vault-kit."
       vault_failover_command: "With a second site, the command of fail_over_vault, for the kit. Default: that of the last run."
       vault_protect_vault: "Connection and login options of the Vault modules. Default: the environment and ~/.vault-token."

@@ -197,7 +197,7 @@ def warm_up_ansible(lab: Lab) -> None:
 def demo(lab: Lab, progress: Progress, background: ThreadPoolExecutor) -> None:
     """Run all parts of the demo. `background` works during the server's download and its first election."""
     OUTPUT.mkdir(parents=True)
-    bucket = background.submit(lambda: lab.moto.create_bucket(BUCKET, locked=True))
+    bucket = background.submit(lambda: lab.moto.expire_versions(lab.moto.create_bucket(BUCKET, locked=True)))
     background.submit(warm_up_ansible, lab)
     agent_program = background.submit(zipapp.build, sys.executable)
     has_own_server = choose_server(progress)

@@ -1,3 +1,20 @@
 bugfixes:
   - S3 stores - with botocore 1.45.16, every error lost its code. A wrong clock read as a missing permission, and an upload
     with a bad digest was repeated without a checksum. The store now uses only the public API of botocore.
+  - protect_vault - the run tests the kit's key by reading the backups, and assesses the cluster with that key. With SSE-KMS
+    and the manual's policy, the key could read nothing, and the result was still good. Add ``kms:Decrypt`` to such a key.
+  - protect_vault - each bucket takes its own key for the kit, so two stores no longer force the risk ``writing_kit_key``.
+    If the nodes have a role, the playbook offers that key too, and reads the bucket's settings with it.
+  - protect_vault - the playbook connects to a new S3 store before it asks for the keys. If the store or the heartbeat service
+    has a company's CA, it uses Vault's CA or asks for the file.
+  - protect_vault - if the seal names its KMS key by an alias, a snapshot shows the real key, so the bucket's default key is used.
+  - S3 stores - the agents' own lock no longer replaces the event hold of a bucket's default retention.
+  - A second site's ``/etc/custodes`` gets the mode 0755 also with a strict umask, so the agent can read its configuration.
+minor_changes:
+  - protect_vault - ``--check`` needs no key. It writes the policies of both keys and the lifecycle rules into
+    ``vault-bucket-setup``, with the commands that apply them. A real run no longer prints the policies. The plan states the
+    expected size of each bucket.
+breaking_changes:
+  - protect_vault - the run stops at the risk ``bucket_at_risk`` if a bucket grows without limit, or if a lifecycle rule
+    reaches something that a recovery reads. It stops at ``expiring_key`` if a key is a temporary token. Before the upgrade,
+    run it with ``--check``, and apply the three files.

@@ -141,7 +141,7 @@ class Operator:
             for source, suffix in zip(files, ("pem", "key"), strict=True):
                 shutil.copy(source, directory / "files" / f"{host.name}.{suffix}")
             self.hosts.run(host.name, "sh", "-ec", _PREPARE_HOST + (_START_LOKI if "app" in host.name else ""))
-        lab.moto.create_bucket("vault-snapshots", versioned=True)
+        lab.moto.expire_versions(lab.moto.create_bucket("vault-snapshots", versioned=True))
         for file in (directory / source.relative_to(EXAMPLE) for source in EXAMPLE.rglob("*.yml")):
             file.write_text(self._localize(file.read_text()))
         (directory / "password").write_text(PASSWORD)

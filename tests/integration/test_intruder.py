@@ -6,7 +6,6 @@
 import hashlib
 import io
 import json
-import re
 import tarfile
 import uuid
 from datetime import UTC, datetime, timedelta
@@ -23,7 +22,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.retrieval import fetch_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import exposure
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations.buckets import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations.bucket_setup import (
     format_iam_policy,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.cluster_lock import (
@@ -88,14 +87,20 @@ def worlds(lab):
 
 
 @pytest.mark.parametrize("disaster", ["cluster_lost", "seal_key_lost"])
-def test_the_recovery_has_the_right_data_after_a_theft(lab, worlds, disaster, tmp_path):
+def test_the_recovery_has_the_right_data_after_a_theft(lab, worlds, disaster, tmp_path, monkeypatch):
     world, s3 = worlds("one").reset(tmp_path), lab.seaweedfs
     world.is_dirty = True
+    monkeypatch.setenv("AWS_EC2_METADATA_DISABLED", "true")
     user = User(world.cluster, s3, locked=True)
     user.accepted = {}
-    with pytest.raises(RiskError, match="unlocked_store,writing_kit_key"):
+    with pytest.raises(RiskError, match="unlocked_store,writing_kit_key,bucket_at_risk"):
         user.protect()
-    agent_key, kit_key = map(s3.create_key, re.findall(r'(?s)\{"Version".*?\n\]\}', "".join(user.said)))
+    user.prepare(check_mode=True, vault_kit_directory=str(tmp_path / "kit"))
+    files = {file.stem: file.read_text() for file in (tmp_path / "vault-bucket-setup").iterdir()}
+    user.s3.put_bucket_lifecycle_configuration(
+        Bucket=user.bucket, LifecycleConfiguration=json.loads(files["lifecycle"])
+    )
+    agent_key, kit_key = s3.create_key(files["agent-policy"]), s3.create_key(files["kit-policy"])
 
     result = user.prepare(["kit", "kit", *agent_key.values(), " ".join(kit_key.values()), ""])
     assert sum("key share" not in question for question in user.questions) == 5
@@ -272,7 +277,7 @@ def test_the_test_of_the_key_of_a_kit_destroys_nothing(lab, allowed, words):
     store = open_store(bucket.store)
     put(store)
     before = store.list_snapshots(), bucket.list_versions()[0]
-    risks = exposure.iter_kit_risks([StoreSpec(bucket.store)], bucket.create_key(allowed=allowed, only_reads=True))
+    risks = exposure.iter_kit_risks([StoreSpec(bucket.store)], [bucket.create_key(allowed=allowed, only_reads=True)])
     assert [words in risk.text for risk in risks] == [True] * bool(words)
     assert (store.list_snapshots(), bucket.list_versions()[0]) == before
 

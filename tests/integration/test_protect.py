@@ -877,11 +877,11 @@ def test_the_default_encryption_is_never_the_seal_key(lab, monkeypatch, default_
     rule = {"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "aws:kms", "KMSMasterKeyID": default_key}}
     if default_key:
         moto.s3().put_bucket_encryption(Bucket=store["bucket"], ServerSideEncryptionConfiguration={"Rules": [rule]})
-    completed = buckets.prepare_bucket(store, seal_key, [], len, print)
+    completed = buckets.prepare_bucket(store, seal_key, [], print)
     assert (completed["region"], completed.get("kms_key_id")) == (moto.region, chosen)
     assert completed["server_side_encryption"] == ("aws:kms" if chosen else "AES256")
     with pytest.raises(ProtectionError, match="seal key"):
-        buckets.prepare_bucket({**store, "kms_key_id": "arn:aws:kms:r:1:key/seal"}, "seal", [], len, print)
+        buckets.prepare_bucket({**store, "kms_key_id": "arn:aws:kms:r:1:key/seal"}, "seal", [], print)
 
 
 def describe_bucket(server):
@@ -895,12 +895,12 @@ def test_a_real_s3_server_without_a_kms_accepts_the_chosen_options(tmp_path):
     server.start()
     try:
         options = describe_bucket(server)
-        store = open_store(buckets.prepare_bucket(options, "", [], len, print))
+        store = open_store(buckets.prepare_bucket(options, "", [], print))
         with store.writer("a-20260101T000000Z.snap") as writer:
             writer.write(b"data")
         assert store.check_protection("a-20260101T000000Z.snap") == []
         with pytest.raises(CustodesError, match="403"):
-            buckets.prepare_bucket({**options, "secret_key": "wrong-secret"}, "", [], len, print)
+            buckets.prepare_bucket({**options, "secret_key": "wrong-secret"}, "", [], print)
     finally:
         server.kill()
 

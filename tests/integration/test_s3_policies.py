@@ -36,7 +36,6 @@ def bucket(moto):
 def read_documented_policies(moto, bucket):
     """Return the manual's policies of the agents and of the kit, with the names of this lab."""
     text = (ROOT / "docs/reference/snapshot-stores.md").read_text().replace("example-vault-backups", bucket)
-    text = re.sub(r'arn:aws:kms:[^"]+', f"arn:aws:kms:{moto.region}:123456789012:key/{moto.key_id}", text)
     return [block for block in re.findall(r"```json\n(.*?)```", text, re.DOTALL) if '"Statement"' in block]
 
 

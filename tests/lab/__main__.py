@@ -47,7 +47,7 @@ def _up() -> None:
         stop_event.set()
 
     with Lab() as lab:
-        lab.moto.create_bucket(_BUCKET, versioned=True)
+        lab.moto.expire_versions(lab.moto.create_bucket(_BUCKET, versioned=True))
         cluster = lab.cluster()
         cluster.initialize()
         seeded = seed(cluster, lab)

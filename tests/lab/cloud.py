@@ -92,10 +92,27 @@ class S3Server(Server):
     def create_keys(self, bucket: str, prefix: str = "") -> tuple[dict[str, str], dict[str, str]]:
         """Return the keys of the agents and of the kit, with the policies that protect_vault writes."""
         store = {"bucket": bucket, "prefix": prefix}
-        with suppress(ClientError):
-            [rule] = self.s3().get_bucket_encryption(Bucket=bucket)["ServerSideEncryptionConfiguration"]["Rules"]
-            store["kms_key_id"] = rule["ApplyServerSideEncryptionByDefault"].get("KMSMasterKeyID")
-        return self.create_key(_format_policy(store, "agent")), self.create_key(_format_policy(store, "reader"))
+        return self.create_key(self._format_policy(store, "agent")), self.create_key(
+            self._format_policy(store, "reader")
+        )
+
+    def _format_policy(self, store: Mapping[str, Any], user: str) -> str:
+        # The other users of this file may lack the collection.
+        from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import (
+            bucket_setup,
+        )
+
+        return bucket_setup.format_iam_policy(store, only_reads=user == "reader", has_kms=isinstance(self, Moto))
+
+    def expire_versions(self, bucket: str) -> str:
+        """Give a bucket the lifecycle rule without which its versions are a risk, and return its name."""
+        actions = {
+            "NoncurrentVersionExpiration": {"NoncurrentDays": 7},
+            "Expiration": {"ExpiredObjectDeleteMarker": True},
+        }
+        rule = {"ID": "lab", "Status": "Enabled", "Filter": {"Prefix": ""}, **actions}
+        self.s3().put_bucket_lifecycle_configuration(Bucket=bucket, LifecycleConfiguration={"Rules": [rule]})
+        return bucket
 
     def s3(self) -> Any:
         """Return the S3 client of boto3. It is cached, because its creation takes 0.2 s of CPU time."""
@@ -142,7 +159,7 @@ class Moto(S3Server):
     def get_key(self, user: str) -> dict[str, str]:
         """Return the key of the ``agent`` or of a ``reader``, with the policy of protect_vault for every bucket."""
         key = {"access_key": f"{self.access_key}-{user}", "secret_key": self.secret_key}
-        self.set_policy(key, _format_policy({"bucket": "*", "kms_key_id": "*"}, user))
+        self.set_policy(key, self._format_policy({"bucket": "*"}, user))
         return key
 
     def set_policy(self, key: Mapping[str, str], policy: str) -> None:
@@ -255,13 +272,6 @@ class SeaweedFS(S3Server):
         except (BotoCoreError, ClientError):
             return False
         return True
-
-
-def _format_policy(store: Mapping[str, Any], user: str) -> str:
-    # The other users of this file may lack the collection.
-    from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import buckets
-
-    return buckets.format_iam_policy(store, only_reads=user == "reader")
 
 
 def steal(s3: Any, bucket: str) -> None:

@@ -225,7 +225,7 @@ class DrillLab:
         self.snapshot = take_snapshot(origin, self.directory / "snapshots")
         # On loopback, no firewall isolates the restored copy from this server.
         origin.stop()
-        bucket = self.lab.moto.create_bucket(BUCKET, versioned=True)
+        bucket = self.lab.moto.expire_versions(self.lab.moto.create_bucket(BUCKET, versioned=True))
         encryption = {"ServerSideEncryption": "aws:kms", "SSEKMSKeyId": self.lab.moto.key_id}
         for file in self.snapshot.parent.iterdir():
             self.lab.moto.s3().upload_file(str(file), bucket, file.name, ExtraArgs=encryption)

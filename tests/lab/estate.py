@@ -279,7 +279,7 @@ def create(hosts: Hosts, lab: Lab, directory: Path) -> dict[str, Any]:
         variables |= {"lab_control": f"{lab.receiver.http}/control", "lab_heartbeat": f"{lab.receiver.http}/heartbeat"}
         seals["awskms"] = format_seal("awskms", options)
     # The long form enables Object Lock later, with the command that the assessment prints.
-    bucket = s3.create_bucket("backups", locked=len(hosts.hosts) == len(nodes))
+    bucket = s3.expire_versions(s3.create_bucket("backups", locked=len(hosts.hosts) == len(nodes)))
     variables["lab_agent_key"], variables["lab_kit_key"] = s3.create_keys(bucket, "prod")
     state = {
         "containers": [node.container for node in nodes],

@@ -96,7 +96,7 @@ def vault_inventory(hosts: Hosts, lab: Lab, directory: Path) -> Inventory:
         "lab_ca_file": str(lab.authority.ca_file),
         "lab_aws": lab.moto.environment,
         "lab_kms_key_id": lab.moto.key_id,
-        "lab_bucket": lab.moto.create_bucket("vault-snapshots", versioned=True),
+        "lab_bucket": lab.moto.expire_versions(lab.moto.create_bucket("vault-snapshots", versioned=True)),
     }
     # The launcher runs the mounted program as the service user.
     is_private = not vault_binary().stat().st_mode & stat.S_IXOTH

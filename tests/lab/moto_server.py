@@ -35,6 +35,8 @@ def main(address: str, port: int, access_key: str) -> None:
     # Otherwise, moto lists the directories of its package for each request, which takes a quarter of its CPU time.
     dispatcher.get_backend_for_host = functools.cache(dispatcher.get_backend_for_host)  # type: ignore[method-assign]
     application = Gate(dispatcher, access_key)
+    # protect_vault recognizes AWS by this header, and then grants the KMS actions.
+    MotoRequestHandler.version_string = lambda _handler: "AmazonS3"  # type: ignore[method-assign]
     run_simple(address, port, application, threaded=True, request_handler=MotoRequestHandler)
 
 

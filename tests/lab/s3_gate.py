@@ -102,6 +102,8 @@ class Gate:
                 needs.append(("s3:ListBucket", request._replace(key="").resource))
             if (actions := iam.list_kms_actions(request)) and (kms_key := self._find_kms_key(request)):
                 arn, context["kms:ResourceAliases"] = self._describe_kms_key(request.bucket, kms_key)
+                context["kms:ViaService"] = [f"s3.{self._s3.buckets[request.bucket].region_name}.amazonaws.com"]
+                context["kms:EncryptionContext:aws:s3:arn"] = [request.resource]
                 needs += [(action, arn) for action in actions]
         for action, resource in needs:
             if not iam.is_allowed(policies, action, resource, context):

@@ -410,7 +410,7 @@ class LockingWorld(World):
 
     def __init__(self, *arguments, **options):
         super().__init__(*arguments, **options)
-        self.agent_key, self.kit_key = self.s3.create_keys(BUCKET, "prod")
+        self.agent_key, self.kit_key = self.s3.create_keys(self.s3.expire_versions(BUCKET), "prod")
         self._saved_versions = None
 
     @property

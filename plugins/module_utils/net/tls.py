@@ -35,6 +35,8 @@ _MEMORY_FILES = ExitStack()
 _ALTERNATIVE_NAMES = b"\x06\x03\x55\x1d\x11"
 """The OID of subjectAltName in DER. Source: RFC 5280."""
 _NO_NAMES = "no subject alternative name"
+UNTRUSTED = ("unable to get local issuer", "unable to get issuer", "self-signed", "self signed")
+"""The words of OpenSSL for an error that another CA file would resolve."""
 _EXPLANATIONS = {
     (_NO_NAMES,): (
         f"the server's certificate has {_NO_NAMES}, so it is valid for no address. Give the server a certificate that "
@@ -45,9 +47,7 @@ _EXPLANATIONS = {
     ("mismatch", "doesn't match", "not valid for"): (
         "the server's certificate is for another host name. Use a host name that the certificate lists."
     ),
-    ("unable to get local issuer", "unable to get issuer", "self-signed", "self signed"): (
-        "the server's certificate was not issued by a trusted CA. Set {option} to the CA that issued it."
-    ),
+    UNTRUSTED: "the server's certificate was not issued by a trusted CA. Set {option} to the CA that issued it.",
 }
 
 

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from itertools import product
 from pathlib import Path
 from typing import Any
@@ -15,13 +16,15 @@ from ansible.template import Templar
 
 from ...filter.controller_path import controller_path
 from ...module_utils.base.errors import ConfigError, FileError, KubectlError
-from ...module_utils.report.model import Note
+from ...module_utils.report.model import Fix, Note
 from ...module_utils.vault.assessment.facts import Unread
 from ...module_utils.vault.catalog.escrows import locate_escrow
 from ...module_utils.vault.protection import discovery
 from ...module_utils.vault.protection.discovery import Backup
+from ...module_utils.vault.protection.for_kit.saved_agent import recall_kit_key
 from ...module_utils.vault.protection.nodes import Host
 from ...module_utils.vault.stores.identity import identify
+from ...module_utils.vault.stores.spec import StoreSpec
 from ...module_utils.vault_api.environment import read_options
 from ...module_utils.vault_api.pods.selection import SHORT, VARIABLES
 from ...module_utils.vault_api.sites.record import GROUPS
@@ -112,18 +115,31 @@ class Finder:
         inspections = self._read_from_nodes("__assess_agent")
         hosts = [Host(name, {}, result["host"]) for name, result in inspections.items() if "host" in result]
         installed = discovery.read_agents(hosts, directory)
-        return installed if installed.stores else self._read_kit_directory(vault)
+        path, kit = self._find_kit(vault)
+        if not kit:
+            return installed
+        return self._take_keys_of_kit(installed, path) if installed.stores else self._read_kit_directory(path, kit)
 
-    def _read_kit_directory(self, vault: Mapping[str, Any]) -> Backup:
-        """Return the backup of the kit that protect_vault has written here, if it belongs to the assessed cluster."""
+    def _find_kit(self, vault: Mapping[str, Any]) -> tuple[Path, Mapping[str, Any]]:
+        """Return the kit that protect_vault has written here, and its public variables if it is that of the cluster."""
         path = Path(controller_path(self._read("vault_kit_directory") or "vault-kit"))
         cluster_id = discovery.read_cluster_id({**read_options(os.environ), **vault}) if path.is_dir() else None
-        if not cluster_id:
-            return Backup()
-        try:
-            kit = read_kit_without_secrets(path, cluster_id)
-        except FileError:
-            return Backup()
+        with suppress(FileError):
+            return path, read_kit_without_secrets(path, cluster_id) if cluster_id else {}
+        return path, {}
+
+    def _take_keys_of_kit(self, installed: Backup, path: Path) -> Backup:
+        """A lost cluster takes the agents' keys with it."""
+        found = list(map(StoreSpec, installed.stores))
+        if not (password := self._read("vault_kit_password")):
+            if any(store.has_credentials for store in found):
+                text = "The assessment has read the stores with the agents' keys, and has not tested those of the kit."
+                run_state.report(Note(text, Fix("To test them, set vault_kit_password, or run this in the kit.")))
+            return installed
+        kit = read_kit(path, VaultCipher(self._templar, str(password)))["variables"]
+        return Backup([dict(store.merge(recall_kit_key(kit, store))) for store in found], installed.rpo)
+
+    def _read_kit_directory(self, path: Path, kit: Mapping[str, Any]) -> Backup:
         if not self._read("vault_kit_password") and (found := self._open_without_password(kit)):
             return Backup(found, kit.get("vault_recovery_rpo"))
         password = self._read("vault_kit_password") or ask(

@@ -185,6 +185,7 @@ class RunReader:
             kit_hosts=list(kit_hosts),
             is_in_kit=kit.is_inside,
             read_manifest=read_manifest,
+            locate=controller_path,
             consent=consent,
         )
 

@@ -25,6 +25,7 @@ from ...module_utils.vault.catalog.kit_record import explain_missing_note
 from ...module_utils.vault.kit.namespace import recall_namespace
 from ...module_utils.vault.protection.access import choose_assessment_login
 from ...module_utils.vault.protection.destinations import moves
+from ...module_utils.vault.protection.destinations.kit_keys import iter_read_problems
 from ...module_utils.vault.protection.for_kit import saved_namespace
 from ...module_utils.vault.protection.pods import record as pod_record
 from ...module_utils.vault.protection.pods.plan import CronJob
@@ -32,6 +33,7 @@ from ...module_utils.vault.protection.pods.target import open_kubectl
 from ...module_utils.vault.protection.summary import Backups, Results, Summary, report_run, summarize
 from ...module_utils.vault.protection.work import ControllerPlan
 from ...module_utils.vault.stores.identity import identify
+from ...module_utils.vault.stores.spec import StoreSpec
 from ...module_utils.vault_api.connection import Connection
 from ...module_utils.vault_api.login import auth
 from ..door.task import Task
@@ -76,6 +78,9 @@ class _Ending:
         summary, assessment, stem, has_changed = self._summarize(), None, None, False
         try:
             has_changed = self._write_kit(summary)
+            # Now the stores have the snapshot, the escrow snapshot and the programs.
+            problems = iter_read_problems(list(map(StoreSpec, plan.kit_stores)))
+            summary.remarks += [OpenPoint(hide(problem, vars(plan), [])) for problem in problems]
             settings = Reader("protect_vault", self._task.templar, self._task.variables).read(ReportSettings)
             assessment, stem = self._assess(settings), Path(settings.directory, report.NAME)
         except CustodesError as error:
@@ -171,7 +176,8 @@ class _Ending:
         # If this fails, the assessment says why.
         with suppress(CustodesError), auth.session(connection, login) as client:
             login = login if self._task.check_mode else choose_assessment_login(client) or login
-        stores = [*plan.stores, *plan.escrow_stores]
+        # A recovery has only the keys of the kit.
+        stores = [*plan.kit_stores, *plan.escrow_stores]
         inventory, regions = list_inventories(variables), Regions(settings.region.strip(), settings.seal_region.strip())
         sites = describe_sites(variables, Registered.VERIFY.value)
         hosts, free = collect_protected_hosts(variables), collect_free_bytes(variables, Registered.INSPECTION.value)

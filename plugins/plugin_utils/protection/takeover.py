@@ -27,6 +27,7 @@ from ...module_utils.vault.kit.staleness import advise_after_takeover, check_sta
 from ...module_utils.vault.protection import takeover
 from ...module_utils.vault.protection.access import SPARE
 from ...module_utils.vault.protection.destinations import store_key
+from ...module_utils.vault.protection.for_kit.saved_agent import FURTHER_CREDENTIALS
 from ...module_utils.vault.protection.observation import LOGINS
 from ...module_utils.vault.protection.pods import record as pod_record
 from ...module_utils.vault.protection.pods import takeover as pod_takeover
@@ -49,7 +50,7 @@ from ..values import hide, read_set, to_plain
 from .agent_results import Registered
 from .run_reader import RunReader, add_packages
 
-_SECRETS = ("kit_password", "store_credentials", "kit_store_credentials")
+_SECRETS = ("kit_password", "store_credentials", "kit_store_credentials", FURTHER_CREDENTIALS)
 
 
 @on_controller
@@ -93,7 +94,7 @@ def _plan_hosts(task: Task, request: Mapping[str, Any]) -> dict[str, Any]:
         raise ProtectionError(takeover.Gap.KIT.value)
     if not (password := kit.find_password(request.get("kit_password") or "")):
         raise ProtectionError(takeover.Gap.PASSWORD.value)
-    keys = request.get("store_credentials") or {}, request.get("kit_store_credentials") or {}
+    keys = [request.get(name) or {} for name in ("store_credentials", "kit_store_credentials", FURTHER_CREDENTIALS)]
     work = takeover.plan_takeover(run, kit.read(password)["variables"], *keys)
     run_state.report(*work.remarks)
     planned = [plan.agent.settings.objective for plan in work.hosts.values() if plan.agent]

@@ -174,7 +174,7 @@ def lose_credentials(estate: Estate) -> Verdict:
     if "object_lock_mode=COMPLIANCE" in verdict.fix:
         effect = "The command locks each new snapshot, and nobody can lift that lock."
     else:
-        effect = "The command locks each new snapshot, prints the policy for the backup's key, and tests that key."
+        effect = "The command locks each new snapshot, and tests the backup's key. With --check, it writes its policy."
     if verdict.fix.startswith("aws "):
         effect += " The command uses the aws CLI."
     return replace(verdict, why=f"{verdict.why} {effect}")

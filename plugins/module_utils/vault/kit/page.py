@@ -14,6 +14,7 @@ from ...pki.own_pki import list_sign_paths
 from ..backup.objective import Objective
 from ..node.server.saved import get_program_entry
 from ..stores.credentials import has_credentials
+from ..stores.identity import identify
 from ..stores.spec import StoreSpec
 from .content import COLLECTION, INVENTORY, KEY_FILE, LOCK, RUNBOOKS, Content, EntryPoint
 from .namespace import SavedNamespace
@@ -269,7 +270,8 @@ def _describe_sites(content: Content) -> str:
 
 def _describe_store_key(content: Content) -> str:
     shared = content.stores[1:] if content.variables.get("vault_kit_store_credentials") else content.stores
-    if not any(map(has_credentials, shared)):
+    own_keys = content.variables.get("vault_protect_further_keys", {})
+    if not any(has_credentials(store) and identify(store).label not in own_keys for store in shared):
         return ""
     return "The kit has the same credentials for the store as the backups, so it can write and delete snapshots.\n"
 

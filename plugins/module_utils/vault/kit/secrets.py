@@ -28,7 +28,7 @@ _PUBLIC = {
     *("proxy", "seal_options"),
     *(f"vault_recovery_{name}" for name in ("canaries", "dynamic_canaries", "rpo", "nodes", "namespace")),
     *(f"vault_recovery_{name}" for name in ("tls_server_name", "resolve", "kubernetes")),
-    *("vault_protect_agent", "vault_protect_accepted_risks"),
+    *("vault_protect_agent", "vault_protect_accepted_risks", "vault_protect_further_keys"),
 }
 """The variables and the options that are not secret, with all that they contain. Any other value may be a secret."""
 _PROXIES = {"proxy", "proxies", "agent_proxies"}

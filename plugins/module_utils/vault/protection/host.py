@@ -80,6 +80,7 @@ class Server(TypedDict, total=False):
 
     service: str
     program: str
+    program_bytes: int
     port: int
     data_path: str
     api_addr: str
@@ -310,8 +311,9 @@ def _inspect_server(run: RunProgram, service: str | None, port: int) -> Server:
         config, config_problem = Configuration([]), str(error)
     seals, program = read_seals(process, config), get_program(process)
     certificates = [_read_text(str(seal.options.get("tls_ca_cert") or os.devnull)) for seal in seals.values()]
-    is_same_program = False
+    is_same_program, program_bytes = False, 0
     with suppress(OSError):
+        program_bytes = os.path.getsize(f"/proc/{process.pid}/root{program}")
         is_same_program = os.path.samefile(f"/proc/{process.pid}/root{program}", program)
     identity = read_identity(process, config)
     data_path = identity.open_path
@@ -321,6 +323,7 @@ def _inspect_server(run: RunProgram, service: str | None, port: int) -> Server:
     return {
         "service": unit,
         "program": program,
+        "program_bytes": program_bytes,
         "port": port,
         "data_path": data_path,
         "api_addr": api_addr,

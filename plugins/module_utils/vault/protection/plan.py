@@ -21,7 +21,7 @@ from ..stores.spec import StoreSpec
 from . import access
 from .destinations import log_archive, store_key
 from .destinations.exposure import ACCEPTED, describe_acceptance
-from .for_kit.saved_agent import HEARTBEAT, POD_HEARTBEAT
+from .for_kit.saved_agent import HEARTBEAT, HEARTBEAT_CA, POD_HEARTBEAT
 from .nodes import Host
 from .observation import Cluster, Protection
 from .pods.target import Target
@@ -45,9 +45,10 @@ class Answers:
     """What the user has given in variables or at the prompt.
 
     Attributes:
-        kit_key: the credentials with which the kit reads the first store, or {} for those of the agent.
+        kit_keys: for each store, the credentials with which the kit reads it, or {} for those of the agent.
         test_nodes: the options of the restored node of each tester that can run the test.
         target: the place of the CronJob.
+        heartbeat_ca: the certificates that verify `heartbeat_url`, or "" for those of the system.
         skips_shares: the user has answered the question for the key shares with nothing.
         exposures: the risks of exposure.py. A takeover has None, because it tests nothing.
         starts_locking: a store can lock, but its snapshots so far are not locked.
@@ -56,15 +57,26 @@ class Answers:
 
     password: str
     stores: Sequence[StoreSpec]
-    kit_key: Options
+    kit_keys: Sequence[Options]
     test_nodes: Mapping[str, Options]
     target: Target = field(default_factory=Target)
     heartbeat_url: str = ""
+    heartbeat_ca: str = ""
     key_shares: Sequence[str] = ()
     skips_shares: bool = False
     exposures: Sequence[Risk] | None = None
     starts_locking: bool = False
     history: Sequence[StoreSpec] = ()
+
+    @property
+    def kit_stores(self) -> list[StoreSpec]:
+        """The stores with the keys that the kit gets."""
+        return [store.merge(key) for store, key in zip(self.stores, self.kit_keys)]
+
+    @property
+    def readers(self) -> list[StoreSpec]:
+        """The stores as the controller reads them: with the agents' key, or in place of their role with the kit's."""
+        return [own if own.has_credentials else of_kit for own, of_kit in zip(self.stores, self.kit_stores)]
 
 
 @dataclass(frozen=True, repr=False)
@@ -187,6 +199,11 @@ class Plan:
         return self.answers.heartbeat_url or self.run.kit.get(POD_HEARTBEAT, "")
 
     @property
+    def heartbeat_ca(self) -> str:
+        """The certificates that verify a heartbeat URL from the prompt of this run or an earlier one, or ""."""
+        return self.answers.heartbeat_ca if self.answers.heartbeat_url else self.run.kit.get(HEARTBEAT_CA, "")
+
+    @property
     def lost_heartbeat(self) -> Options:
         """The heartbeat in the kit, if no host has an agent that remembers it."""
         return {} if self.run.is_in_pods or self.run.installed_agents else dict(self.run.kit.get(HEARTBEAT, {}))
@@ -196,10 +213,10 @@ class Plan:
         """The host that takes the next snapshot."""
         return find_source(self.run, self.cluster)
 
-    def describe(self, weakenings: Sequence[str], former: Sequence[str] = ()) -> str:
+    def describe(self, weakenings: Sequence[str], former: Sequence[str] = (), sizes: Sequence[str] = ()) -> str:
         """Return the plan for the user. `former` has the labels of the stores that get no more backups."""
         title = f"Plan for {self.cluster.health.cluster_name} ({self.cluster.seal_type}):"
-        return "\n  - ".join([title, *self._iter_steps(former), *weakenings])
+        return "\n  - ".join([title, *self._iter_steps(former), *weakenings, *sizes])
 
     def iter_risks(self, weakenings: Sequence[str]) -> Iterator[Risk]:
         """Yield the harms of this plan."""

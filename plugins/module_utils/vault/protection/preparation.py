@@ -30,7 +30,9 @@ from ..snapshot.key_check import shares_match
 from ..stores.spec import StoreSpec
 from . import access, own_connection
 from .access import Logins
-from .destinations import exposure, log_archive, moves, store_key
+from .destinations import bucket_setup, exposure, log_archive, moves, store_key
+from .destinations.kit_keys import find_kit_keys, iter_read_problems
+from .destinations.outlook import look_ahead
 from .destinations.store_choice import StoreChoice
 from .destinations.weakening import list_weakenings
 from .for_kit.kit_options import PREVIOUS, describe_kit
@@ -89,8 +91,10 @@ class Preparation:
         work = self._describe(plan, logins, plan.protection.logins_since)
         weakenings = self._list_weakenings(plan, work)
         former = [StoreSpec(store).label for store in work.controller.former_stores]
-        self._run.say(plan.describe(weakenings, former))
-        self._run.require(*plan.iter_risks(weakenings))
+        agents = [work.cronjob, *(host.agent for host in work.hosts.values())]
+        outlook = look_ahead(plan, [agent.settings for agent in agents if agent], self._reader)
+        self._run.say(plan.describe(weakenings, former, outlook.sizes))
+        self._run.require(*plan.iter_risks(weakenings), *outlook.risks)
         if not self._run.check_mode:
             plan = self._apply(plan)
             valid = self._issue_logins(plan)
@@ -108,7 +112,7 @@ class Preparation:
         run = self._run = replace(run, kit=kit)
         log_archive.check(run, cluster)
         answers = self._ask_required(cluster, password)
-        protection = observe_protection(run, reader, cluster, answers.stores)
+        protection = observe_protection(run, reader, cluster, answers.readers)
         if protection.lacks_canary and access.WRITE_CANARY not in changes:
             changes.append(access.WRITE_CANARY)
         placement = self._place_restore_test(cluster, protection, answers.stores[0])
@@ -128,21 +132,37 @@ class Preparation:
         run, interview = self._run, self.interview
         choice = StoreChoice(run, interview)
         stores, test_nodes = choice.find(), {}
+        # This comes before the tests, because the files may be the remedy for a refusal.
+        for instructions in bucket_setup.write_setup(stores, run.settings.kit_directory) if run.check_mode else ():
+            run.say(instructions)
         first_store = stores[0] if stores else StoreSpec({})
         for host in run.testers:
             node, problem = ask_test_node(run, interview, host, cluster, first_store)
             test_nodes[host.name], self._tester_problems[host.name] = node, problem
         self._require_answers(is_enough_for_a_plan=bool(stores))
-        stores = store_key.add_key(run, [choice.check(store, cluster) for store in stores])
+        kit_keys = find_kit_keys(run, interview, stores, choice.in_kit)
+        stores = [choice.check(store, key, cluster, self._reader) for store, key in zip(stores, kit_keys)]
+        stores = store_key.add_key(run, stores)
         interview.secrets += [store.get(KEY_OPTION) for store in stores]
-        kit_key = choice.find_kit_key(stores)
         target = choose_target(run, interview, stores) if run.is_in_pods else Target()
         self._require_answers(is_enough_for_a_plan=True)
-        starts_locking = any(map(exposure.lacks_first_lock, stores))
-        exposures = list(exposure.iter_store_risks(stores, run.report, may_write=not run.check_mode))
-        exposures += exposure.iter_kit_risks(stores, kit_key, list_escrow_stores(run))
-        history = exposure.drop_writing_keys(list_history(run.kit, stores), stores, kit_key)
-        answers = Answers(password, stores, kit_key, test_nodes, target)
+        return self._test_keys(Answers(password, stores, kit_keys, test_nodes, target), choice.list_earlier())
+
+    def _test_keys(self, answers: Answers, earlier: Sequence[StoreSpec]) -> Answers:
+        run, stores, kit_keys = self._run, answers.stores, answers.kit_keys
+        starts_locking = any(map(exposure.lacks_first_lock, answers.readers))
+        new = [store for store in answers.readers if not (store.is_directory or store.find_in(earlier))]
+        untested = [store.label for store in new if run.check_mode and not store.has_credentials]
+        exposures = list(exposure.iter_store_risks(stores, run.report, may_write=not run.check_mode, kit_keys=kit_keys))
+        if untested and any(exposure.NO_ACCESS in risk.text for risk in exposures):
+            run.report(Note(f"This plan has no key for {', '.join(untested)}. The real run tests the bucket."))
+            exposures.clear()
+        # The test of the lock has stored an object, so this proves a read even before the first snapshot.
+        if problems := list(iter_read_problems(answers.kit_stores)):
+            raise ProtectionError(" ".join(problems))
+        exposures += exposure.iter_kit_risks(stores, kit_keys, list_escrow_stores(run))
+        exposures += exposure.iter_expiry_risks([*stores, *answers.kit_stores])
+        history = exposure.drop_writing_keys(list_history(run.kit, stores), stores, kit_keys[0])
         return replace(answers, exposures=exposures, starts_locking=starts_locking, history=history)
 
     def _require_answers(self, *, is_enough_for_a_plan: bool) -> None:
@@ -207,7 +227,8 @@ class Preparation:
         agents = run.merge_agents()
         has_decided = any("vault_snapshot_heartbeat" in variables for variables in (run.variables, *agents))
         if agents and not plan.is_watched and not has_decided:
-            answers = replace(answers, heartbeat_url=self.interview.ask_heartbeat(answers.stores))
+            url, certificates = self.interview.ask_heartbeat(answers.stores)
+            answers = replace(answers, heartbeat_url=url, heartbeat_ca=certificates)
         if question := _SHARE_QUESTIONS.get(plan.share_use):
             if plan.sandbox.host:
                 question += f" on {plan.sandbox.host.name}"
@@ -294,6 +315,7 @@ class Preparation:
             kit_password=answers.password,
             connection=self._admin,
             stores=list(map(dict, answers.stores)),
+            kit_stores=list(map(dict, answers.kit_stores)),
             escrow_stores=list(map(dict, list_escrow_stores(run))),
             rpo=run.objective.seconds,
             nodes=[host.name for host in run.nodes],
@@ -322,7 +344,8 @@ class Preparation:
         target, connection = plan.answers.target, self._reader.admin.connection
         login = logins.get(SNAPSHOT, {})
         combined = ProtectedCronJob(target.variables, target.deployed, connection, login, target.service)
-        job = combined.specify(plan.answers.stores, plan.pod_heartbeat, plan.cluster.health.product or "vault")
+        product = plan.cluster.health.product or "vault"
+        job = combined.specify(plan.answers.stores, plan.pod_heartbeat, product, plan.heartbeat_ca)
         return replace(job, applies=target.applies)
 
     @staticmethod
@@ -335,7 +358,7 @@ class Preparation:
         request = {
             "host": host.name if host else "localhost",
             "runs_on_host": plan.sandbox.host is not None,
-            "store": dict(plan.answers.stores[0]),
+            "store": dict((plan.answers.stores if plan.sandbox.host else plan.answers.readers)[0]),
             "login": login,
             "logins_since": logins_since,
             "programs": [remote, name],

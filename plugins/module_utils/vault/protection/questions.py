@@ -8,13 +8,16 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
+from pathlib import Path
 from typing import Any
 
 from ...base.errors import ProtectionError
+from ...net.tls import UNTRUSTED
 from ...notify import heartbeat
 from ...settings.declaration import Options
 from ...vault_api.login.auth import find_token
 from ...vault_api.login.key_shares import collect_shares, parse_key_shares
+from ..kit.content import read_certificates
 from ..stores.spec import StoreSpec
 from .destinations.storage import choose_heartbeat_proxy
 from .run import Run
@@ -105,15 +108,39 @@ class Interview:
             return None
         return shares if len(shares) >= threshold else []
 
-    def ask_heartbeat(self, stores: Sequence[StoreSpec]) -> str:
-        """Return a URL that has accepted a ping, or ""."""
+    def find_ca(self, subject: str, find_problem: Callable[[str], str], stores: Sequence[StoreSpec]) -> tuple[str, str]:
+        """Return the CA file that a server needs or "", and the problem that remains or "".
+
+        Args:
+            find_problem: connects with a CA file, or with the default for "", and returns the error or "".
+            stores: their CAs and that of Vault are tried before the question.
+        """
+        problem = find_problem("")
+        if not any(phrase in problem for phrase in UNTRUSTED):
+            return "", problem
+        for known in dict.fromkeys(options.get("ca_cert") for options in (*stores, self._run.admin)):
+            if known and not find_problem(known):
+                return known, ""
+        question = f"File with the CA certificate of {subject}. Leave it empty to skip"
+        while typed := self.ask(f"{problem}\n{question}", is_secret=False):
+            ca_file = self._run.locate(typed)
+            if not (problem := find_problem(ca_file)):
+                return ca_file, ""
+        return "", problem
+
+    def ask_heartbeat(self, stores: Sequence[StoreSpec]) -> tuple[str, str]:
+        """Return a URL that has accepted a ping, and the certificates of its CA if it needs them. Each may be ""."""
+
+        def ping(ca_file: str) -> str:
+            problem = heartbeat.ping({"url": url, "ca_cert": ca_file} | proxy, success=True) or ""
+            return problem.partition(" The job is not affected.")[0]
+
         question = "URL of a heartbeat service that notifies you if the backups stop. Leave it empty to skip"
         while url := self.ask(question):
             proxy = choose_heartbeat_proxy(url, stores, is_agent=False)
-            problem = heartbeat.ping({"url": url} | proxy, success=True)
-            if problem is None:
-                return url
-            reason = problem.partition(" The job is not affected.")[0]
+            ca_file, problem = self.find_ca("that service", ping, stores)
+            if not problem:
+                return url, read_certificates(Path(ca_file)).decode() if ca_file else ""
             route = "the store's proxy" if proxy else "no proxy"
-            self._run.say(f"{reason} The test used {route}. To choose one, set vault_snapshot_heartbeat with proxy.")
-        return ""
+            self._run.say(f"{problem} The test used {route}. To choose one, set vault_snapshot_heartbeat with proxy.")
+        return "", ""

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
@@ -44,6 +45,7 @@ class Run:
         is_in_kit: the run has the variables of the kit instead of the user's, and they may be outdated.
         adds_services: False if a node without a restore test gets none.
         read_manifest: returns the objects in a file of the controller, or [].
+        locate: returns the absolute path of a file that the user has named.
         consent: also takes the remarks of the run.
     """
 
@@ -63,6 +65,7 @@ class Run:
     is_in_kit: bool = False
     adds_services: bool = True
     read_manifest: Callable[[str], list[Options]] = lambda _path: []
+    locate: Callable[[str], str] = os.path.abspath
     consent: Consent = field(default_factory=Consent)
 
     def require(self, *risks: Risk) -> None:

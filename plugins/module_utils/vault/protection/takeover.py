@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 
 from ...base.errors import ProtectionError, StoreError
 from ...base.hiding.secret_values import clean_secrets
-from ...report.model import Note, OpenPoint, Remark
+from ...report.model import Fix, Note, OpenPoint, Remark
 from ...settings.declaration import Options
 from ...vault_api.connection import Connection
 from ...vault_api.login.history import LoginHistory
@@ -20,12 +20,20 @@ from ...vault_api.own_objects import RECOVERY, RESTORE_TEST
 from ..kit.former_stores import list_history
 from ..kit.store_access import VARIABLE
 from ..stores.credentials import CREDENTIALS, QUESTIONS, TEMPORARY_CREDENTIALS
+from ..stores.identity import has_same_server
 from ..stores.spec import StoreSpec, read_stores
 from .access import SPARE
 from .destinations import exposure, log_archive, store_key
 from .destinations.store_choice import StoreChoice
 from .for_kit.kit_options import PREVIOUS, describe_kit
-from .for_kit.saved_agent import KIT_KEY, SavedAgent
+from .for_kit.saved_agent import (
+    FURTHER_CREDENTIALS,
+    KIT_KEY,
+    SavedAgent,
+    lacks_writing_key,
+    list_own_keys,
+    recall_kit_key,
+)
 from .hosts.plans import HostPlanner
 from .observation import LOGINS, Cluster, Protection, Reader, check_hosts, observe_cluster
 from .plan import Answers, Plan
@@ -84,10 +92,10 @@ def choose_keys(
     *,
     has_agents: bool = False,
 ) -> Options:
-    """Return those of ``store_credentials`` and ``kit_store_credentials`` that replace the kit's. Raises StoreError.
+    """Return those of ``store_credentials``, ``kit_store_credentials`` and FURTHER_CREDENTIALS that are new.
 
     `given` has the variables of this run. Its store has another key than the kit's if that key was refused.
-    With `has_agents`, a new node gets the key of the living ones.
+    With `has_agents`, a new node gets the key of the living ones. Raises StoreError.
     """
     saved = read_stores(kit.get(_STORE), _STORE)[0]
     used = saved.find_in(read_stores(given.get(_STORE), _STORE)) or saved
@@ -106,10 +114,32 @@ def choose_keys(
     for_kit = reading if has_own_key else writing
     is_accepted = any(item.startswith(exposure.WRITING_KIT_KEY) for item in kit.get(exposure.ACCEPTED, ()))
     if for_kit and not is_accepted:
-        for risk in exposure.iter_kit_risks([saved.merge(for_kit)], reading):
+        for risk in exposure.iter_kit_risks([saved.merge(for_kit)], [reading]):
             note(f"{risk.text} After the takeover, run protect_vault with -e {KIT_KEY}=ask.")
-    keys = {"store_credentials": writing, "kit_store_credentials": reading}
+    further = {} if has_agents else _find_further_keys(kit, given, saved.merge(writing), ask, note)
+    keys = {"store_credentials": writing, "kit_store_credentials": reading, FURTHER_CREDENTIALS: further}
     return {name: value for name, value in keys.items() if value}
+
+
+def _find_further_keys(
+    kit: Mapping[str, Any],
+    given: Mapping[str, Any],
+    first: StoreSpec,
+    ask: Callable[[str], str | None],
+    note: Callable[[str], None],
+) -> dict[str, Options]:
+    """Return the agents' keys for the further stores, by label. One key may write to all stores of a server."""
+    keys = {}
+    for saved in read_stores(kit.get(_STORE), _STORE)[1:]:
+        if not lacks_writing_key(kit, saved.without(CREDENTIALS)):
+            continue
+        used = saved.find_in(read_stores(given.get(_STORE), _STORE)) or saved
+        known = first if _select_key(used) == _select_key(saved) and has_same_server(saved, first) else used
+        is_new = _select_key(known) not in map(_select_key, list_own_keys(kit))
+        is_lasting = _select_key(known).keys().isdisjoint(TEMPORARY_CREDENTIALS)
+        if key := _find_writing_key(saved, _select_key(known) if is_new and is_lasting else {}, ask, note):
+            keys[saved.label] = key
+    return keys
 
 
 def _find_writing_key(
@@ -150,21 +180,23 @@ def select_installed(run: Run) -> Run:
     return replace(run, agents=agents, adds_services=False)
 
 
-def plan_takeover(run: Run, kit: Mapping[str, Any], writing_key: Options, reading_key: Options) -> Takeover:
-    """Return the work. Each key replaces that of the first store, unless it is empty. Raises CustodesError."""
+def plan_takeover(
+    run: Run, kit: Mapping[str, Any], writing_key: Options, reading_key: Options, further_keys: Options | None = None
+) -> Takeover:
+    """Return the work. The keys are those of `choose_keys`, or empty. Raises CustodesError."""
     run = replace(run, kit=kit)
     connection = Connection.from_options(run.admin)
     cluster = _observe(run, connection)
     # This refuses the kit of another cluster.
     run.read_kit(None, str(cluster.health.cluster_id))
-    answers = _find_answers(run, clean_secrets(writing_key), clean_secrets(reading_key))
+    answers = _find_answers(run, clean_secrets(writing_key), clean_secrets(reading_key), further_keys or {})
     logins = {name: kit[variable] for name, variable in LOGINS.items() if kit.get(variable)}
     protection = Protection(logins, [], _read_logins_since(run), None, None, lacks_canary=False)
     placement = choose_placement(run, cluster, answers.stores[0], {})
     plan = Plan(run, cluster, protection, answers, [], placement)
     remarks = [*cluster.remarks, *map(Note, placement.notes), *map(Note, _describe_lost_stores(plan))]
     try:
-        hosts, problem = _plan_hosts(_drop_impossible_archive(plan, remarks)), ""
+        hosts, problem = _plan_hosts(_drop_closed_stores(_drop_impossible_archive(plan, remarks), remarks)), ""
     except ProtectionError as error:
         hosts, problem = {}, str(error)
     return Takeover(describe_kit(plan, logins, connection, hosts), hosts, remarks, problem)
@@ -180,6 +212,17 @@ def _drop_impossible_archive(plan: Plan, remarks: list[Remark]) -> Plan:
     return replace(plan, run=replace(run, variables=dict(run.variables, vault_rpo=DEFAULT_RPO)))
 
 
+def _drop_closed_stores(plan: Plan, remarks: list[Remark]) -> Plan:
+    """A further store without a key must not fail the backups to the first one."""
+    first, *further = plan.answers.stores
+    closed = [store for store in further if lacks_writing_key(plan.run.kit, store)]
+    for store in closed:
+        text = f"The agents do not write to {store.label}, because the kit has only a key that reads it."
+        remarks.append(OpenPoint(text, Fix("Run protect_vault with that store and its key in vault_store.")))
+    stores = [first, *(store for store in further if store not in closed)]
+    return replace(plan, answers=replace(plan.answers, stores=stores))
+
+
 def _observe(run: Run, connection: Connection) -> Cluster:
     """An earlier snapshot knows only an earlier login."""
     logins = LoginHistory(run.kit.get(LOGINS[RECOVERY], {}), run.kit.get(PREVIOUS, ()))
@@ -187,14 +230,15 @@ def _observe(run: Run, connection: Connection) -> Cluster:
         return observe_cluster(run, Reader(client, may_log_in=False))
 
 
-def _find_answers(run: Run, writing_key: Options, reading_key: Options) -> Answers:
+def _find_answers(run: Run, writing_key: Options, reading_key: Options, further_keys: Options) -> Answers:
     # The recovery may have read a copy of the store, which must not become the target of the backups.
     silent = replace(run, variables={}, ask=lambda _question, _is_secret: None)
     choice = StoreChoice(silent, Interview(silent))
-    stores = choice.find()
+    stores = [store.merge(clean_secrets(further_keys.get(store.label, {}))) for store in choice.find()]
     stores[0] = stores[0].merge(writing_key)
-    kit_key = reading_key or choice.recall_kit_key(stores[0])
-    return Answers("", store_key.add_key(run, stores), kit_key, {}, history=list_history(run.kit, stores))
+    kit_keys = [recall_kit_key(run.kit, store) for store in stores]
+    kit_keys[0] = reading_key or kit_keys[0]
+    return Answers("", store_key.add_key(run, stores), kit_keys, {}, history=list_history(run.kit, stores))
 
 
 def _read_logins_since(run: Run) -> int:

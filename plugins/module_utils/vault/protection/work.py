@@ -120,6 +120,7 @@ class ControllerPlan:
         nodes, agents: the hosts with a running server, and those with a snapshot agent.
         kit_before: the fingerprint of the kit before this run, or {} if it is new.
         former_stores: the stores that get no more backups after this run.
+        kit_stores: `stores` with the keys that the kit gets.
     """
 
     kit: Options
@@ -134,6 +135,7 @@ class ControllerPlan:
     agents: list[str] = field(default_factory=list)
     kit_before: dict[str, str] = field(default_factory=dict)
     former_stores: list[Options] = field(default_factory=list)
+    kit_stores: list[Options] = field(default_factory=list)
 
 
 @dataclass(frozen=True, repr=False)

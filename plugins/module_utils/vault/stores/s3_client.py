@@ -248,17 +248,23 @@ class Bucket:
         """Return the same bucket with a short timeout and without retries."""
         return Bucket(self.options, make_client(self.options, timeout=10, retries=0))
 
-    def ask_region(self) -> str:
-        """Return the region, or "". AWS names it even when it refuses a request, so this needs no credentials."""
+    def ask_without_key(self) -> Mapping[str, str]:
+        """Return the headers with which the service answers an anonymous request, or {}. AWS names the region there."""
+        with suppress(StoreError):
+            return self.connect()
+        return {}
+
+    def connect(self) -> Mapping[str, str]:
+        """Like `ask_without_key`, but raise StoreError if the service does not answer."""
         from botocore.exceptions import BotoCoreError, ClientError  # noqa: PLC0415
 
         try:
             response = make_client(self.options, timeout=10, retries=0, signs=False).head_bucket(Bucket=self.name)
         except ClientError as error:
             response = error.response
-        except BotoCoreError:
-            return ""
-        return str(response["ResponseMetadata"]["HTTPHeaders"].get("x-amz-bucket-region", ""))
+        except BotoCoreError as error:
+            raise self._explain(error, "find the bucket", "head_bucket") from None
+        return dict(response["ResponseMetadata"]["HTTPHeaders"])
 
     def send(self, operation: str, action: str, **arguments: Any) -> dict[str, Any]:
         """Send one request, with retries for temporary errors.

@@ -37,16 +37,20 @@ def read_lock_settings(bucket: Bucket) -> Mapping[str, Any] | None:
 
 
 class BucketRule(NamedTuple):
-    """The default retention of a bucket. Without one, the days are 0."""
+    """The default retention of a bucket. Without one, the days are 0. An event hold lasts until it is released."""
 
     mode: str = MODE
     days: float = 0
+    has_event_hold: bool = False
 
     @classmethod
     def from_settings(cls, settings: Mapping[str, Any]) -> BucketRule:
         """Return the rule in the result of `read_lock_settings`."""
         rule = settings.get("Rule", {}).get("DefaultRetention", {})
-        return cls(rule.get("Mode") or MODE, rule.get("Days") or rule.get("Years", 0) * 366)
+        days = rule.get("Days") or rule.get("Years", 0) * 366
+        # An old botocore drops DefaultEventHold. Only such a rule has a mode, but no period.
+        has_event_hold = "DefaultEventHold" in rule or (bool(rule.get("Mode")) and not days)
+        return cls(rule.get("Mode") or MODE, days, has_event_hold)
 
 
 class DefaultLock:
@@ -63,12 +67,12 @@ class DefaultLock:
         self.refusal, self.rule = False, BucketRule()
 
     def is_available(self) -> bool:
-        """Return False also if the settings are unreadable, because a lock could then shorten the bucket's own."""
+        """Return False also if a lock could shorten the bucket's own: its settings are unreadable, or have a hold."""
         if time.monotonic() - self._checked_at > _RECHECK_SECONDS:
             settings = read_lock_settings(self._bucket) or {}
             self._is_enabled, self.rule = bool(settings), BucketRule.from_settings(settings)
             self._checked_at, self.refusal = time.monotonic(), False
-        return self._is_enabled and not self.refusal
+        return self._is_enabled and not (self.refusal or self.rule.has_event_hold)
 
     def fit_days(self, days: float) -> float:
         """Return the longer of these days and the bucket's. A lock that no one can lift keeps the bucket's days."""

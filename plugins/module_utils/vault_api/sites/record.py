@@ -17,7 +17,7 @@ from typing import TypedDict, cast
 from ...base.disk import service_paths
 from ...base.disk.files import damaged_file_error, explain, read_json
 from ...base.disk.owned_files import Content
-from ...base.disk.paths import make_directory
+from ...base.disk.paths import set_up_directory
 from ...base.errors import FileError
 from ...base.formats import check_format
 from ...base.untrusted import DataError, check_types
@@ -107,7 +107,7 @@ def write_site(record: SiteRecord, path: str = RECORD_FILE, *, writes: bool = Tr
     content = {**(previous or INITIAL), **record, "format": FORMAT}
     if writes and content != previous:
         try:
-            make_directory(Path(path).parent, 0o755)
+            set_up_directory(Path(path).parent, 0o755)
         except OSError as error:
             raise FileError(f"Cannot create the directory of {path}: {explain(error)}.") from error
         # The snapshot agent, which is not root, reads the file.

@@ -32,6 +32,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
     exposure,
     store_choice,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations.outlook import Outlook
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.former_hosts import Cleanup
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.hosts import agent, restore_test
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.hosts.jobs import (
@@ -117,8 +118,10 @@ class Estate:
             (observation, "_read_history", lambda *_arguments: EMPTY),
             (observation, "_find_escrow", lambda *_arguments: None),
             (observation, "_lacks_canary", lambda *_arguments: False),
-            (store_choice.StoreChoice, "check", lambda _self, store, _cluster: store),
-            (store_choice, "open_store", lambda _store: SimpleNamespace(list_snapshots=list)),
+            (store_choice.StoreChoice, "check", lambda _self, store, *_arguments: store),
+            (store_choice.StoreChoice, "_connect", lambda _self, store, _others: store),
+            (preparation, "iter_read_problems", lambda _stores: ()),
+            (preparation, "look_ahead", lambda *_arguments: Outlook()),
             (exposure, "_find_weakness", lambda *_arguments, **_options: self.weakness),
             (exposure, "lacks_first_lock", lambda _store: False),
             (exposure, "_find_ability", self._find_ability),
@@ -194,11 +197,12 @@ class Estate:
         self._install_all(work.hosts)
         return work
 
-    def take_over(self, key):
+    def take_over(self, key, further_keys=None):
         """Lose all hosts, and give the new ones their agents from the kit."""
         self.facts = {name: describe_blank_host(name) for name in ADDRESSES}
         run = replace(self._describe_run({}, {}, {}, "ab"), is_in_kit=True)
-        work = takeover.plan_takeover(run, self.kit, key, {})
+        work = takeover.plan_takeover(run, self.kit, key, {}, further_keys)
+        self.remarks += work.remarks
         assert work.problem == ""
         self._write_kit("", work.kit)
         self._install_all(work.hosts)

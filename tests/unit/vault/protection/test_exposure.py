@@ -4,10 +4,11 @@
 """The risks of a store and of a kit's key are accepted once. estate.py simulates the hosts and the keys."""
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.notify import heartbeat
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import RiskError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import exposure
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import read_stores
-from unit.vault.protection.estate import Estate
+from unit.vault.protection.estate import CA, Estate
 
 WRITER = {"access_key": "writer", "secret_key": "writes"}
 FIRST = {"vault_store": "s3://backups/prod", "vault_store_credentials": WRITER}
@@ -65,9 +66,71 @@ def test_the_key_of_an_escrow_store_is_a_risk_if_it_can_delete(estate, deletes_i
         estate.protect({})
 
 
-def test_a_role_needs_no_key_for_the_kit(estate):
-    estate.protect(FIRST | {"vault_store_credentials": "role"}, **{"Key for the kit": "reader reads"})
-    assert "reads" not in str(estate.kit)
+@pytest.mark.parametrize("answer", ["reader reads", ""])
+def test_with_a_role_the_kit_is_offered_a_key_once(estate, answer):
+    estate.protect(FIRST | {"vault_store_credentials": "role"}, **{"Key for the kit": answer})
+    estate.protect({}, **{"Key for the kit": "asked again"})
+    estate.take_over({})
+    assert estate.kit["vault_recovery_store"].get("secret_key") == ("reads" if answer else None)
+    assert "'reads'" not in str(estate.files)
+
+
+TWO = {
+    "vault_store": [
+        {"url": f"s3://{name}", "access_key": name, "secret_key": f"{name}-writes"} for name in ("one", "two")
+    ]
+}
+READERS = [{"access_key": "reader", "secret_key": f"{name}-reads"} for name in ("one", "two")]
+
+
+@pytest.mark.parametrize("is_typed", [False, True])
+def test_each_store_takes_its_reading_key(estate, is_typed):
+    if is_typed:
+        estate.protect(TWO, **{"reads s3://one": "reader one-reads", "reads s3://two": "reader two-reads"})
+    else:
+        estate.protect(TWO | {"vault_kit_store_credentials": READERS})
+    work = estate.protect({})
+    for stores in (estate.kit["vault_recovery_store"], work.controller.kit_stores):
+        assert [store["secret_key"] for store in stores] == ["one-reads", "two-reads"]
+    assert "-writes" not in str(estate.kit)
+    assert "-reads" not in str(estate.files)
+    assert "write and delete" not in (estate.kit_path / "README.md").read_text()
+
+
+def test_one_reading_key_leaves_the_risk_of_the_second_store(estate):
+    with pytest.raises(RiskError, match="agents' key for s3://two"):
+        estate.protect(TWO | {"vault_kit_store_credentials": READERS[0]})
+
+
+@pytest.mark.parametrize("further_keys", [{"s3://two": {"access_key": "two", "secret_key": "two-again"}}, {}])
+def test_a_takeover_writes_to_a_second_store_only_with_its_key(estate, further_keys):
+    estate.protect(TWO | {"vault_kit_store_credentials": READERS})
+    for _disaster in range(2):
+        estate.take_over(WRITER, further_keys)
+        buckets = [store["bucket"] for store in estate.files["a"]["snapshot"]["config"]["destinations"]]
+        assert buckets == (["one", "two"] if further_keys else ["one"])
+        assert any("do not write to s3://two" in remark.text for remark in estate.remarks) == (not further_keys)
+        assert [store["secret_key"] for store in estate.kit["vault_recovery_store"]] == ["one-reads", "two-reads"]
+        assert "-reads" not in str(estate.files)
+
+
+@pytest.mark.parametrize("variable", ["vault_store_credentials", "vault_kit_store_credentials"])
+def test_a_session_token_is_a_risk(estate, variable):
+    variables = FIRST | reading("new")
+    with pytest.raises(RiskError, match="custodes_accept_risks=expiring_key"):
+        estate.protect(variables | {variable: variables[variable] | {"session_token": "hours"}})
+
+
+def test_the_ca_of_a_heartbeat_reaches_each_later_agent(estate, monkeypatch):
+    def ping(options, **_result):
+        return None if options["ca_cert"] == str(CA) else "The certificate is invalid: self-signed certificate."
+
+    monkeypatch.setattr(heartbeat, "ping", ping)
+    estate.protect(FIRST | reading("new"), heartbeat="https://ping.example.com/1")
+    for step in (lambda: estate.protect({}), lambda: estate.take_over(WRITER)):
+        step()
+        path = estate.files["a"]["snapshot"]["config"]["heartbeat"]["ca_cert"]
+        assert estate.files["a"]["files"][path] == CA.read_text()
 
 
 def test_a_risk_is_accepted_once_for_its_store_and_survives_a_takeover(estate):

@@ -16,7 +16,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.services.desi
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.escrows import Fit, locate_escrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.history import EMPTY
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import host, observation
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import buckets, storage
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import (
+    bucket_setup,
+    buckets,
+    storage,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.questions import Interview
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.options import parse_store
@@ -42,7 +46,7 @@ OFFICE, SITE, PING = "http://office:1", "http://site:2", "https://ping.example.c
 def test_each_side_has_its_proxy_for_the_store_and_the_heartbeat(tmp_path, monkeypatch, query, of_controller, of_agent):
     stores, pings = [StoreSpec(parse_store(f"s3://b/prod?{query}"))], []
     monkeypatch.setattr(heartbeat, "ping", lambda options, **_result: pings.append(options.get("proxy")))
-    url = Interview(SimpleNamespace(ask=lambda *_question: PING)).ask_heartbeat(stores)
+    url, _certificates = Interview(SimpleNamespace(ask=lambda *_question: PING)).ask_heartbeat(stores)
     attachments = storage.Attachments()
     assert (pings, attachments.add_heartbeat(url, stores).get("proxy")) == ([of_controller], of_agent)
     installed = [dict(attachments.add_store(stores[0]))]
@@ -84,7 +88,7 @@ def test_an_unreachable_store_names_the_way_to_a_proxy():
 
 def test_a_bucket_that_refuses_the_controller_has_its_region(answers):
     answers += [(403, {"x-amz-bucket-region": "eu-west-1"}, b"")] * 2
-    assert buckets.prepare_bucket({"type": "s3", "bucket": "new"}, "", [], len, print)["region"] == "eu-west-1"
+    assert buckets.prepare_bucket({"type": "s3", "bucket": "new"}, "", [], print)["region"] == "eu-west-1"
 
 
 def test_a_conflict_ends_a_multipart_upload(answers):
@@ -102,7 +106,7 @@ def test_a_conflict_ends_a_multipart_upload(answers):
 def test_the_european_sovereign_cloud_is_aws():
     endpoint = "https://s3.eusc-de-east-1.amazonaws.eu"
     store = parse_store(f"{endpoint}/b/prod")
-    assert "arn:aws-eusc:s3:::b/prod/*" in buckets.format_iam_policy(store)
+    assert "arn:aws-eusc:s3:::b/prod/*" in bucket_setup.format_iam_policy(store)
     assert is_aws({**store, "endpoint_url": endpoint})
 
 

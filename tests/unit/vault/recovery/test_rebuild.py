@@ -326,3 +326,19 @@ def test_one_plan_comes_before_the_first_question(start, has_program):
         assert (plan.count(fact), fact in rest) == (1, False), screen
     assert (" The program is " in rest) is not has_program
     assert "/vault.hcl" not in plan + rest
+
+
+@pytest.mark.parametrize(
+    ("second", "used", "expected"),
+    [({}, OLD, TYPED), ({"endpoint_url": "https://other"}, OLD, None), ({"endpoint_url": "https://other"}, NEW, NEW)],
+    ids=["same server", "no answer", "key in vault_store"],
+)
+def test_a_takeover_finds_the_writing_key_of_a_second_store(notes, second, used, expected):
+    second = {"type": "s3", "bucket": "second", **second}
+    kit = READING_KIT | {
+        "vault_recovery_store": [BUCKET | OLD, second | OLD],
+        "vault_protect_further_keys": {"s3://second": True},
+    }
+    given = {"vault_recovery_store": [BUCKET | OLD, second | used]}
+    keys = choose_keys(kit, given, lambda question: "typed" if "s3://backups" in question else None, notes.append)
+    assert keys.get("further_store_credentials", {}).get("s3://second") == expected

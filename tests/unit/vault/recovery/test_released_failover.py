@@ -9,6 +9,7 @@ The directory and the operator were replaced in these samples.
 """
 
 import json
+import os
 import shutil
 
 import pytest
@@ -90,3 +91,12 @@ def test_site_record_opens_whole_and_is_updated(tmp_path, product):
 def test_record_opens_whole_and_gives_the_lost_window():
     [file] = (SAMPLES / "failover_record").iterdir()
     assert _read_recovery(str(file.parent)) == {**json.loads(file.read_text()), "file": str(file)}
+
+
+def test_the_agent_can_reach_the_record_whatever_the_umask(tmp_path):
+    umask = os.umask(0o077)
+    try:
+        write_site({"site": "a"}, str(tmp_path / "custodes/site.json"))
+    finally:
+        os.umask(umask)
+    assert (tmp_path / "custodes").stat().st_mode & 0o777 == 0o755

@@ -23,6 +23,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.
     make_client,
     timestamp,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.s3_lock import DefaultLock
 from botocore import utils
 from botocore.awsrequest import AWSResponse
 from botocore.response import StreamingBody
@@ -429,3 +430,17 @@ def test_only_buckets_require_boto3(monkeypatch: pytest.MonkeyPatch) -> None:
     open_store({"type": "filesystem", "path": "/backup"})
     with pytest.raises(FileError, match=r"cannot import boto3 .*Install it: .* -m pip install boto3"):
         open_store({"type": "s3", **OPTIONS})
+
+
+@pytest.mark.parametrize("mode", ["GOVERNANCE", "COMPLIANCE"])
+@pytest.mark.parametrize(
+    "hold", ["<DefaultEventHold><Days>5</Days></DefaultEventHold>", "<Days>1</Days>"], ids=["hold", "no hold"]
+)
+def test_the_default_lock_never_replaces_an_event_hold(mode: str, hold: str) -> None:
+    rule = f"<Rule><DefaultRetention><Mode>{mode}</Mode>{hold}</DefaultRetention></Rule>"
+    xml = f"<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled>{rule}</ObjectLockConfiguration>"
+    client = make_client(OPTIONS, timeout=1, retries=0)
+    response = HTTPResponse(BytesIO(xml.encode()), preload_content=False)
+    answer_requests(client, lambda **_event: AWSResponse("", 200, {}, response))
+    lock = DefaultLock(Bucket(OPTIONS, client), days=30, log_days=0)
+    assert (lock.is_available(), lock.rule.has_event_hold) == ("Hold" not in hold, "Hold" in hold)

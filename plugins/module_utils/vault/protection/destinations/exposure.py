@@ -8,6 +8,7 @@ from __future__ import annotations
 import secrets
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from itertools import zip_longest
 from typing import Any, cast
 
 from ....base.errors import S3Error, StoreError
@@ -18,7 +19,7 @@ from ...backup.lock_times import get_longest_days
 from ...kit.former_stores import list_with_keys
 from ...kit.staleness import for_record
 from ...stores import open_store
-from ...stores.credentials import CREDENTIALS, is_refusal
+from ...stores.credentials import CREDENTIALS, TEMPORARY_CREDENTIALS, is_refusal
 from ...stores.lock_probe import is_allowed, probe_lock, read_probe
 from ...stores.objects import ObjectStore
 from ...stores.s3_encryption import check_upload, open_for_tests, try_upload
@@ -26,8 +27,10 @@ from ...stores.s3_lock import MODE, BucketRule, read_lock_settings
 from ...stores.sdk import SdkStore
 from ...stores.spec import StoreSpec
 from ..for_kit.saved_agent import KIT_KEY
+from .bucket_setup import HOW_TO_GET
 
-UNLOCKED_STORE, WRITING_KIT_KEY = "unlocked_store", "writing_kit_key"
+UNLOCKED_STORE, WRITING_KIT_KEY, EXPIRING_KEY = "unlocked_store", "writing_kit_key", "expiring_key"
+NO_ACCESS = "because neither the controller nor the kit has access to it"
 ACCEPTED = "vault_protect_accepted_risks"
 """The kit's variable. It has an item from `describe_acceptance` for each of these risks that the estate has."""
 
@@ -46,13 +49,23 @@ def lacks_first_lock(store: StoreSpec) -> bool:
     return False
 
 
-def iter_store_risks(stores: Sequence[StoreSpec], report: Callable[[Note], None], *, may_write: bool) -> Iterator[Risk]:
-    """Yield a risk unless one of the stores keeps its snapshots from an intruder on a node."""
-    weaknesses = [_find_weakness(store, report, may_write=may_write) for store in stores]
+def iter_store_risks(
+    stores: Sequence[StoreSpec], report: Callable[[Note], None], *, may_write: bool, kit_keys: Sequence[Options] = ()
+) -> Iterator[Risk]:
+    """Yield a risk unless one of the stores keeps its snapshots from an intruder on a node.
+
+    Where the agents use a role, the store's item of `kit_keys` reads its settings.
+    """
+    weaknesses = []
+    for store, kit_key in zip_longest(stores, kit_keys):
+        reader = store if store.has_credentials else store.merge(kit_key or {})
+        weaknesses.append(_find_weakness(reader, report, may_write=may_write and store.has_credentials))
     if all(weaknesses):
         text = f"An intruder on a node may be able to destroy the cluster and its backups. {' '.join(weaknesses)}"
-        advice = "Use an S3 bucket with Object Lock, and give the agents a key with only the printed policy."
-        if any(store["type"] in ("gcs", "azure") for store in stores):
+        advice = f"Use an S3 bucket with Object Lock, and give the agents only the policy that {HOW_TO_GET}."
+        if any(NO_ACCESS in weakness for weakness in weaknesses):
+            advice = f"Give the kit a key that only reads, with -e {KIT_KEY}=ask. That key also reads the settings."
+        elif any(store["type"] in ("gcs", "azure") for store in stores):
             advice = "Set a locked retention policy, or add object_lock_mode=COMPLIANCE and object_lock_days."
         yield Risk(UNLOCKED_STORE, text, Fix(advice))
 
@@ -72,7 +85,9 @@ def _find_weakness(store: StoreSpec, report: Callable[[Note], None], *, may_writ
             # On these services, the permission to delete an object also deletes its versions.
             return "" if objects.is_protected() else f"{store.label} has no retention policy that binds the agents."
     except StoreError as error:
-        return f"The protection of {store.label} is not known. {error}"
+        if store.has_credentials:
+            return f"The protection of {store.label} is not known. {error}"
+        return f"The protection of {store.label} is not known, {NO_ACCESS}. {error}"
 
 
 def _test_bucket(store: StoreSpec, report: Callable[[Note], None], *, may_write: bool) -> str:
@@ -97,29 +112,37 @@ def _test_bucket(store: StoreSpec, report: Callable[[Note], None], *, may_write:
     if probe and probe.can_destroy:
         return f"The agents' key has destroyed a test object in {store.label}, or has lifted its lock."
     if probe and not probe.is_locked:
-        cause = (
-            "Allow s3:PutObjectRetention for the agents" if can_lock else "Enable Object Lock, with the printed policy"
-        )
+        cause = "Allow s3:PutObjectRetention for the agents" if can_lock else "Enable Object Lock"
         report(Note(f"The snapshots in {store.label} have versions, but no lock. {cause}."))
     return ""
 
 
-def iter_kit_risks(stores: Sequence[StoreSpec], kit_key: Options, others: Sequence[StoreSpec] = ()) -> Iterator[Risk]:
+def iter_expiry_risks(stores: Sequence[StoreSpec]) -> Iterator[Risk]:
+    """Yield a risk if one of these stores, with the key of the agents or of the kit, has a key that lasts for hours."""
+    labels = dict.fromkeys(store.label for store in stores if any(map(store.get, TEMPORARY_CREDENTIALS)))
+    if labels:
+        text = f"A key for {', '.join(labels)} is a temporary token. When it expires, the backups or a recovery fail."
+        yield Risk(EXPIRING_KEY, text, Fix("Use a key that does not expire, or give the nodes a role."))
+
+
+def iter_kit_risks(
+    stores: Sequence[StoreSpec], kit_keys: Sequence[Options], others: Sequence[StoreSpec] = ()
+) -> Iterator[Risk]:
     """Yield a risk if a copy of the kit can change a store.
 
     Args:
-        kit_key: replaces the key of the first store.
+        kit_keys: for each store, the key that replaces the agents' one in the kit, or {}.
         others: the kit's escrow stores.
     """
-    writable = [store.label for store in stores[1 if kit_key else 0 :] if store.has_credentials]
+    writable = [store.label for store, key in zip(stores, kit_keys) if store.has_credentials and not key]
     sentences = [f"The kit has the agents' key for {', '.join(writable)}."] if writable else []
-    holders = [stores[0].merge(kit_key), *others] if kit_key else others
+    holders = [*(store.merge(key) for store, key in zip(stores, kit_keys) if key), *others]
     sentences += filter(None, (_test_key(holder, [*stores, *others]) for holder in holders))
     if sentences:
         text = f"A thief with the kit and its password may be able to delete snapshots. {' '.join(sentences)}"
         advice = []
-        if stores[0].has_credentials or kit_key:
-            advice.append(f"Create a key that only reads the first store, and add -e {KIT_KEY}=ask.")
+        if writable or any(kit_keys):
+            advice.append(f"Create a key that only reads for each store, and add -e {KIT_KEY}=ask.")
         if any(store.has_credentials for store in others):
             advice.append("In vault_escrow_stores, use keys that only read.")
         yield Risk(WRITING_KIT_KEY, text, Fix(" ".join(advice)))

@@ -23,6 +23,7 @@ from ..host import list_credentials
 
 HEARTBEAT_URL = "heartbeat-url"
 """The credential with a heartbeat URL from the prompt or from the kit."""
+HEARTBEAT_CA_FILE = "heartbeat-ca.pem"
 _KEY_OPTIONS = (KEY_OPTION, KEY_OPTION + CREDENTIAL_SUFFIX)
 _RECOVERY_IGNORES = {*BACKUP_OPTIONS, "max_mib_per_second", "object_lock_mode", "object_lock_days", "age_identity"}
 
@@ -72,10 +73,18 @@ class Attachments:
         self.secrets[name] = store[KEY_OPTION]
         return destination.without(_KEY_OPTIONS).merge({KEY_OPTION + CREDENTIAL_SUFFIX: name})
 
-    def add_heartbeat(self, url: str, stores: Sequence[StoreSpec]) -> Options:
+    def add_heartbeat(self, url: str, stores: Sequence[StoreSpec], certificates: str = "") -> Options:
         """Return the agent's options for a heartbeat URL from the prompt."""
         self.secrets[HEARTBEAT_URL] = url
-        return {"url_credential": HEARTBEAT_URL} | choose_heartbeat_proxy(url, stores, is_agent=True)
+        proxy = choose_heartbeat_proxy(url, stores, is_agent=True)
+        return {"url_credential": HEARTBEAT_URL} | proxy | self.add_heartbeat_ca(certificates)
+
+    def add_heartbeat_ca(self, certificates: str) -> Options:
+        """Add the CA of that URL if it has one, and return the agent's option for it."""
+        if not certificates:
+            return {}
+        self.files[path := f"{self.directory}/{HEARTBEAT_CA_FILE}"] = certificates
+        return {"ca_cert": path}
 
     def select_secrets(self, config: Any, given: Mapping[str, str]) -> dict[str, str]:
         """Return the secrets that a configuration refers to, and all that the user has given."""

@@ -12,20 +12,24 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from functools import reduce
 
-from ....base.errors import ProtectionError, StoreError
+from ....base.errors import CustodesError, ProtectionError, StoreError
 from ....base.hiding.secret_values import clean_secrets
 from ....settings.declaration import Options
+from ...assessment.cluster import read_present_keys
 from ...stores import open_store
 from ...stores.base import get_type
 from ...stores.credentials import CREDENTIALS, QUESTIONS, is_refusal
+from ...stores.s3_encryption import open_for_tests
 from ...stores.spec import StoreSpec, read_stores
-from ..for_kit.saved_agent import KIT_KEY, SavedAgent
-from ..observation import Cluster
+from ..for_kit.saved_agent import SavedAgent, lacks_writing_key, recall_kit_key
+from ..observation import Cluster, Reader
 from ..questions import Interview
 from ..run import Run
-from . import buckets, exposure, storage
+from . import buckets, storage
+from .bucket_setup import HOW_TO_GET
 
 _CREDENTIALS = "vault_store_credentials"
 _HIDDEN_FROM_SERVICE = r"/(home|root|tmp|var/tmp|run/user)(/|$)"
@@ -54,9 +58,7 @@ class StoreChoice:
         stores = read_stores(kit.get("vault_protect_store") or kit.get("vault_recovery_store"), "the store of the kit")
         if not self._run.installed_agents:
             stores = list(map(SavedAgent.from_kit(kit).complete, stores))
-        if kit.get(KIT_KEY):
-            stores[0] = stores[0].without(CREDENTIALS)
-        return stores
+        return [store.without(CREDENTIALS) if recall_kit_key(kit, store) else store for store in stores]
 
     def list_earlier(self) -> list[StoreSpec]:
         """Return the stores of the kit, which has their CAs, and then of the agents, whose keys can write."""
@@ -72,6 +74,8 @@ class StoreChoice:
             store = reduce(StoreSpec.merge, [*known, given])
             if store.find_in(stores):
                 continue
+            if store["type"] == "s3" and not known:
+                store = self._connect(store, stores)
             has_given_key = bool(self._run.settings.stores) and given.has_credentials
             if not (store.is_directory or has_given_key):
                 store = self._add_credentials(store, is_known=bool(known) or given.has_credentials)
@@ -101,22 +105,41 @@ class StoreChoice:
         in_kit = given.find_in(self.in_kit)
         return [in_kit, *on_hosts] if in_kit else on_hosts
 
+    def _connect(self, store: StoreSpec, others: Sequence[StoreSpec]) -> StoreSpec:
+        """Return a new store with the CA of its server, before the user types its keys."""
+
+        def find_problem(ca_file: str) -> str:
+            try:
+                open_for_tests(store.merge({"ca_cert": ca_file}) if ca_file else store).connect()
+            except StoreError as error:
+                return str(error)
+            return ""
+
+        # A failure ends no run here, because only the nodes may have a route to the store.
+        ca_file = store.get("ca_cert")
+        if ca_file:
+            problem = find_problem(ca_file)
+        else:
+            ca_file, problem = self._interview.find_ca(store.label, find_problem, others)
+        if problem:
+            self._run.say(problem)
+        return store.merge({"ca_cert": ca_file}) if ca_file else store
+
     def _add_credentials(self, store: StoreSpec, *, is_known: bool) -> StoreSpec:
         answer = self._run.settings.store_credentials
         if answer == "role":
             return store.without(CREDENTIALS)
         if answer and answer != "ask":
-            _check_credentials(answer, store, f"{_CREDENTIALS} must be the word role or ask, or a dictionary")
+            check_credentials(answer, store, f"{_CREDENTIALS} must be the word role or ask, or a dictionary")
             return store.merge(clean_secrets(answer))
-        if answer == "ask" or not is_known or self._has_lost_key(store):
+        is_missing = not is_known or self._has_lost_key(store)
+        if answer == "ask" or (is_missing and not self._run.check_mode):
             return self._ask_credentials(store)
         return store
 
     def _has_lost_key(self, store: StoreSpec) -> bool:
         """If the kit has a key of its own, only the hosts had the key that writes."""
-        if store.has_credentials or store.find_in(self._installed + self._own):
-            return False
-        return bool(self.recall_kit_key(store)) and SavedAgent.from_kit(self._run.kit).has_key
+        return not store.find_in(self._installed + self._own) and lacks_writing_key(self._run.kit, store)
 
     def _ask_credentials(self, store: StoreSpec) -> StoreSpec:
         names = QUESTIONS.get(store["type"], ())
@@ -125,72 +148,42 @@ class StoreChoice:
         answers = self._interview.ask_for(names, f"for {store.label}", "the nodes have their own role", variable)
         return store.without(CREDENTIALS).merge(clean_secrets(answers))
 
-    def check(self, store: StoreSpec, cluster: Cluster) -> StoreSpec:
+    def check(self, store: StoreSpec, kit_key: Options, cluster: Cluster, reader: Reader) -> StoreSpec:
         """Return a store with the options that its service needs."""
         if store.is_directory:
             _check_directory(store["path"])
             open_store(store)
             return store
         try:
-            return self._check_bucket(store, cluster)
+            return self._check_bucket(store, kit_key, cluster, reader)
         except StoreError as error:
             if not is_refusal(error):
                 raise
             raise ProtectionError(
-                f"{error} To enter other credentials, add -e {_CREDENTIALS}=ask, or set that variable."
+                f"{error} {HOW_TO_GET} the policy of this key. To enter other credentials, add -e {_CREDENTIALS}=ask, "
+                "or set that variable."
             ) from error
 
-    def _check_bucket(self, store: StoreSpec, cluster: Cluster) -> StoreSpec:
+    def _check_bucket(self, store: StoreSpec, kit_key: Options, cluster: Cluster, reader: Reader) -> StoreSpec:
+        def read_seal_key() -> str:
+            keys = None
+            with suppress(CustodesError):
+                keys = reader.read(read_present_keys)
+            return keys["key_id"] if keys else ""
+
         if store["type"] == "s3":
             seal_key = cluster.seal_options.get("kms_key_id", "?") if cluster.seal_type == "awskms" else ""
             in_use = [dict(one) for one in self._installed + self._own if store.find_in([one])]
-            store = StoreSpec(buckets.prepare_bucket(dict(store), seal_key, in_use, self._run.say, self._run.report))
+            # A plan without a key would only note that it cannot read the bucket.
+            is_blind = self._run.check_mode and not (store.has_credentials or kit_key)
+            report = (lambda _note: None) if is_blind else self._run.report
+            store = StoreSpec(buckets.prepare_bucket(dict(store), seal_key, in_use, report, kit_key, read_seal_key))
         else:
             buckets.check_lock(dict(store))
         opened = open_store(store)
         if store.has_credentials:
             opened.list_snapshots()
         return store
-
-    def recall_kit_key(self, store: StoreSpec) -> Options:
-        """Return the kit's own key if it belongs to this store, or {}."""
-        is_first = store.find_in(self.in_kit[:1])
-        return dict(self._run.kit.get(KIT_KEY) or {}) if is_first else {}
-
-    def find_kit_key(self, stores: Sequence[StoreSpec]) -> Options:
-        """Return the credentials with which the kit reads the first store, or {} for the agent's. Test them."""
-        store, given = stores[0], self._run.settings.kit_key
-        if store.is_directory:
-            return {}
-        # In a kit, Ansible has read this variable from the kit. It is then no answer for another store.
-        is_from_kit = self._run.is_in_kit and given == self._run.kit.get(KIT_KEY)
-        if given is None or is_from_kit:
-            given = self.recall_kit_key(store)
-            is_accepted = self._run.has_accepted(exposure.WRITING_KIT_KEY, stores)
-            if store.has_credentials and not (given or is_accepted):
-                given = self._ask_kit_key(store)
-        elif given == "ask":
-            given = self._ask_kit_key(store, KIT_KEY)
-        if not given:
-            return {}
-        _check_credentials(given, store, f"{KIT_KEY} must be the word ask, or a dictionary")
-        key = clean_secrets(given)
-        self._interview.secrets += key.values()
-        try:
-            open_store(store.merge(key)).list_snapshots()
-        except StoreError as error:
-            raise ProtectionError(f"{error} This is the kit's key. To enter another, add -e {KIT_KEY}=ask.") from error
-        return key
-
-    def _ask_kit_key(self, store: StoreSpec, variable: str = "") -> Options:
-        names = QUESTIONS[store["type"]]
-        parts = " and ".join(names) + (", with a space between them" if len(names) > 1 else "")
-        question = f"Key for the kit that only reads {store.label} ({parts}). Leave it empty if you have none"
-        answer = self._interview.ask(question, variable) or ""
-        values = answer.split(maxsplit=len(names) - 1)
-        if 0 < len(values) < len(names):
-            values.append(self._interview.ask(f"{names[-1]} of that key", variable) or "")
-        return dict(zip(names, values))
 
 
 def _check_place(store: StoreSpec) -> None:
@@ -208,6 +201,7 @@ def _check_directory(path: str) -> None:
         )
 
 
-def _check_credentials(value: object, store: StoreSpec, requirement: str) -> None:
+def check_credentials(value: object, store: StoreSpec, requirement: str) -> None:
+    """Raise ProtectionError unless a variable's value is a key. `requirement` begins the message."""
     if not (isinstance(value, Mapping) and set(value) <= set(CREDENTIALS)):
         raise ProtectionError(f"{requirement} with {' and '.join(QUESTIONS.get(store['type'], ()))}.")

@@ -24,7 +24,16 @@ from ..observation import LOGINS, list_escrow_stores
 from ..plan import Plan
 from ..settings import HostSettings, PodSettings, RestoreTestSettings, RunSettings
 from ..work import HostPlan
-from .saved_agent import AGENT, HEARTBEAT, KIT_KEY, POD_HEARTBEAT, SavedAgent
+from .saved_agent import (
+    AGENT,
+    FURTHER_KEYS,
+    HEARTBEAT,
+    HEARTBEAT_CA,
+    KIT_KEY,
+    POD_HEARTBEAT,
+    SavedAgent,
+    lacks_writing_key,
+)
 
 PREVIOUS = "vault_protect_previous_auth"
 
@@ -64,15 +73,17 @@ def _list_hosts(plan: Plan) -> dict[str, Options]:
 
 def _list_stores(plan: Plan, since: str) -> Options:
     run, answers = plan.run, plan.answers
-    stores = list(answers.stores)
-    stores[0] = stores[0].merge(answers.kit_key)
+    stores = answers.kit_stores
+    further = list(zip(answers.stores, answers.kit_keys))[1:]
     variables = {
         "vault_recovery_store": [
             dict(storage.for_recovery(store_key.add_since(run.kit, store, since))) for store in stores
         ],
         "vault_escrow_stores": [dict(store) for store in list_escrow_stores(run)],
         "vault_recovery_rpo": run.merged["vault_rpo"],
-        KIT_KEY: answers.kit_key,
+        KIT_KEY: answers.kit_keys[0],
+        FURTHER_KEYS: {store.label: _needs_writing_key(plan, store) for store, key in further if key},
+        HEARTBEAT_CA: plan.heartbeat_ca,
         ACCEPTED: plan.accepted_risks,
         HISTORY: describe_history(answers.history),
     }
@@ -81,6 +92,12 @@ def _list_stores(plan: Plan, since: str) -> Options:
         variables["vault_protect_store"] = [dict(store.without(["age_identity"])) for store in stores]
         variables[POD_HEARTBEAT] = plan.pod_heartbeat
     return variables
+
+
+def _needs_writing_key(plan: Plan, store: StoreSpec) -> bool:
+    """A takeover that has not got the key of a store must not record that the agents use a role there."""
+    is_takeover = plan.answers.exposures is None
+    return store.has_credentials or (is_takeover and lacks_writing_key(plan.run.kit, store))
 
 
 def _list_access(plan: Plan, logins: Logins, connection: Connection) -> Options:
@@ -117,11 +134,14 @@ def _list_agent(plan: Plan, hosts: Mapping[str, HostPlan]) -> Options:
     saved.config.update(select_kept(HostSettings, effective, Kept.KIT_ALWAYS))
     if not settings.objective.log:
         del saved.config["vault_snapshot_log_keep_days"]
+    # After a takeover without its key, the agents lack a store of the kit.
+    earlier = SavedAgent.from_kit(run.kit).stores
+    saved.stores.update({store.label: earlier[store.label] for store in plan.answers.stores if store.label in earlier})
     saved.stores.update({store.label: _select_backup_options(store) for store in settings.destinations})
     heartbeat = storage.resolve(settings.heartbeat, settings.credentials)
-    # This file is lost with the host.
-    heartbeat.pop("ca_cert", None)
-    return {AGENT: asdict(saved), HEARTBEAT: heartbeat}
+    # This file is lost with the host. The kit has its content only if the prompt has chosen it.
+    has_our_ca = str(heartbeat.pop("ca_cert", "")).endswith(f"/{storage.HEARTBEAT_CA_FILE}")
+    return {AGENT: asdict(saved), HEARTBEAT: heartbeat, HEARTBEAT_CA: plan.heartbeat_ca if has_our_ca else ""}
 
 
 def _select_backup_options(store: StoreSpec) -> Options:

@@ -3,9 +3,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The agents' settings in the kit, because a disaster takes both the hosts and the user's inventory.
 
-A takeover has no administrator's token, so the kit has the settings of the first agent, except for the heartbeat's
-ca_cert, and a spare secret ID. vault_snapshot_bound_cidrs limits that ID, but vault_snapshot_secret_id_ttl only if an
-earlier run has set it.
+A takeover has no administrator's token, so the kit has the settings of the first agent, except for the ca_cert in
+vault_snapshot_heartbeat, and a spare secret ID. vault_snapshot_bound_cidrs limits that ID, but
+vault_snapshot_secret_id_ttl only if an earlier run has set it.
 """
 
 from __future__ import annotations
@@ -15,14 +15,21 @@ from dataclasses import dataclass, field, fields
 from typing import Any
 
 from ....settings.declaration import Options
-from ...stores.spec import StoreSpec
+from ...stores.credentials import CREDENTIALS
+from ...stores.spec import StoreSpec, read_stores
 
 AGENT, HEARTBEAT = "vault_protect_agent", "vault_protect_heartbeat"
 """The variables of the kit. Only the second one has a secret."""
 POD_HEARTBEAT = "vault_protect_heartbeat_url"
 """The variable of the kit that keeps the heartbeat of a CronJob, which no host remembers."""
 KIT_KEY = "vault_kit_store_credentials"
-"""The variable for the kit's own key. The kit keeps it, so that it stays and is never given to an agent."""
+"""The variable for the kit's own keys. The kit keeps that of the first store, so that no agent is ever given it."""
+FURTHER_KEYS = "vault_protect_further_keys"
+"""The labels of the further stores for which the kit has its own key, each with whether the agents have a key."""
+FURTHER_CREDENTIALS = "further_store_credentials"
+"""The field of a takeover's request with the agents' keys for those stores, by label."""
+HEARTBEAT_CA = "vault_protect_heartbeat_ca"
+"""The certificates that verify a heartbeat URL from the prompt."""
 _APART = {
     "vault_rpo": "vault_recovery_rpo",
     "vault_escrow_stores": "vault_escrow_stores",
@@ -56,6 +63,25 @@ class SavedAgent:
     def complete(self, store: StoreSpec) -> StoreSpec:
         """Return a store of the kit as the agent has used it."""
         return store.merge(self.stores.get(store.label, {}))
+
+
+def list_own_keys(kit: Mapping[str, Any]) -> list[StoreSpec]:
+    """Return the stores of a kit whose key is not that of the agents."""
+    stores = read_stores(kit.get("vault_recovery_store"), "the store of the kit")
+    further = [store for store in stores[1:] if store.label in kit.get(FURTHER_KEYS, {})]
+    return [*(stores[:1] if kit.get(KIT_KEY) else ()), *further]
+
+
+def recall_kit_key(kit: Mapping[str, Any], store: StoreSpec) -> Options:
+    """Return the kit's own key for a store, or {}."""
+    saved: Mapping[str, Any] = store.find_in(list_own_keys(kit)) or {}
+    return {name: saved[name] for name in CREDENTIALS if saved.get(name)}
+
+
+def lacks_writing_key(kit: Mapping[str, Any], store: StoreSpec) -> bool:
+    """Return whether the agents write to a store with a key that the kit does not have."""
+    has_key = kit.get(FURTHER_KEYS, {}).get(store.label, SavedAgent.from_kit(kit).has_key)
+    return has_key and not store.has_credentials and bool(recall_kit_key(kit, store))
 
 
 def read_variables(kit: Mapping[str, Any]) -> Options:

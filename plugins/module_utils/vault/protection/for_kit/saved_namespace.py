@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import reduce
 from typing import Any
 
 from ....base.errors import KubectlError
@@ -17,11 +18,11 @@ from ....settings.declaration import Options
 from ....vault_api.pods.statefulset import open_statefulset
 from ...kit.namespace import CHART, SECRET, VALUES, SavedNamespace
 from ...stores.credentials import CREDENTIALS
-from ...stores.spec import StoreSpec, read_stores
+from ...stores.spec import StoreSpec
 from ..destinations.storage import name_secret
 from ..pods.manifest import NAME
 from ..pods.release import check_rendering, choose_revision
-from .saved_agent import KIT_KEY
+from .saved_agent import list_own_keys
 
 _BY_NAME = {
     "serviceAccountName": "ServiceAccount",
@@ -109,10 +110,8 @@ def drop_key(entries: Mapping[str, str], store: StoreSpec) -> dict[str, str]:
 
 def withhold_key(secret: Options, variables: Mapping[str, Any]) -> Options:
     """Return the Secret as the kit keeps it. A kit that has a key for reading must not get the key that writes."""
-    if not variables.get(KIT_KEY):
-        return secret
-    store = read_stores(variables["vault_recovery_store"], "vault_recovery_store")[0]
-    return {**secret, "stringData": drop_key(secret["stringData"], store)}
+    entries = reduce(drop_key, list_own_keys(variables), secret["stringData"])
+    return {**secret, "stringData": entries}
 
 
 def list_needs(workloads: Sequence[Options], included: Iterable[Options]) -> list[str]:

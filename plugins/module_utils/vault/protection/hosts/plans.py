@@ -155,10 +155,12 @@ class HostPlanner:
         """Return the heartbeat of an agent for which neither a variable nor a host has one."""
         answers = self._plan.answers
         if answers.heartbeat_url:
-            return attachments.add_heartbeat(answers.heartbeat_url, answers.stores)
+            return attachments.add_heartbeat(answers.heartbeat_url, answers.stores, answers.heartbeat_ca)
+        # A new host gets the heartbeat of the others, or that of the kit.
+        trust = attachments.add_heartbeat_ca(self._plan.heartbeat_ca)
         if heartbeat := self._plan.lost_heartbeat:
             attachments.secrets.setdefault(HEARTBEAT_URL, heartbeat.pop("url", ""))
-            heartbeat["url_credential"] = HEARTBEAT_URL
+            heartbeat.update(trust, url_credential=HEARTBEAT_URL)
         return heartbeat
 
     def _plan_restore_test(self, host: Host, own: HostPlan) -> RestoreTest | None:

@@ -90,7 +90,7 @@ class ProtectedCronJob:
     login: Login
     service: str
 
-    def specify(self, stores: Sequence[StoreSpec], heartbeat_url: str, product: str) -> CronJob:
+    def specify(self, stores: Sequence[StoreSpec], heartbeat_url: str, product: str, heartbeat_ca: str = "") -> CronJob:
         """Return the CronJob with its Secret. Raises CustodesError."""
         attachments = Attachments(CREDENTIALS_DIRECTORY)
         pods = self.connection.kubernetes or {}
@@ -99,7 +99,7 @@ class ProtectedCronJob:
             presets["vault"] = self._add_login(attachments)
             presets["recovery_role"] = get_role_path(RECOVERY)
         if heartbeat_url:
-            presets["heartbeat"] = attachments.add_heartbeat(heartbeat_url, stores)
+            presets["heartbeat"] = attachments.add_heartbeat(heartbeat_url, stores, heartbeat_ca)
         settings = PodSettings.read(Basis(self.variables, self.deployed), presets)
         added = [_add_store(store, attachments) for store in stores if not store.find_in(settings.destinations)]
         own = [_add_key(destination, stores, attachments) for destination in settings.destinations]

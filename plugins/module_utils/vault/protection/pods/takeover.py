@@ -20,7 +20,7 @@ from ...kit.content import read_certificates
 from ...kit.namespace import SECRET, SavedNamespace
 from ...stores.spec import read_stores
 from ..destinations.storage import name_secret
-from ..for_kit.saved_agent import KIT_KEY
+from ..for_kit.saved_agent import FURTHER_CREDENTIALS, KIT_KEY
 from ..for_kit.saved_namespace import drop_key, withhold_key
 from . import job
 from .manifest import CONFIG_FILE, get_volumes, name_revision
@@ -38,10 +38,12 @@ def plan_takeover(
     """
     pods, variables = request["kubernetes"], _update_variables(kit, request)
     secret, *cronjob = (_move(resource, saved, pods) for resource in (secret, *saved.cronjob))
-    if key := request.get("store_credentials"):
-        store = read_stores(kit[_STORE], _STORE)[0]
-        secret["stringData"] = drop_key(secret["stringData"], store)
-        secret["stringData"].update({name_secret(store, option): value for option, value in key.items() if value})
+    stores = read_stores(kit[_STORE], _STORE)
+    keys = {stores[0].label: request.get("store_credentials"), **request.get(FURTHER_CREDENTIALS, {})}
+    for store in stores:
+        if key := keys.get(store.label):
+            entries = {name_secret(store, option): value for option, value in key.items() if value}
+            secret["stringData"] = drop_key(secret["stringData"], store) | entries
     if request["ca_cert"] and "ca.pem" in secret["stringData"]:
         secret["stringData"]["ca.pem"] = read_certificates(Path(request["ca_cert"])).decode()
     if pods["statefulset"] != saved.statefulset:

@@ -1,14 +1,20 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What protect_vault tests and prints for a bucket. AWS is simulated: it allows what the given policy allows."""
+"""What protect_vault tests for a bucket. AWS is simulated: it allows what the given policy allows."""
 
 import json
-from contextlib import suppress
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import S3Error, S3RefusedError
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import buckets
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
+    ProtectionError,
+    S3Error,
+    S3RefusedError,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import (
+    bucket_setup,
+    buckets,
+)
 
 KEY = "arn:aws:kms:eu-west-1:111122223333:key/default"
 STORE = {"type": "s3", "bucket": "new", "prefix": "prod", "region": "eu-west-1", "access_key": "a", "secret_key": "s"}
@@ -32,12 +38,12 @@ class Account:
         fixed = {"BucketRegion": "eu-west-1", "UploadId": "1", "ServerSideEncryptionConfiguration": rules}
         return {**fixed, "ServerSideEncryption": encryption}
 
-    def prepare(self, store=STORE, installed=()):
+    def prepare(self, store=STORE, installed=(), seal_key="", real_seal_key=""):
         self.said = []
-        return buckets.prepare_bucket(store, "", installed, self.said.append, self.said.append)
+        return buckets.prepare_bucket(store, seal_key, installed, self.said.append, {}, lambda: real_seal_key)
 
-    def attach_printed_policy(self):
-        policy = json.loads(self.said[0][self.said[0].index("{") : self.said[0].rindex("}") + 1])
+    def attach_policy(self):
+        policy = json.loads(bucket_setup.format_iam_policy(STORE, has_kms=True))
         self.allowed = {action for statement in policy["Statement"] for action in statement["Action"]}
 
 
@@ -49,11 +55,9 @@ def account(monkeypatch):
 
 
 @pytest.mark.parametrize("requires_kms", [False, True])
-def test_the_printed_policy_leads_to_the_default_key_and_allows_a_later_lock(account, requires_kms):
-    account.allowed, account.requires_kms = set(READ), requires_kms
-    with suppress(S3Error):
-        account.prepare()
-    account.attach_printed_policy()
+def test_our_policy_leads_to_the_default_key_and_allows_a_later_lock(account, requires_kms):
+    account.requires_kms = requires_kms
+    account.attach_policy()
     store = account.prepare()
     assert store["kms_key_id"] == KEY
     assert account.prepare({**store, **LOCK}, [store]) == {**store, **LOCK}
@@ -75,14 +79,27 @@ def test_a_store_in_use_is_tested_only_if_it_changes(account):
         account.prepare({**store, **LOCK}, [store])
 
 
-def test_the_iam_policy_covers_only_the_prefix_and_the_key():
-    policy = json.loads(buckets.format_iam_policy({**STORE, "region": "cn-north-1", "kms_key_id": "1234"}))
-    assert [one["Resource"] for one in policy["Statement"]] == [
-        "arn:aws-cn:s3:::new",
-        "arn:aws-cn:s3:::new/prod/*",
-        "arn:aws-cn:kms:cn-north-1:*:key/1234",
-    ]
-    assert "arn:aws:s3:::new/*" in buckets.format_iam_policy({"bucket": "new"})
+def test_a_snapshot_shows_whether_the_alias_of_the_seal_is_the_default_key(account):
+    account.requires_kms = True
+    account.attach_policy()
+    assert account.prepare(seal_key="alias/vault", real_seal_key="other")["kms_key_id"] == KEY
+    for real_seal_key in (KEY, ""):
+        with pytest.raises(ProtectionError, match=r"may be Vault's seal key.*kms_key_id"):
+            account.prepare(seal_key="alias/vault", real_seal_key=real_seal_key)
+    for named in (KEY, "alias/vault"):
+        with pytest.raises(ProtectionError, match="is Vault's seal key"):
+            account.prepare({**STORE, "kms_key_id": named}, seal_key="alias/vault", real_seal_key=KEY)
+
+
+def test_the_iam_policy_covers_only_the_prefix():
+    policy = json.loads(bucket_setup.format_iam_policy({**STORE, "region": "cn-north-1"}, has_kms=True))
+    *of_s3, of_kms = policy["Statement"]
+    resources = ["arn:aws-cn:s3:::new", "arn:aws-cn:s3:::new/prod/*"]
+    assert [one["Resource"] for one in of_s3] == resources
+    assert of_kms["Condition"] == {
+        "StringLike": {"kms:ViaService": "s3.*", "kms:EncryptionContext:aws:s3:arn": resources}
+    }
+    assert "arn:aws:s3:::new/*" in bucket_setup.format_iam_policy({"bucket": "new"})
 
 
 @pytest.mark.parametrize(("endpoint", "region"), [(None, "eu-west-1"), ("https://minio.example.com", None)])
