@@ -68,6 +68,12 @@ def test_a_plan_needs_no_key_and_states_the_size(user):
     assert 1 < int(size) / user.host.facts["server"]["program_bytes"] < 1.5
 
 
+def test_a_plan_goes_on_without_a_place_for_its_files(user):
+    Path("vault-bucket-setup").touch()
+    assert plan(user) == []
+    assert user.has_remark("are not written")
+
+
 def test_the_three_files_leave_no_risk_and_survive_a_new_kms_key(user, lab, tmp_path):
     result = user.protect(**set_up(user, lab.moto))
     assert not user.has_remark("risk")

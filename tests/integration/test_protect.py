@@ -242,6 +242,8 @@ def user(lab, handmade, monkeypatch, tmp_path):
         "ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options.get_default_directory",
         lambda: tmp_path / "work",
     )
+    # A plan writes the files for the bucket into the working directory.
+    monkeypatch.chdir(tmp_path)
     user = User(handmade, lab.moto)
     for path in ("mounts/custodes", "auth/custodes", *(f"policies/acl/custodes-{role}" for role in access.ROLES)):
         user.root.request("DELETE", f"sys/{path}")

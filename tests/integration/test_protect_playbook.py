@@ -102,6 +102,15 @@ def test_an_open_point_fails_the_run_without_a_closing_play(operator):
     assert "PLAY [Finish]" not in operator.first_screen
 
 
+def test_a_first_plan_needs_no_key_and_writes_three_files(operator, lab):
+    store = f"s3://{lab.moto.create_bucket('planned', locked=True)}/prod?endpoint_url={lab.moto.endpoint}"
+    variables = {"vault_store": store, "vault_store_credentials": "", "custodes_accept_risks": []}
+    screen = operator.run(f"{PROTECT} --check -e '{json.dumps(variables)}'")
+    files = sorted((operator.home / "vault-bucket-setup").iterdir())
+    assert [file.name for file in files] == ["agent-policy.json", "kit-policy.json", "lifecycle.json"]
+    assert all(f"file://{file}" in screen for file in files), screen
+
+
 def test_a_removal_without_a_terminal_prints_the_setting_that_works(operator):
     removal = f"{PROTECT} -e vault_protect_state=absent"
     setting = re.search(r"add: (-e vault_protect_confirm=[\w-]+)", operator.run(removal, exit_code=2))[1]

@@ -14,7 +14,7 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 
-from ...base.errors import CustodesError, ProtectionError, VaultError
+from ...base.errors import CustodesError, FileError, ProtectionError, VaultError
 from ...base.times import format_utc
 from ...report.model import Note
 from ...settings.declaration import Options
@@ -132,9 +132,9 @@ class Preparation:
         run, interview = self._run, self.interview
         choice = StoreChoice(run, interview)
         stores, test_nodes = choice.find(), {}
-        # This comes before the tests, because the files may be the remedy for a refusal.
-        for instructions in bucket_setup.write_setup(stores, run.settings.kit_directory) if run.check_mode else ():
-            run.say(instructions)
+        if run.check_mode:
+            # This comes before the tests, because the files may be the remedy for a refusal.
+            self._write_setup(stores)
         first_store = stores[0] if stores else StoreSpec({})
         for host in run.testers:
             node, problem = ask_test_node(run, interview, host, cluster, first_store)
@@ -147,6 +147,14 @@ class Preparation:
         target = choose_target(run, interview, stores) if run.is_in_pods else Target()
         self._require_answers(is_enough_for_a_plan=True)
         return self._test_keys(Answers(password, stores, kit_keys, test_nodes, target), choice.list_earlier())
+
+    def _write_setup(self, stores: Sequence[StoreSpec]) -> None:
+        try:
+            for instructions in bucket_setup.write_setup(stores, self._run.settings.kit_directory):
+                self._run.say(instructions)
+        except FileError as error:
+            # A kit may be in a directory that only root can change. Its plan is still of use.
+            self._run.report(Note(f"The policies and the lifecycle rules are not written beside the kit. {error}"))
 
     def _test_keys(self, answers: Answers, earlier: Sequence[StoreSpec]) -> Answers:
         run, stores, kit_keys = self._run, answers.stores, answers.kit_keys
