@@ -6,7 +6,9 @@
 from __future__ import annotations
 
 import json
+import socket
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager
 from datetime import datetime, timezone
 from itertools import count
@@ -209,3 +211,21 @@ def test_an_s3_error_keeps_its_code_and_its_text(operation: str, status: int, co
     body = f"<Error><Code>{code}</Code><Message>Its own words</Message></Error>".encode()
     with answer(status, body) as url, pytest.raises(StoreError, match=f"{status} {code}: Its own words.*{advice}"):
         open_bucket(url).send(operation, "use it", Key="key")
+
+
+@pytest.mark.parametrize(
+    ("scheme", "start"), [("http", b"GET http://127.0.0.1:1/abc/k "), ("https", b"CONNECT 127.0.0.1:1 ")]
+)
+def test_s3_logs_in_to_its_proxy(scheme: str, start: bytes) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as server, ThreadPoolExecutor() as pool:
+        server.settimeout(60)
+        proxy = f"http://user:p%40ss@127.0.0.1:{server.getsockname()[1]}"
+        bucket = Bucket({**open_bucket(f"{scheme}://127.0.0.1:1").options, "proxies": {scheme: proxy}})
+        sent = pool.submit(bucket.send, "get_object", "read it", Key="k")
+        with server.accept()[0] as peer, peer.makefile("rb") as stream:
+            lines = list(iter(stream.readline, b"\r\n"))
+            peer.sendall(b"HTTP/1.1 407 X\r\nContent-Length: 0\r\n\r\n")
+    assert lines[0].startswith(start)
+    assert b"proxy-authorization: basic dxnlcjpwqhnz\r\n" in map(bytes.lower, lines)
+    assert isinstance(sent.exception(), StoreError)
+    assert "p%40ss" not in str(sent.exception())

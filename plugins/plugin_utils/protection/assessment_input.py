@@ -108,13 +108,12 @@ class Finder:
     def find_backup(self, vault: Mapping[str, Any], directory: Path | None) -> Backup:
         """Return the stores and their objective. In check mode, there is no `directory` to write to."""
         # In a kit, tasks/kit_store.yml has already applied vault_store.
-        if not self._is_in_kit and (given := self.read_stores("vault_store")):
-            return Backup(given)
-        if of_recovery := self.read_stores(*_RECOVERY_STORES):
+        given = [] if self._is_in_kit else self.read_stores("vault_store")
+        if not given and (of_recovery := self.read_stores(*_RECOVERY_STORES)):
             return Backup(of_recovery, self._read("vault_recovery_rpo"))
         inspections = self._read_from_nodes("__assess_agent")
         hosts = [Host(name, {}, result["host"]) for name, result in inspections.items() if "host" in result]
-        installed = discovery.read_agents(hosts, directory)
+        installed = Backup(given) if given else discovery.read_agents(hosts, directory)
         path, kit = self._find_kit(vault)
         if not kit:
             return installed

@@ -84,3 +84,10 @@ def test_a_plan_or_a_removal_ends_with_its_remarks(finish, remark, fails):
     result, screen = finish(continues=False)
     assert (result.get("failed", False), result["changed"]) == (fails, False)
     assert "The rest." in screen
+
+
+def test_a_key_of_the_kit_that_cannot_read_the_new_backups_fails_the_run(finish, monkeypatch):
+    monkeypatch.setattr(action, "iter_read_problems", lambda _stores: ["Its key cannot read."])
+    result, screen = finish()
+    assert result["failed"]
+    assert "Open points: - Its key cannot read." in screen
