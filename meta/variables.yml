@@ -116,7 +116,7 @@ playbooks:
     variables:
       host_detection_hosts: "Host pattern. Default: all."
       host_detection_accept: IDs from assess_hosts, separated by commas. The run accepts only these findings, and installs nothing.
-      host_detection_batches: "Sizes of the batches. The last size is repeated. Default: [1, \"10%\", \"25%\"]."
+      host_detection_batches: "Sizes of the batches. The last size is repeated. Default: one host, then 10% but at least 3 hosts, then 25% but at least 20 hosts."
       host_detection_max_fail_percentage: "The rollout stops when the total number of failures exceeds this percentage of the current batch size. Default: 10."
       host_detection_rollout_directory: "Directory on the controller for the files \"summary.json\" and \"unfinished\". Default: host-detection-rollout."
   deploy_log_pipeline:

@@ -24,7 +24,7 @@
         on_controller: inputs.selection.check
         playbook: deploy_host_detection
         optional: true
-        preload: [inputs.derivation.derive_checks, detection.hosts.check, inputs.texts.duration]
+        preload: [detection.hosts.check, inputs.texts.duration]
         allow_tags: true
         any_host_in: ["{{ host_detection_hosts | default('all') }}"]
       delegate_to: localhost
@@ -103,7 +103,7 @@
     | custodes.security_dr._call('inputs.hosts.patterns') }}
   vars: *shared
   strategy: ansible.builtin.linear
-  serial: "{{ host_detection_batches | default([1, '10%', '25%']) }}"
+  serial: "{{ host_detection_batches | default(hostvars['localhost']['__host_detection_plays'].batches) | default(1) }}"
   max_fail_percentage: &limit "{{ host_detection_max_fail_percentage | default(10) }}"
   gather_facts: false
   become: true
@@ -115,7 +115,8 @@
         - name: Install host detection
           ansible.builtin.import_role:
             name: custodes.security_dr.host_detection
-          timeout: 600
+          # A batch waits for its slowest host, so the first host shows how long an installation may take.
+          timeout: "{{ hostvars[ansible_play_hosts_all[0]].__host_detection_result.time_limit | default(600) }}"
       rescue:
         - name: Save the installation error
           ansible.builtin.set_fact:

@@ -128,4 +128,5 @@ def forget_the_remarks():
     """An action that runs in this process keeps its remarks for the end of a run."""
     yield
     if run_state := sys.modules.get("ansible_collections.custodes.security_dr.plugins.plugin_utils.run_state"):
-        run_state._locate().unlink(missing_ok=True)
+        for name in ("state", *run_state._KINDS):
+            run_state._locate(name).unlink(missing_ok=True)

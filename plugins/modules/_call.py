@@ -36,7 +36,9 @@ options:
     type: dict
     default: {}
   code:
-    description: The C(parts) of the code and the C(directory) that keeps them. The action sets both.
+    description:
+      - The C(parts) of the code and the C(directory) that keeps them. The action sets both.
+      - Alternatively, the files that are C(installed) with the agent, and their C(sha256).
     type: dict
 """
 
@@ -60,7 +62,11 @@ import importlib
 import sys
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.code_bundle import PACKAGE, open_parts
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.code_bundle import (
+    PACKAGE,
+    open_agent,
+    open_parts,
+)
 
 
 class _SilentModule(AnsibleModule):  # type: ignore[misc]
@@ -82,8 +88,11 @@ def main() -> None:
     name, code = module.params["on_host"], module.params["code"]
     # A failure would return the arguments.
     module.params.clear()
-    parts = {sha256: base64.b64decode(content) for sha256, content in code["parts"].items()}
-    importer = open_parts(parts, code["directory"])
+    if "installed" in code:
+        importer = open_agent(code["installed"], code["sha256"])
+    else:
+        parts = {sha256: base64.b64decode(content) for sha256, content in code["parts"].items()}
+        importer = open_parts(parts, code["directory"])
     if importer is None:
         message = f"Cannot run {name}: its code has arrived with another checksum. Run the playbook again."
         module.fail_json(msg=message, needs_code=True)

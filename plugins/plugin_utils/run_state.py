@@ -3,8 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Keep the open points, the notes and the answers of a run, until its job shows them.
 
-Each task has its own process, so the tasks share a file in the private directory of the run, which Ansible removes.
-A remark must have no secret.
+Each task has its own process, so the tasks share files in the private directory of the run, which Ansible removes.
+Each host of a fleet can add remarks, so they are only appended. A remark must have no secret.
 """
 
 from __future__ import annotations
@@ -13,11 +13,13 @@ import atexit
 import fcntl
 import json
 import secrets
-from collections.abc import Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import asdict, dataclass, field, replace
+from itertools import chain
 from multiprocessing import parent_process
 from pathlib import Path
+from typing import BinaryIO
 
 from ansible import constants
 from ansible.utils.display import Display
@@ -28,37 +30,57 @@ from ..module_utils.report.model import Note, OpenPoint, Remark, load_remark
 from ..module_utils.report.terminal import Line, render_remarks
 from .terminal.prompts import ask
 
+_KINDS = (OpenPoint.kind, Note.kind)
 _HAS_EXIT_HANDLER = parent_process() is None
 """ansible-playbook imports the action of a task before its worker starts, but not one that meta/runtime.yml selects."""
 
 
 @dataclass
 class _State:
-    """The content of the file.
+    """The content of the file "state".
 
     Attributes:
         is_in_job: a playbook of the collection has begun, and will show the remarks at its end.
-        remarks: the remarks that nobody has shown, each with its ``host``.
         answers: the operator's answers by their questions.
         secret: the value of `get_secret`.
     """
 
     is_in_job: bool = False
-    remarks: list[dict[str, str]] = field(default_factory=list)
     answers: dict[str, str] = field(default_factory=dict)
     secret: str = ""
 
 
-def _locate() -> Path:
-    return Path(constants.DEFAULT_LOCAL_TMP, "custodes-run.json")
+def _locate(name: str) -> Path:
+    return Path(constants.DEFAULT_LOCAL_TMP, f"custodes-run-{name}")
+
+
+@contextmanager
+def _open(name: str) -> Iterator[BinaryIO]:
+    # Not through base/: the directory is private to this run.
+    with _locate(name).open("a+b") as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        file.seek(0)
+        yield file
+
+
+def _take_entries(kind: str, hosts: Container[str] | None = None) -> list[dict[str, str]]:
+    """Remove and return the remarks of these hosts, or of all. Each is a line of JSON with its ``host``."""
+    taken = []
+    with _open(kind) as file:
+        lines = file.readlines()
+        file.truncate(0)
+        for line in lines:
+            entry = load_json(line, surrogates=True)
+            if hosts is None or entry["host"] in hosts:
+                taken.append(entry)
+            else:
+                file.write(line)
+    return taken
 
 
 @contextmanager
 def _open_state() -> Iterator[_State]:
-    # Not through base/: the directory is private to this run.
-    with _locate().open("a+b") as file:
-        fcntl.flock(file, fcntl.LOCK_EX)
-        file.seek(0)
+    with _open("state") as file:
         state = _State(**load_json(file.read() or b"{}", surrogates=True))
         yield state
         file.truncate(0)
@@ -82,17 +104,17 @@ def report(*remarks: Remark, host: str = "") -> None:
     if not _HAS_EXIT_HANDLER:
         show_lines(render_remarks(_name_hosts(one, [host]) for one in remarks if isinstance(one, Note)))
         remarks = tuple(one for one in remarks if not isinstance(one, Note))
-    if remarks:
-        with _open_state() as state:
-            state.remarks += [{**remark.to_dict(), "host": host} for remark in remarks]
+    for remark in remarks:
+        with _open(remark.kind) as file:
+            file.write(json.dumps({**remark.to_dict(), "host": host}).encode() + b"\n")
 
 
 def end_job() -> list[Remark]:
     """Return the remarks for the caller to show. One that is equal for several hosts stands once, with their names."""
     with _open_state() as state:
-        entries, state.remarks, state.is_in_job = state.remarks, [], False
+        state.is_in_job = False
     hosts: dict[Remark, set[str]] = {}
-    for entry in entries:
+    for entry in chain.from_iterable(map(_take_entries, _KINDS)):
         hosts.setdefault(load_remark(entry), set()).add(entry["host"])
     return [_name_hosts(remark, names) for remark, names in hosts.items()]
 
@@ -104,10 +126,7 @@ def _name_hosts(remark: Remark, hosts: Iterable[str]) -> Remark:
 
 def take_open_points(host: str) -> list[Remark]:
     """Return the open points of a host and of the controller, for the caller to show."""
-    with _open_state() as state:
-        taken = [one for one in state.remarks if one["kind"] == OpenPoint.kind and one["host"] in (host, "")]
-        state.remarks = [one for one in state.remarks if one not in taken]
-    return list(map(load_remark, taken))
+    return list(map(load_remark, _take_entries(OpenPoint.kind, (host, ""))))
 
 
 def ask_once(question: str, host: str = "") -> str | None:
@@ -139,5 +158,5 @@ def _show_rest() -> None:
 
     A worker ends without these handlers.
     """
-    if _locate().exists():
+    if any(_locate(kind).exists() for kind in _KINDS):
         show_lines(render_remarks(end_job()))

@@ -31,8 +31,9 @@ HEADLINES = {
     "rebuild": ["--repeats=1"],
     "failover": ["--server=openbao", "--case=killed", "--repeats=1"],
     "backup": ["--headline"],
+    "fleet": ["--only=ratios"],
 }
-"""The arguments for the figures in the README."""
+"""The arguments for the figures in the README, and for the three ratios of a fleet."""
 STOP_GRACE_SECONDS = 15.0
 """Time in seconds that an interrupted benchmark is given to stop its servers."""
 

@@ -114,6 +114,18 @@ def test_a_rollout_repairs_a_changed_scanner_and_its_own_units_cause_no_finding(
         assert [one for one in host.get("findings", []) if one["subject"].startswith("/etc/")] == []
 
 
+def test_only_a_host_with_another_agent_gets_the_code(fleet):
+    """After an upload, the run removes every directory of that name."""
+    marker = "/tmp/custodes-code-marker"
+    fleet.sh("keyed", f"mkdir {marker}")
+    fleet.sh("mined", f"mkdir {marker}; sed -i 's/class Scanner:/class Changed:/' /usr/local/bin/custodes")
+    assert list_reasons(fleet.assess("--limit=keyed,mined")).keys() == {"mined"}
+    result = fleet.deploy("--limit=keyed,mined")
+    assert [fleet.list_states()[host] for host in ("keyed", "mined")] == ["unchanged", "changed"], result.output
+    fleet.sh("keyed", f"rmdir {marker}")
+    fleet.sh("mined", f"! test -e {marker}")
+
+
 def test_the_view_shows_all_five_and_accepting_the_cron_job_leaves_the_key(fleet):
     fleet.sh("keyed", f"mkdir -p /root/.ssh; echo {KEY} > {KEYS}")
     fleet.sh("mined", "cp /bin/sleep /tmp/xmrig; systemd-run --unit=miner -p Type=exec /tmp/xmrig 1000")

@@ -17,7 +17,7 @@ from lab.playbook import Playbook
 
 SIMULATED_CALLS = """
 @on_controller
-def check(task, request: Flat[Request]):
+def check(task):
     outcome = task.variables.get("outcome", "good")
     if outcome == "off":
         raise AnsibleConnectionFailure("Connection timed out")
@@ -33,12 +33,15 @@ def install(task, request: Flat[Request]):
         raise AnsibleConnectionFailure("Connection timed out")
     if outcome in ("failed", "failing"):
         return {"failed": True, "msg": "The first run failed: no room\\nEnd of the journal: x"}
-    assert "OnCalendar=*:0/5" in request.units["custodes-detection.timer"]
+    if outcome == "hanging":
+        time.sleep(300)
+    units = RoleSettings.read(task, {}).render_units(task, request.units)
+    assert "OnCalendar=*:0/5" in units["custodes-detection.timer"]
     assert request.config["reminder_hours"] == 24 and request.config["accept_package_changes"] is True
     assert "interpreter" not in request.to_arguments()
     return {
         "changed": not task.check_mode, "version": "0.2.0", "baseline": {"state": "written"},
-        "blind_spots": [],
+        "blind_spots": [], **task.variables.get("more", {}),
         "counts": {"critical": 0, "high": 1, "medium": 0, "low": 0, "info": 1}, "findings": [],
     }
 """
@@ -104,11 +107,10 @@ def test_successful_rollout_runs_in_batches(fleet: Fleet) -> None:
     assert "host_detection_batchs" in table
     assert result.hosts == {f"app-{number:02}": "changed" for number in range(1, 11)}
     assert result.unfinished == []
-    # The batches are one host, then 10 %, then 25 % each.
     progress = re.findall(
         r"10 hosts: (\d+) done \(\d+ changed\), 0 failed, 0 unreachable, (\d+) not tried yet", result.output
     )
-    assert progress == [("1", "9"), ("2", "8"), ("4", "6"), ("6", "4"), ("8", "2"), ("10", "0")]
+    assert progress == [("1", "9"), ("4", "6"), ("10", "0")]
     assert "Findings: 10 high, 10 info." in result.output
 
 
@@ -158,6 +160,14 @@ def test_the_failures_of_all_batches_count(fleet: Fleet) -> None:
     assert result.rc != 0
     assert "2 hosts have failed so far" in result.output
     assert list(result.hosts) == [f"app-0{number}" for number in range(1, 5)]
+
+
+def test_a_hanging_host_gets_only_the_time_limit_that_follows_from_the_first_host(fleet: Fleet) -> None:
+    outcomes = ["good", "hanging", "good"]
+    variables = {"host_detection_batches": [1, 2], "more": {"time_limit": 10}}
+    result = fleet.run(outcomes, **variables)
+    assert result.hosts == {"app-01": "changed", "app-02": "failed", "app-03": "changed"}, result.output
+    assert re.search(r"\napp-02  failed .*\b10\b", result.output), result.output
 
 
 def test_check_mode_writes_nothing(fleet: Fleet) -> None:

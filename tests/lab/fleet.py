@@ -59,3 +59,14 @@ def simulate_fleet(directory: Path, count: int) -> dict[str, str]:
     inventory = {"all": {"hosts": hosts, "vars": {"ansible_connection": "local"}}}
     (directory / "inventory.json").write_text(json.dumps(inventory))
     return {"ANSIBLE_COLLECTIONS_PATH": str(directory)}
+
+
+def simulate_connections(directory: Path, count: int) -> dict[str, str]:
+    """Write inventory.json, and return the environment in which its hosts have the current scanner.
+
+    Unlike `simulate_fleet`, this includes the controller's work for each call to a host.
+    """
+    variables = {"ansible_connection": "simulated", "ansible_python_interpreter": "/usr/bin/python3"}
+    hosts = {f"host-{number}": {} for number in range(count)}
+    (directory / "inventory.json").write_text(json.dumps({"all": {"hosts": hosts, "vars": variables}}))
+    return {"ANSIBLE_CONNECTION_PLUGINS": str(ROOT / "tests" / "lab" / "connection")}

@@ -98,11 +98,25 @@ def build(interpreter: str, read: FileReader = read_package_file, *, compiled: b
     Raises FileError if the interpreter path is not valid in a shebang line.
     """
     shebang = _make_shebang(interpreter)
-    files = {"__main__.py": MAIN.encode(), **_package_sources(read, cli)}
+    files = {"__main__.py": MAIN.encode(), **_package_sources(read, cli), **_list_fleet_sources(read)}
     if compiled:
         files.update(compile_bytecode(interpreter, files))
     # The files are not compressed, because different zlib versions would produce different bytes.
     return _pack(files, shebang)
+
+
+def _list_fleet_sources(read: FileReader) -> dict[str, bytes]:
+    """Return the code that the playbooks call on each host of a fleet, so that they need not upload it.
+
+    The agent itself never imports these files. `open_agent` in base/code_bundle.py reads them.
+    """
+    # Only a build needs these imports, which also make the controller send the files for it.
+    from ..detection.fleet import finding_tasks, rollout_tasks  # noqa: PLC0415
+    from ..door import host as door_host  # noqa: PLC0415
+    from ..estate import host as estate_host  # noqa: PLC0415
+
+    entries = (door_host, estate_host, finding_tasks, rollout_tasks)
+    return {path: code for entry in entries for path, code in _package_sources(read, entry).items()}
 
 
 def build_for_pod(interpreter: str, read: FileReader = read_package_file) -> bytes:

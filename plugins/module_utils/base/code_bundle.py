@@ -14,7 +14,7 @@ import marshal
 import os
 import sys
 import zipfile
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from importlib.machinery import ModuleSpec
 from importlib.util import MAGIC_NUMBER
@@ -22,9 +22,11 @@ from types import CodeType, ModuleType
 
 PREFIX = "/tmp/custodes-code-"  # noqa: S108 - Cache checks the owner
 PACKAGE = "ansible_collections.custodes.security_dr.plugins"
+AGENT = "/usr/local/bin/custodes"
 _ROOT = "/dev/null/custodes/"
 """The start of each ``__file__``. No file can have such a path."""
 _CHECKSUM_BYTES = 32
+_MAX_SOURCE_BYTES = 2**20
 
 
 class Cache:
@@ -140,6 +142,30 @@ def open_parts(parts: Mapping[str, bytes], directory: str) -> Importer | None:
             cache.write(sha256, sent)
         archives.append(archive)
     return Importer(archives, cache)
+
+
+def open_agent(paths: Sequence[str], sha256: str) -> Importer | None:
+    """Return the importer of these files of the installed agent, or None unless their `digest_files` is `sha256`.
+
+    The agent is not trusted. Only its sources are used, from the copy in memory that has this digest.
+    """
+    sources: list[bytes] = []
+    # zipfile has many errors for a damaged file. Without O_NONBLOCK, a named pipe would block.
+    with suppress(Exception), os.fdopen(os.open(AGENT, os.O_RDONLY | os.O_NONBLOCK), "rb") as file:
+        agent = zipfile.ZipFile(file)
+        sources = [agent.open(f"custodes/{path}").read(_MAX_SOURCE_BYTES) for path in paths]
+    if digest_files(sources) != sha256:
+        return None
+    buffer = io.BytesIO()
+    with zipfile.ZipFile(buffer, "w") as archive:
+        for path, source in zip(paths, sources):
+            archive.writestr(zipfile.ZipInfo(f"module_utils/{path}"), source)
+    return Importer([buffer.getvalue()], Cache(""))
+
+
+def digest_files(contents: Iterable[bytes]) -> str:
+    """Return a SHA-256 that also covers the order of the files, and the borders between them."""
+    return hashlib.sha256(b"".join(hashlib.sha256(content).digest() for content in contents)).hexdigest()
 
 
 def remember(key: str, build: Callable[[], bytes]) -> bytes:

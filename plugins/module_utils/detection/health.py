@@ -16,6 +16,7 @@ from contextlib import suppress
 from functools import cached_property
 from typing import Any
 
+from ..base import code_bundle
 from ..base.disk.files import explain, read_own_json, read_regular
 from ..base.disk.job_state import JobState
 from ..base.durations import parse_duration
@@ -26,7 +27,7 @@ from .findings import POSTPONED, UNCHECKED
 from .state import records
 from .state.scan_state import ScanState
 
-AGENT, CONFIG = "/usr/local/bin/custodes", receipts.DETECTION_CONFIG
+AGENT, CONFIG = code_bundle.AGENT, receipts.DETECTION_CONFIG
 SERVICE, TIMER = "custodes-detection.service", "custodes-detection.timer"
 SWEEP, SWEEP_TIMER = "custodes-sweep.service", "custodes-sweep.timer"
 UNITS = (SERVICE, TIMER, SWEEP, SWEEP_TIMER, "custodes-resident.service")

@@ -29,7 +29,11 @@ def plan(task: Task, directory: FilePath) -> Result:
     hosts = rollout.plan(results)
     if not hosts.batched:
         _summarize(task, directory, Batch([], [], results, hosts.broken))
-    plays = {"deploy": hosts.batched or _NO_HOSTS, "report": list(hosts.broken) or _NO_HOSTS}
+    plays = {
+        "deploy": hosts.batched or _NO_HOSTS,
+        "batches": rollout.choose_batches(len(hosts.batched)),
+        "report": list(hosts.broken) or _NO_HOSTS,
+    }
     return {"plays": plays, "settled": hosts.settled, "broken": hosts.broken}
 
 

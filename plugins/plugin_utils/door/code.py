@@ -24,11 +24,13 @@ from typing import Any
 from ansible import constants
 
 from ...module_utils.agent.sources import collect_files
-from ...module_utils.base.code_bundle import PREFIX, Cache
+from ...module_utils.base.code_bundle import PREFIX, Cache, digest_files
 from ...module_utils.base.untrusted import load_json
 from .functions import PLUGINS
 
 _RUN = Path(constants.DEFAULT_LOCAL_TMP)
+_IN_AGENT = ("detection.fleet.", "estate.host.set_up_checks")
+"""The beginnings of the functions that run on each host of a fleet. agent/zipapp.py puts their code into the agent."""
 
 Parts = dict[str, list[str]]
 """The paths below module_utils that each ZIP file has, by its SHA-256."""
@@ -61,14 +63,24 @@ class Shipment:
     def __init__(self, function: str, keeper: Keeper | None) -> None:
         self._keeper = keeper
         self._needed = set(_list_files(function.rpartition(".")[0]))
+        self._function = function
         self._sent: Parts = {}
+
+    def refer_to_agent(self) -> dict[str, Any] | None:
+        """Return the option `code` for a host whose agent has this version, or None if that is not worth a try."""
+        is_first_call = self._keeper is None or (self._keeper.host and not _read_parts(self._keeper))
+        if not is_first_call or not self._function.startswith(_IN_AGENT):
+            return None
+        paths = sorted(self._needed)
+        sha256 = remember(f"digest of {paths}", lambda: digest_files(map(_read_or_empty, paths)).encode())
+        return {"installed": paths, "sha256": sha256.decode()}
 
     def pack(self) -> dict[str, Any]:
         """Return the option `code` of the module `_call`."""
         kept = _read_parts(self._keeper) if self._keeper else {}
         parts = {sha256: "" for sha256, paths in kept.items() if self._needed.intersection(paths)}
         if missing := sorted(self._needed.difference(*kept.values())):
-            archive = _remember(" ".join(missing), lambda: pack_files(missing))
+            archive = remember(" ".join(missing), lambda: pack_files(missing))
             parts[_digest(archive)] = base64.b64encode(archive).decode()
             self._sent = {_digest(archive): missing}
         return {"parts": parts, "directory": self._keeper.directory if self._keeper else ""}
@@ -102,7 +114,7 @@ def _read_parts(keeper: Keeper) -> Parts:
 
 
 def _list_files(module: str) -> list[str]:
-    return _remember(module, lambda: " ".join(find_files(module)).encode()).decode().split()
+    return remember(module, lambda: " ".join(find_files(module)).encode()).decode().split()
 
 
 def find_files(module: str) -> list[str]:
@@ -115,18 +127,21 @@ def _read_file(path: str) -> bytes:
     return (PLUGINS / "module_utils" / path).read_bytes()
 
 
+def _read_or_empty(path: str) -> bytes:
+    """Most packages have no __init__.py in the repository, and get an empty one."""
+    return _read_file(path) if (PLUGINS / "module_utils" / path).exists() else b""
+
+
 def pack_files(paths: list[str]) -> bytes:
-    """Return a ZIP file. Most packages have no __init__.py in the repository, and get an empty one."""
+    """Return a ZIP file."""
     buffer = io.BytesIO()
     with zipfile.ZipFile(buffer, "w") as archive:
         for path in paths:
-            file = PLUGINS / "module_utils" / path
-            code = file.read_bytes() if file.exists() else b""
-            archive.writestr(zipfile.ZipInfo(f"module_utils/{path}"), code, zipfile.ZIP_DEFLATED)
+            archive.writestr(zipfile.ZipInfo(f"module_utils/{path}"), _read_or_empty(path), zipfile.ZIP_DEFLATED)
     return buffer.getvalue()
 
 
-def _remember(key: str, build: Callable[[], bytes]) -> bytes:
+def remember(key: str, build: Callable[[], bytes]) -> bytes:
     """Return the result of `build`, which the tasks of all hosts share."""
     cache, name = Cache(str(_RUN / "custodes-packed")), _digest(key.encode())
     with _locked():

@@ -145,18 +145,22 @@ class Task(PipingAction):
         options = {Place.HOST.value: function, "arguments": dict(arguments)}
         keeper = self._find_keeper()
         shipment = code.Shipment(function, keeper)
-        if keeper and keeper.host:
-            removal.schedule(keeper, removal.Login.describe(self._connection))
 
-        def attempt() -> Result:
-            return self.execute_plainly(f"{COLLECTION}._call", {**options, "code": shipment.pack()})
+        def execute(files: Mapping[str, Any]) -> Result:
+            return self.execute_plainly(f"{COLLECTION}._call", {**options, "code": files})
+
+        def upload() -> Result:
+            if keeper and keeper.host:
+                removal.schedule(keeper, removal.Login.describe(self._connection))
+            return execute(shipment.pack())
 
         try:
-            result = attempt()
+            reference = shipment.refer_to_agent()
+            result = execute(reference) if reference else upload()
             if result.get("needs_code"):
-                # The host has rebooted, or another run has removed the code.
+                # The agent has another version, the host has rebooted, or another run has removed the code.
                 code.forget(keeper)
-                result = attempt()
+                result = upload()
         except AnsibleConnectionFailure:
             self.forget_code()
             raise

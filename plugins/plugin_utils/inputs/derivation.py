@@ -156,7 +156,8 @@ def _derive(task: Task, role: str, decide: Callable[[Inventory, Unset], Derived]
 def _show(task: Task, role: str, settings: Mapping[str, Any]) -> None:
     """A fleet would repeat the same values for each host, and a rollout derives them for its plan too."""
     host = _get_host(task)
-    was_shown = task.variables.get(f"__{role}_derived", {}).get("settings") == settings
+    earlier = task.variables.get(f"__{role}_derived") or task.variables.get(f"__{role}_result", {})
+    was_shown = earlier.get("settings") == settings
     if was_shown or not settings or host != task.variables["ansible_play_hosts_all"][0]:
         return
     lines = [f"  {name}: {json.dumps(value, ensure_ascii=False)}" for name, value in settings.items()]

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping
+from collections.abc import Callable, Iterator, Mapping
 from functools import cache, partial
 from pathlib import Path
 from typing import Any
@@ -41,6 +41,23 @@ def read_certificates(path: str, variable: str) -> str:
     return certificates
 
 
+class _Groups(Mapping[str, list[str]]):
+    """Convert only the groups that are read. Otherwise, the task of each host would convert the names of all hosts."""
+
+    def __init__(self, groups: Mapping[str, Any]) -> None:
+        self._groups = groups
+        self._read: Callable[[str], list[str]] = cache(lambda name: to_plain(groups[name]))
+
+    def __getitem__(self, name: str) -> list[str]:
+        return self._read(name)
+
+    def __iter__(self) -> Iterator[str]:
+        return map(to_plain, self._groups)
+
+    def __len__(self) -> int:
+        return len(self._groups)
+
+
 def open_inventory(templar: Templar, task_vars: Mapping[str, Any]) -> Inventory:
     """Return the inventory of a task. Reading a variable raises AnsibleError."""
     # Each access to ``hostvars`` collects all variables of that host.
@@ -52,7 +69,7 @@ def open_inventory(templar: Templar, task_vars: Mapping[str, Any]) -> Inventory:
 
     shell_ca = read_option(os.environ, "ca_cert")
     return Inventory(
-        groups=to_plain(task_vars["groups"]),
+        groups=_Groups(task_vars["groups"]),
         read=read,
         match=partial(match_hosts, templar),
         resolve=cache(lambda path: operator_path(str(Path(path).expanduser()), "files", variables=task_vars)),

@@ -5,7 +5,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -30,7 +31,8 @@ def load_registry() -> Registry:
     return Registry(playbooks, roles, declared["shared"], declared["written"], declared["removed"])
 
 
-def list_role_variables(role: str) -> list[str]:
+@cache
+def list_role_variables(role: str) -> Sequence[str]:
     """Return the variables in a role's argument spec."""
     return _list_options(_ROOT / "roles" / role / "meta" / "argument_specs.yml")
 

@@ -35,11 +35,11 @@ __host_detection_request:
   credentials: "{{ host_detection_credentials }}"
   digest_key: "{{ host_detection_digest_key }}"
   units:
-    custodes-detection.service: "{{ lookup('ansible.builtin.template', 'custodes-detection.service') }}"
-    custodes-detection.timer: "{{ lookup('ansible.builtin.template', 'custodes-detection.timer') }}"
-    custodes-resident.service: "{{ lookup('ansible.builtin.template', 'custodes-resident.service') }}"
-    custodes-sweep.service: "{{ lookup('ansible.builtin.template', 'custodes-sweep.service') }}"
-    custodes-sweep.timer: "{{ lookup('ansible.builtin.template', 'custodes-sweep.timer') }}"
+    - custodes-detection.service
+    - custodes-detection.timer
+    - custodes-resident.service
+    - custodes-sweep.service
+    - custodes-sweep.timer
   verify: "{{ host_detection_verify | bool }}"
   state: "{{ host_detection_state }}"
   purge: "{{ host_detection_purge | bool }}"

@@ -93,14 +93,10 @@ def test_contains_only_sources_if_the_interpreter_is_missing() -> None:
     assert members == list_archive(zipapp.build(sys.executable, compiled=False))
 
 
-@pytest.mark.slow
-def test_contains_no_ansible_code(content: bytes) -> None:
-    members = list_archive(content)
-    assert not [
-        name for name in members if name in ("custodes/module.py", "custodes/agent/zipapp.py") or "/recovery/" in name
-    ]
-    with zipfile.ZipFile(io.BytesIO(content)) as archive:
-        assert not [name for name in members if b"import ansible" in archive.read(name)]
+def test_the_command_line_reaches_no_ansible_code() -> None:
+    sources = zipapp.collect_sources()
+    assert not [name for name in sources if name in ("module.py", "agent/zipapp.py") or "/recovery/" in name]
+    assert not [name for name in sources if b"import ansible" in sources[name]]
 
 
 def test_imports_in_functions_are_included_and_non_modules_are_ignored() -> None:

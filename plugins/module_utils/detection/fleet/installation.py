@@ -13,7 +13,6 @@ import hashlib
 import json
 import os
 import re
-from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
@@ -36,7 +35,7 @@ def inspect(scanner: Scanner, request: str, directory: str, *, record: bool) -> 
     """Return whether the host has this installation, and the scanner's problems. Raises DetectionError and FileError.
 
     Args:
-        request: the result of `digest_request`.
+        request: the controller's digest of the role's variables and of the collection's files.
         directory: the role's directory for the metrics.
         record: whether the role has just installed this request.
     """
@@ -105,13 +104,3 @@ def apply_pad(key: object, pad: str) -> str:
     if not isinstance(key, str) or not re.fullmatch(KEY_PATTERN, key):
         return ""
     return f"{int(key, 16) ^ int(pad, 16):064x}"
-
-
-def digest_request(options: Mapping[str, Any]) -> str:
-    """On the controller, return a digest of the request, and of the code that installs and scans."""
-    digest = hashlib.sha256(json.dumps(options, sort_keys=True).encode())
-    for directory, _directories, names in sorted(os.walk(Path(__file__).parents[2])):
-        for name in sorted(name for name in names if name.endswith(".py")):
-            with open(os.path.join(directory, name), "rb") as file:
-                digest.update(file.read())
-    return digest.hexdigest()

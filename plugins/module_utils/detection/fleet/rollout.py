@@ -91,6 +91,17 @@ def plan(results: Mapping[str, Optional[Mapping[str, Any]]]) -> Plan:
     return Plan([*sound, *failing], settled, broken)
 
 
+def choose_batches(count: int) -> list[int]:
+    """Return the default sizes of the batches for this many hosts: one host, 10 %, and then 25 % each."""
+    # Each batch takes the time of a whole installation, so up to 24 hosts get at most three.
+    return [1, max(count // 10, 3), max(count // 4, 20)]
+
+
+def choose_time_limit(seconds: float) -> int:
+    """Return the seconds that each later host gets for its installation, given those that the first host has taken."""
+    return min(max(round(5 * seconds), 120), 600)
+
+
 def name_hosts(hosts: Sequence[str], limit: int = 10) -> str:
     """Return the first names, and the number of the others."""
     return escape_line(join_names(hosts, limit))

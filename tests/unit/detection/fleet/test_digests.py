@@ -127,7 +127,7 @@ def test_the_record_of_a_rollout_depends_on_the_key(host):
 
 def test_the_key_of_the_operator_replaces_that_of_a_host_unless_it_is_short():
     def install(secret):
-        request = Request("detect", "", {}, {}, {}, verify=True, state="present", purge=False, digest_key=secret)
+        request = Request("detect", "", {}, {}, [], verify=True, state="present", purge=False, digest_key=secret)
         return request.to_arguments(usual_key=OURS)["config"]["digest_key"]
 
     assert install("") == OURS

@@ -26,7 +26,7 @@ def finish(monkeypatch, tmp_path, capsys):
     written = {"changed": True, "path": "/kit", "notes": ["A gap of the kit."]}
     kit = Mock(**{"write.return_value": written, "advise_on_copies.return_value": ["Copy the kit."]})
     kit.advise_on_backends.return_value = []
-    monkeypatch.setattr(run_state, "_locate", lambda: tmp_path / "run.json")
+    monkeypatch.setattr(run_state, "_locate", tmp_path.joinpath)
     monkeypatch.setattr(action, "allow_ssh", Mock())
     monkeypatch.setattr(action, "CurrentKit", Mock(return_value=kit))
     monkeypatch.setattr(action, "Reader", Mock(**{"return_value.read.return_value.directory": str(tmp_path)}))

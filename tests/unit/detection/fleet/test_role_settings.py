@@ -1,0 +1,33 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The pace of a rollout, and the digest that spares it the rendering of the units."""
+
+import re
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import rollout
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.detection import role_settings
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.door.functions import PLUGINS
+from jinja2 import Environment, nodes
+
+ROLE = PLUGINS.parent / "roles" / "host_detection"
+
+
+def test_the_digest_covers_every_variable_of_the_units_and_of_the_request():
+    used = set()
+    for file in [*ROLE.glob("templates/*"), ROLE / "vars" / "main.yml"]:
+        used |= {node.name for node in Environment().parse(file.read_text()).find_all(nodes.Name)}  # noqa: S701
+    private = re.findall(r"(?m)^(__\w+):", (ROLE / "vars" / "main.yml").read_text())
+    # `directory` is the variable of a loop, and `ansible_managed` is only in a comment.
+    assert used - {*role_settings._NAMES, *private} == {"ansible_managed", "directory", "omit"}
+
+
+@pytest.mark.parametrize(("hosts", "sizes"), [(7, [1, 3, 20]), (24, [1, 3, 20]), (1000, [1, 100, 250])])
+def test_a_small_fleet_has_at_most_three_batches(hosts, sizes):
+    assert rollout.choose_batches(hosts) == sizes
+
+
+@pytest.mark.parametrize(("seconds", "limit"), [(0.5, 120), (40, 200), (500, 600)])
+def test_a_slow_first_host_gives_the_others_more_time(seconds, limit):
+    assert rollout.choose_time_limit(seconds) == limit
