@@ -37,6 +37,7 @@ def install(task, request: Flat[Request]):
         time.sleep(300)
     units = RoleSettings.read(task, {}).render_units(task, request.units)
     assert "OnCalendar=*:0/5" in units["custodes-detection.timer"]
+    assert f"MemoryMax={task.variables['host_detection_memory_max']}" in units["custodes-detection.service"]
     assert request.config["reminder_hours"] == 24 and request.config["accept_package_changes"] is True
     assert "interpreter" not in request.to_arguments()
     return {
@@ -80,6 +81,7 @@ class Fleet:
 
     def run(self, outcomes: Sequence[str], *arguments: str, **variables: Any) -> Rollout:
         hosts = {f"app-{number:02}": {"outcome": outcome} for number, outcome in enumerate(outcomes, 1)}
+        hosts["app-02"]["host_detection_memory_max"] = "200M"
         self.inventory.write_text(json.dumps({"all": {"hosts": hosts, "vars": {"ansible_connection": "local"}}}))
         result = self.playbook.run(*arguments, **variables)
         summary: dict[str, Any] = {"hosts": {}}

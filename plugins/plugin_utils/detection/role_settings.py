@@ -15,6 +15,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from ...module_utils.base.untrusted import load_json
 from ..ansible_core import evaluate, to_plain
 from ..door import code
 from ..door.functions import PLUGINS
@@ -53,12 +54,19 @@ class RoleSettings:
         return {"digest": digest.hexdigest(), "directory": str(self.get("metrics_directory")).rstrip("/")}
 
     def render_units(self, task: Task, names: Sequence[str]) -> dict[str, str]:
-        """Return the role's templates of these names. Raises AnsibleError."""
-        variables = {name: value for name, value in task.variables.items() if not name.startswith(_OF_ALL_HOSTS)}
-        # The operator's own templates may refer to the variables that are left out.
-        templar = task.templar.copy_with_new_env(available_variables={**variables, **self.variables})
-        texts = evaluate(templar, f"q('ansible.builtin.template', *{json.dumps(names)})")
-        return dict(zip(names, texts, strict=True))
+        """Return the role's templates of these names. Hosts with equal values share them. Raises AnsibleError."""
+
+        def render() -> bytes:
+            variables = {name: value for name, value in task.variables.items() if not name.startswith(_OF_ALL_HOSTS)}
+            # The operator's own templates may refer to the variables that are left out.
+            templar = task.templar.copy_with_new_env(available_variables={**variables, **self.variables})
+            return json.dumps(evaluate(templar, f"q('ansible.builtin.template', *{json.dumps(names)})")).encode()
+
+        # The units use no list and no dictionary, but their first line may name the host.
+        values = [value for value in self.variables.values() if not isinstance(value, (dict, list))]
+        header = str(task.variables.get("ansible_managed"))
+        key = json.dumps([names, values, header, task.host if "{" in header else ""])
+        return dict(zip(names, load_json(code.remember(key, render), surrogates=True), strict=True))
 
 
 def _digest_files() -> bytes:

@@ -6,6 +6,7 @@
 import re
 
 import pytest
+import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import rollout
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.detection import role_settings
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.door.functions import PLUGINS
@@ -21,6 +22,13 @@ def test_the_digest_covers_every_variable_of_the_units_and_of_the_request():
     private = re.findall(r"(?m)^(__\w+):", (ROLE / "vars" / "main.yml").read_text())
     # `directory` is the variable of a loop, and `ansible_managed` is only in a comment.
     assert used - {*role_settings._NAMES, *private} == {"ansible_managed", "directory", "omit"}
+
+
+def test_the_units_use_no_list_and_no_dictionary():
+    """Hosts that differ only in such variables share the rendered units."""
+    options = yaml.safe_load((ROLE / "meta" / "argument_specs.yml").read_text())["argument_specs"]["main"]["options"]
+    text = "".join(file.read_text() for file in ROLE.glob("templates/*"))
+    assert {options[name]["type"] for name in options if name in text}.isdisjoint({"dict", "list"})
 
 
 @pytest.mark.parametrize(("hosts", "sizes"), [(7, [1, 3, 20]), (24, [1, 3, 20]), (1000, [1, 100, 250])])
