@@ -3,7 +3,10 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """A host gets only the code that its function can reach."""
 
+import json
 import os
+import subprocess
+import sys
 import zipfile
 
 import pytest
@@ -101,3 +104,28 @@ def test_only_the_first_call_of_a_fleet_tries_the_agent(agent):
     shipment.pack()
     shipment.confirm()
     assert code.Shipment(FLEET_FUNCTIONS[1], HOST).refer_to_agent() is None
+
+
+def test_the_module_loads_its_function_from_the_agent(agent, tmp_path):
+    """The function never runs, because its argument is unknown."""
+    function = FLEET_FUNCTIONS[0]
+    reference = code.Shipment(function, HOST).refer_to_agent()
+    options = tmp_path / "options.json"
+    options.write_text(
+        json.dumps({"ANSIBLE_MODULE_ARGS": {"on_host": function, "arguments": {"wrong": 1}, "code": reference}})
+    )
+    script = f"""
+import sys
+from {code_bundle.PACKAGE}.module_utils.base import code_bundle
+from {code_bundle.PACKAGE}.modules import _call
+code_bundle.AGENT = {str(agent)!r}
+try:
+    _call.main()
+finally:
+    print(sys.modules["{code_bundle.PACKAGE}.module_utils.detection.health"].__file__, file=sys.stderr)
+"""
+    environment = {"PYTHONPATH": os.pathsep.join(sys.path)}
+    command = [sys.executable, "-c", script, str(options)]
+    result = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
+    assert "wrong" in json.loads(result.stdout)["msg"]
+    assert result.stderr.strip() == "/dev/null/custodes/module_utils/detection/health.py"
