@@ -55,6 +55,10 @@
     __log_pipeline_query_host: "{{ log_pipeline_query_host | default('localhost') }}"
     __log_pipeline_searches: "{{ lookup('custodes.security_dr._call', 'logs.backends.list_searches', query_host=__log_pipeline_query_host) }}"
     __log_pipeline_verifies_hosts: "{{ fluent_bit_state != 'absent' and not fluent_bit_manifest and not fluent_bit_kubernetes }}"
+  pre_tasks:
+    - name: Declare the changes
+      ansible.builtin.import_tasks: tasks/begin_changes.yml
+      when: not fluent_bit_manifest and not fluent_bit_kubernetes
   tasks:
     - name: Fail if the settings do not describe two backends to search
       ansible.builtin.fail:
@@ -71,6 +75,9 @@
     - name: Configure Fluent Bit
       ansible.builtin.import_role:
         name: custodes.security_dr.fluent_bit
+  post_tasks:
+    - name: Accept the changes
+      ansible.builtin.import_tasks: tasks/end_changes.yml
 
 - name: Verify log delivery
   ansible.builtin.import_playbook: prove_log_pipeline.yml

@@ -86,11 +86,17 @@
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false
+  pre_tasks: &begin
+    - name: Declare the changes
+      ansible.builtin.import_tasks: tasks/begin_changes.yml
   tasks:
     - name: Install node_exporter
       ansible.builtin.import_role:
         name: custodes.security_dr.monitoring_rules
         tasks_from: node_exporter
+  post_tasks: &end
+    - name: Accept the changes
+      ansible.builtin.import_tasks: tasks/end_changes.yml
 
 - name: Configure the receivers and routes of each Alertmanager
   hosts: "{{ __monitoring_patterns.alertmanager | custodes.security_dr._call('inputs.hosts.patterns') }}"
@@ -100,12 +106,14 @@
   serial: 1
   gather_facts: false
   vars: *shared
+  pre_tasks: *begin
   tasks:
     - name: Configure Alertmanager
       ansible.builtin.import_role:
         name: custodes.security_dr.alertmanager_routes
       vars:
         __alertmanager_routes_may_wait: true
+  post_tasks: *end
 
 - name: Install the alerts on each Prometheus
   hosts: "{{ __monitoring_patterns.prometheus | custodes.security_dr._call('inputs.hosts.patterns') }}"
@@ -120,6 +128,7 @@
     __monitoring_rules_planned_components: >-
       {{ ['vault_canary'] if query('ansible.builtin.inventory_hostnames', *__monitoring_patterns.vault_canary
       | custodes.security_dr._call('inputs.hosts.patterns')) else [] }}
+  pre_tasks: *begin
   tasks:
     - name: Configure Prometheus
       ansible.builtin.import_role:
@@ -130,6 +139,7 @@
     - name: Keep the path of promtool for the assessment
       ansible.builtin.set_fact:
         __monitoring_promtool: "{{ monitoring_rules_promtool }}"
+  post_tasks: *end
 
 - name: Install the watchdog on a separate host
   hosts: "{{ __monitoring_patterns.watchdog | custodes.security_dr._call('inputs.hosts.patterns') }}"
@@ -137,8 +147,10 @@
   become: true
   gather_facts: false
   vars: *shared
+  pre_tasks: *begin
   roles:
     - role: custodes.security_dr.watchdog
+  post_tasks: *end
 
 # Only now do all clients have the login. Prometheus restarts first, so that Alertmanager lacks the heartbeat for a shorter time.
 - name: Let each Prometheus demand the login
@@ -199,10 +211,12 @@
   become: true
   gather_facts: false
   vars: *shared
+  pre_tasks: *begin
   tasks:
     - name: Install the canary
       ansible.builtin.import_role:
         name: custodes.security_dr.vault_canary
+  post_tasks: *end
 
 - name: Assess the monitoring in the cluster
   hosts: "{{ ('localhost' if __monitoring_pods or monitoring_kubernetes | default('') else '!all') | custodes.security_dr._call('inputs.hosts.patterns') }}"

@@ -73,10 +73,16 @@
   become: true
   gather_facts: false
   any_errors_fatal: true
+  pre_tasks: &begin
+    - name: Declare the changes
+      ansible.builtin.import_tasks: tasks/begin_changes.yml
   tasks:
     - name: Run the role vault_server
       ansible.builtin.import_role:
         name: custodes.security_dr.vault_server
+  post_tasks: &end
+    - name: Accept the changes
+      ansible.builtin.import_tasks: tasks/end_changes.yml
 
 - name: Deploy Vault
   hosts: >-
@@ -87,10 +93,12 @@
   gather_facts: false
   # If a node is unreachable, the play upgrades no node, so that the nodes do not end up with different versions.
   any_errors_fatal: true
+  pre_tasks: *begin
   tasks:
     - name: Run the role vault_server
       ansible.builtin.import_role:
         name: custodes.security_dr.vault_server
+  post_tasks: *end
 
 - name: Report the open points and the notes
   ansible.builtin.import_playbook: plays/_end_job.yml

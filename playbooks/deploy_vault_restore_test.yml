@@ -31,8 +31,14 @@
     | custodes.security_dr._call('inputs.hosts.patterns') }}
   strategy: ansible.builtin.linear
   become: true
+  pre_tasks:
+    - name: Declare the changes
+      ansible.builtin.import_tasks: tasks/begin_changes.yml
   roles:
     - role: custodes.security_dr.vault_restore_test
+  post_tasks:
+    - name: Accept the changes
+      ansible.builtin.import_tasks: tasks/end_changes.yml
 
 - name: Report the open points and the notes
   ansible.builtin.import_playbook: plays/_end_job.yml

@@ -36,10 +36,16 @@
     __vault_snapshot_groups: "{{ 'vault:vault_site_b' if 'vault_site_b' in groups else 'vault' }}"
   strategy: ansible.builtin.linear
   become: true
+  pre_tasks:
+    - name: Declare the changes
+      ansible.builtin.import_tasks: tasks/begin_changes.yml
   tasks:
     - name: Deploy the agent
       ansible.builtin.import_role:
         name: custodes.security_dr.vault_snapshot
+  post_tasks:
+    - name: Accept the changes
+      ansible.builtin.import_tasks: tasks/end_changes.yml
 
 - name: Write the CronJob for Vault on Kubernetes
   hosts: localhost

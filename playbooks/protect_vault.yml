@@ -107,6 +107,9 @@
   vars:
     __vault_protect_plan: "{{ hostvars['localhost'].__vault_protect_prepared | default({}) }}"
     __vault_protect_host_plan: "{{ __vault_protect_plan.hosts[inventory_hostname] }}"
+  pre_tasks:
+    - name: Declare the changes
+      ansible.builtin.import_tasks: tasks/begin_changes.yml
   tasks:
     - name: Change the agents, and roll back all of them if one fails
       block:
@@ -149,6 +152,9 @@
               Cannot set up the snapshots: see the error above. {{ inventory_hostname }} has its previous configuration again.
               The kit holds the logins that this run has created. Fix the cause, and run the playbook again.
               If the plan has issued a secret ID, then replace your copies of the kit.
+  post_tasks:
+    - name: Accept the changes
+      ansible.builtin.import_tasks: tasks/end_changes.yml
 
 - name: Save the servers, so that the kit can rebuild them
   hosts: >-

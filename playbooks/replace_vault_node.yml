@@ -36,11 +36,21 @@
   hosts: localhost:vault
   strategy: ansible.builtin.linear
   gather_facts: false
+  pre_tasks:
+    - name: Declare the changes
+      ansible.builtin.import_tasks: tasks/begin_changes.yml
+      when: inventory_hostname != 'localhost'
+      become: true
+      ignore_unreachable: true
   tasks:
     - name: Build and join the new node, and remove the lost one
       ansible.builtin.import_role:
         name: custodes.security_dr.vault_recovery
         tasks_from: replace_node
+  post_tasks:
+    - name: Accept the changes
+      ansible.builtin.import_tasks: tasks/end_changes.yml
+      become: true
 
 - name: Report the open points and the notes
   ansible.builtin.import_playbook: plays/_end_job.yml

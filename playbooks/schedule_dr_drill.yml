@@ -31,11 +31,17 @@
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false
+  pre_tasks:
+    - name: Declare the changes
+      ansible.builtin.import_tasks: tasks/begin_changes.yml
   tasks:
     - name: Install the rehearsal timer
       ansible.builtin.import_role:
         name: custodes.security_dr.dr_drill
         tasks_from: schedule
+  post_tasks:
+    - name: Accept the changes
+      ansible.builtin.import_tasks: tasks/end_changes.yml
 
 - name: Report the open points and the notes
   ansible.builtin.import_playbook: plays/_end_job.yml

@@ -1,5 +1,10 @@
 ---
+breaking_changes:
+  - "Host detection: a high finding reaches the webhooks once, even if the log store is ready, because a log store pages nobody. This excludes ``infrastructure.*``. If a pager has accepted the finding, ``HostDetectionFinding`` does not fire for it. Before the upgrade, accept the open findings that you expect, and let your plays declare their changes. ``when: degraded`` in ``host_detection_delivery`` holds all findings."
 minor_changes:
+  - "Host detection: reports and metrics no longer count ``baseline.written`` as a finding. ``alerts.log`` still records each baseline."
+  - "Backups: ``VaultSnapshotFailed`` also fires if the agent cannot save its state. The new metric is ``vault_snapshot_state_unwritable``."
+  - "Host detection: the role's tasks ``begin_changes`` and ``end_changes`` accept the changes of a play. The collection's deployments and ``replace_vault_node`` declare theirs."
   - "Host detection: more than 20 findings of one rule in one scan reach the webhooks as one ``state.flood`` with their count."
   - "Host detection: a link in ``/usr/local/bin`` to an unchanged file of a package, as ``firecfg`` creates it, has the severity low."
   - "Host detection: a listener in another network namespace is a finding, unless it belongs to a container that root has started. After the upgrade, accept or allow those that you expect, such as the ports of rootless containers."

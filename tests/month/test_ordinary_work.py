@@ -95,13 +95,41 @@ STEPS = {
     "purge packages": "apt purge nginx nginx-common redis-server at cron cron-daemon-common postfix",
     "delete the user": "pkill -KILL -u alice; await '! pgrep -u alice'; deluser alice; rm -r /home/alice",
 }
+DEPLOYMENT = """
+echo '@daily root /bin/true' > /etc/cron.d/app
+useradd --groups sudo deployer
+systemd-run --quiet python3 -m http.server 8001
+await 'ss -Hltn | grep -q :8001'
+systemctl start custodes-detection.service
+"""
 
 
 class Host:
     """The host under test."""
 
-    def __init__(self, hosts: Hosts) -> None:
-        self._hosts = hosts
+    def __init__(self, hosts: Hosts, directory: Path) -> None:
+        self._hosts, self._directory = hosts, directory
+        self._inventory = directory / "inventory.json"
+        group = {"hosts": {"host": hosts.connection(hosts.host("host"))}}
+        self._inventory.write_text(json.dumps({"prometheus": group, "alertmanager": group}))
+
+    def play(self, playbook: Path, **variables: Any) -> str:
+        variables["host_detection_rollout_directory"] = str(self._directory / "rollout")
+        # The path of ssh's control socket would be too long in tmp_path.
+        run = Playbook(variables, self._directory / "run", self._inventory, str(playbook)).run(
+            ansible_ssh_args="-o ControlMaster=no"
+        )
+        assert run.rc == 0, run.output
+        return run.output
+
+    def deploy(self, script: str) -> str:
+        """Run a script in a play that declares its changes, and return the output."""
+        role = {"name": "custodes.security_dr.host_detection"}
+        begin, end = ({"import_role": {**role, "tasks_from": f"{name}_changes"}} for name in ("begin", "end"))
+        tasks = [begin, {"shell": {"cmd": PRELUDE + script, "executable": "/bin/bash"}}, end]
+        playbook = self._directory / "deploy.json"
+        playbook.write_text(json.dumps([{"hosts": "host", "become": True, "gather_facts": False, "tasks": tasks}]))
+        return self.play(playbook)
 
     def run(self, script: str) -> str:
         return self._hosts.run("host", "timeout", "600", "bash", "-ec", PRELUDE + script)
@@ -111,6 +139,12 @@ class Host:
         report = json.loads(self.run("systemctl start custodes-detection.service; custodes detect --last --json"))
         findings: list[dict[str, Any]] = report["findings"]
         return findings
+
+    def list_logged_alerts(self) -> list[dict[str, Any]]:
+        """Run the service, and return all events so far that could have notified someone."""
+        events = self.run("systemctl start custodes-detection.service; cat /var/log/security/alerts.log")
+        opening = (one for one in map(json.loads, events.splitlines()) if one["state"] != "resolved")
+        return [one for one in opening if one["severity"] not in ("info", "low")]
 
     def list_alerts(self) -> list[tuple[str, str, str]]:
         """Run the service, and return the findings of medium or higher severity."""
@@ -122,24 +156,41 @@ class Host:
 
 
 @pytest.fixture
-def host(tmp_path: Path) -> Iterator[Host]:
-    with Hosts(tmp_path / "hosts", ["host"], {debs(*SERVERS.split(), *TOOLS.split()): "/debs"}, OPTIONS) as hosts:
-        host = Host(hosts)
+def host(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Host]:
+    with Hosts(tmp_path / "hosts", ["host"], {debs(*request.param.split()): "/debs"}, OPTIONS) as hosts:
+        host = Host(hosts, tmp_path)
         host.run(BEFORE_BASELINE)
-        inventory = tmp_path / "inventory.json"
-        inventory.write_text(json.dumps({"all": {"hosts": {"host": hosts.connection(hosts.host("host"))}}}))
-        variables = {"host_detection_rollout_directory": str(tmp_path / "rollout")}
-        playbook = str(ROOT / "playbooks/deploy_host_detection.yml")
-        # The path of ssh's control socket would be too long in tmp_path.
-        run = Playbook(variables, tmp_path / "run", inventory, playbook).run(ansible_ssh_args="-o ControlMaster=no")
-        assert run.rc == 0, run.output
+        host.play(ROOT / "playbooks/deploy_host_detection.yml")
         host.run("systemctl stop custodes-detection.timer custodes-sweep.timer")
         yield host
 
 
+@pytest.mark.parametrize("host", ["prometheus prometheus-alertmanager"], indirect=True, ids=["monitoring"])
+def test_our_own_deployment_causes_no_alert(host: Host) -> None:
+    receiver = {"type": "webhook", "url": "http://127.0.0.1:8000/"}
+    host.play(
+        ROOT / "playbooks/deploy_monitoring.yml",
+        monitoring_rules_install=True,
+        alertmanager_routes_install=True,
+        alertmanager_routes_receivers={"pager": receiver, "outside": {**receiver, "type": "heartbeat"}},
+        alertmanager_routes_critical=["pager"],
+        alertmanager_routes_default=["pager"],
+        alertmanager_routes_watchdog=["outside"],
+    )
+    assert host.list_logged_alerts() == []
+    assert "declarations" in host.run("cat /var/lib/custodes/detection/declared.json")
+
+    assert "custodes-spare-var-lib-custodes-detection" in host.run("ls /run")
+    host.play(ROOT / "playbooks/deploy_host_detection.yml", host_detection_state="absent")
+    assert "custodes-spare" not in host.run("ls /run")
+
+
+@pytest.mark.parametrize("host", [f"{SERVERS} {TOOLS}"], indirect=True, ids=["servers"])
 def test_a_month_of_ordinary_work_causes_no_alert(host: Host) -> None:
     resident = "systemctl show --value --property=MainPID custodes-resident.service"
     first_pid = host.run(resident)
+    assert "/etc/cron.d/app" in host.deploy(DEPLOYMENT)
+    assert host.list_logged_alerts() == []
     alerts: dict[tuple[str, str, str], str] = {}
     for name, script in STEPS.items():
         print(name, flush=True)

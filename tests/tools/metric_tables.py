@@ -88,14 +88,14 @@ def canary_metrics() -> str:
 def detection_metrics() -> str:
     """Return the list of a scan's metrics."""
     report = {
-        "findings": [],
+        "findings": [{"severity": "high", "rule": "rule", "fingerprint": "paged"}],
         "blind_spots": [],
         "duration": 1,
         "log_store": "ready",
         "baseline": {"written": TIME},
         "delivery": dict.fromkeys(detection._DELIVERY, 1),
     }
-    return _format_list(detection.render(report, 1.0))
+    return _format_list(detection.render(report, 1.0, ["paged"]))
 
 
 def dead_letter_metrics() -> str:

@@ -106,6 +106,9 @@
 - data: "[accepted findings](host-assessment.md#accepting-a-finding)"
   file: "`accepted.json`"
   constant: detection.state.accepted.FORMAT
+- data: "[declarations of plays](../guides/host-detection.md#declare-the-changes-of-a-play)"
+  file: "`declared.json`"
+  constant: detection.state.declared.FORMAT
 - data: "[lines of the baseline's files](host-assessment.md#rows-and-ids)"
   file: "`lines.txt`"
   constant: detection.changes.known_lines.FORMAT

@@ -12,28 +12,38 @@ list decides. The seed selects the faults, and consecutive seeds cover each disk
 from __future__ import annotations
 
 import functools
+import io
 import json
 import random
 import shutil
+import signal
+import time
 from collections.abc import Callable
 from datetime import timedelta
 from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli, snapshot
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk import job_state
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import BusyError, FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
+    BusyError,
+    FileError,
+    VaultRateLimitError,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import watchdog
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.canary import job as canary
 from ansible_collections.custodes.security_dr.plugins.module_utils.net import transport
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.transport import HttpError, Response
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import delivery
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import state as backup_state
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log.status import Mailbox
 from jinja2 import Template
 from unit.broken_disk import FAULTS, Disk
 from unit.detection.test_detection_job import Host, get_rules
 from unit.monitoring import test_canary_job, test_watchdog_job
 from unit.vault.backup.test_job import world  # noqa: F401 - a fixture
+from unit.vault.raft_log import test_log_service
 
 ROOT = Path(__file__).parents[2]
 PAGER = {"name": "pager", "type": "pagerduty", "token": "simulated", "url": "https://127.0.0.1/pager"}
@@ -223,7 +233,10 @@ def test_the_canary_reports_a_failure_of_vault(disk: Disk, monkeypatch: pytest.M
     has_spare = break_disk(disk, disk.path, seed, chance)
     assert canary.read_outcome(vault.run()).exit_code
     replies += chance.choice([[], [503]])
-    vault.fail(test_canary_job.READ, test_canary_job.NO_LEADER)
+    now = time.time() + chance.choice(CLOCK_STEPS)
+    monkeypatch.setattr(time, "time", lambda: now)
+    # A flood of clients makes Vault refuse each request.
+    vault.fail(test_canary_job.READ, (test_canary_job.NO_LEADER, VaultRateLimitError("Too many."))[seed // 2 % 2])
     vault.run()
     assert [url.endswith("/fail") for url in pings] == [False, False, True]
     assert bool(canary.read_last_report(vault.settings).get("failed_step")) == has_spare
@@ -252,11 +265,67 @@ def test_the_backup_uploads_and_reports_its_disk(disk: Disk, world, seed: int) -
         assert names[-1] in world.store("a").data
         (point,) = report.outcome.open_points
         assert str(directory) in point.text
+        assert world.metric("state_unwritable") == 1
     disk.fault = ""
     world.now += timedelta(days=1)
     assert world.run(state_directory=str(directory)).outcome.is_success
+    assert world.metric("state_unwritable") == 0
     # The retention deletes only the snapshots that this host knows as its own.
     assert set(names) <= set(backup_state.load(directory).own_snapshots["a"]) or not has_spare
+
+
+@pytest.mark.parametrize("seed", make_seeds(2, 4))
+def test_the_backup_survives_its_heartbeat_and_a_flooded_store(disk: Disk, world, monkeypatch, seed: int) -> None:  # noqa: F811
+    chance, directory, pings = random.Random(seed), disk.path / "state", []
+    config = world.config(state_directory=str(directory), heartbeat={"url": "https://127.0.0.1/ping"})
+    path = world.directory / "snapshot.json"
+    path.write_text(json.dumps(config))
+    path.chmod(0o600)
+    failures: list[Response | HttpError] = []
+
+    def fetch(url: str, *_rest: Any) -> Response:
+        reply = failures.pop() if failures else Response(200)
+        if isinstance(reply, HttpError):
+            raise reply
+        pings.extend([url] * (reply.status == 200))
+        return reply
+
+    def back_up() -> dict[str, Any]:
+        out = io.StringIO()
+        cli.main(["snapshot", "--once", "--json", "--config", str(path)], {}, out, out)
+        return json.loads(out.getvalue())
+
+    monkeypatch.setattr(transport, "fetch", fetch)
+    monkeypatch.setattr(signal, "signal", lambda *_arguments: None)
+    monkeypatch.setattr(snapshot.Snapshot, "back_up", lambda *_arguments: world.run(state_directory=str(directory)))
+    back_up()
+    world.store("a").data.update({f"upload-{number}": b"" for number in range(5000)})
+    break_disk(disk, directory, seed, chance)
+    for count in (2, 1):
+        world.now += timedelta(days=1)
+        failures += [chance.choice([Response(503), HttpError("refused", "Connection refused.")])] * count
+        assert back_up()["snapshot"]["name"] in world.store("a").data
+    # The second run sends no ping, which the heartbeat service reports itself.
+    assert [url.endswith("/fail") for url in pings] == [False, True]
+
+
+@pytest.mark.parametrize("seed", make_seeds(2, 8))
+def test_the_log_archive_ships_each_write(disk: Disk, monkeypatch: pytest.MonkeyPatch, seed: int) -> None:
+    chance, node = random.Random(seed), test_log_service.Node(disk.path.parent)
+    node.mailbox = Mailbox(disk.path)
+    node.mailbox.directory.mkdir()
+    node.restart()
+    node.settle()
+    disk.fault = FAULTS[seed % len(FAULTS)]
+    with test_log_service.replaced_writes(node.stores[0], test_log_service.refuse):
+        for _number in range(chance.choice([1, 200])):
+            node.write()
+        node.step()
+    real_time, step = time.time, chance.choice(CLOCK_STEPS)
+    monkeypatch.setattr(time, "time", lambda: real_time() + step)
+    node.write()
+    node.settle()
+    assert node.replayed()[-1].index == node.index
 
 
 @pytest.mark.parametrize("fault", ["", *FAULTS])

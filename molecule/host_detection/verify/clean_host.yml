@@ -30,7 +30,7 @@
       ansible.builtin.raw: for number in $(seq {{ 10 if inventory_hostname == 'app-1' else 1 }}); do systemctl start custodes-detection.service || exit; done
       changed_when: true
 
-    - name: Verify that the only finding is the new baseline
+    - name: Verify that the only event is the new baseline
       lab_check_events:
         scan: false
         expected:
@@ -48,7 +48,7 @@
     - name: Verify that there are no findings and no blind spots, and that the log store is ready
       ansible.builtin.assert:
         that:
-          - report.counts | dict2items | rejectattr('key', 'eq', 'info') | map(attribute='value') | sum == 0
+          - report.counts.values() | sum == 0
           - report.blind_spots | length == 0
           - report.log_store == 'ready'
           - report.baseline.state == 'compared'

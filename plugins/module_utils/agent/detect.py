@@ -49,6 +49,10 @@ class Detect:
         mode.add_argument("--run", action="store_true", help="record the findings and send alerts, as the service does")
         mode.add_argument("--last", action="store_true", help="print the report of the last run without a new scan")
         mode.add_argument("--accept", metavar="ID", help="accept only these findings; separate the IDs with commas")
+        mode.add_argument(
+            "--begin-changes", type=float, metavar="SECONDS", help="declare your next changes, and print a token"
+        )
+        mode.add_argument("--end-changes", metavar="TOKEN", help="accept the changes since --begin-changes")
         mode.add_argument("--rebaseline", action="store_true", help="accept the current state as the new baseline")
         mode.add_argument(
             "--prepare-image",
@@ -61,7 +65,9 @@ class Detect:
         mode.add_argument("--serve", action="store_true", help="stay in memory, and run the scans of the service")
         mode.add_argument("--check-config", action="store_true", help="only validate the configuration")
         parser.add_argument("--yes", action="store_true", help="do not ask before --rebaseline or --prepare-image")
-        parser.add_argument("--by", metavar="NAME", help="operator that --accept records; default: your login name")
+        parser.add_argument(
+            "--by", metavar="NAME", help="operator that an acceptance records; default: your login name"
+        )
         parser.add_argument("--config", default=CONFIG, metavar="FILE", help="default: %(default)s")
         parser.add_argument("--json", action="store_true", help="print the whole report as one JSON object")
 
@@ -73,6 +79,8 @@ class Detect:
         defaults = {
             "last": False,
             "accept": None,
+            "begin_changes": None,
+            "end_changes": None,
             "by": None,
             "rebaseline": False,
             "prepare_image": False,
@@ -105,6 +113,8 @@ class Detect:
                 raise ConfigError("Run this command as root. Other users see only their own processes and files.")
             if options.accept is not None:
                 return _accept(_load_settings(config), options, environ, out)
+            if options.begin_changes is not None or options.end_changes is not None:
+                return _declare(_load_settings(config), options, environ, out)
             if options.rebaseline:
                 return _rebaseline(_load_settings(config), options, out)
             if options.prepare_image:
@@ -241,13 +251,11 @@ def _format(report: Mapping[str, Any], *, as_json: bool) -> str:
 
 
 def _accept(settings: Settings, options: Any, environ: Mapping[str, str], out: TextIO) -> int:
-    from ..base.host.user import user_name  # noqa: PLC0415 - as above
-    from ..detection.state.accept import accept  # noqa: PLC0415
+    from ..detection.state.accept import accept  # noqa: PLC0415 - as above
     from ..detection.state.accepted import parse_ids  # noqa: PLC0415
 
     ids = parse_ids(options.accept)
-    operator = options.by or environ.get("SUDO_USER") or user_name()
-    done = {one.id: one for one in accept(settings, ids, operator, time.time())}
+    done = {one.id: one for one in accept(settings, ids, _name_operator(options, environ), time.time())}
     missing = [one for one in ids if one not in done]
     if options.json:
         out.write(json.dumps({"accepted": list(done), "not_found": missing}) + "\n")
@@ -255,6 +263,23 @@ def _accept(settings: Settings, options: Any, environ: Mapping[str, str], out: T
         out.writelines(f"Accepted {one.id} as {one.by}: {one.rule}, {one.subject}\n" for one in done.values())
         out.writelines(f"This host has no finding {one} now. For its IDs, run: custodes detect\n" for one in missing)
     return _conclude("A finding was not found." if missing else "")
+
+
+def _declare(settings: Settings, options: Any, environ: Mapping[str, str], out: TextIO) -> int:
+    from ..detection.state.accept import begin_changes, end_changes  # noqa: PLC0415 - as above
+
+    if options.end_changes is None:
+        lines = [begin_changes(settings, _name_operator(options, environ), time.time(), options.begin_changes)]
+    else:
+        lines = [f"{one.rule}, {one.subject}" for one in end_changes(settings, options.end_changes, time.time())]
+    out.write(json.dumps({"lines": lines}) + "\n" if options.json else "".join(f"{line}\n" for line in lines))
+    return OK
+
+
+def _name_operator(options: Any, environ: Mapping[str, str]) -> str:
+    from ..base.host.user import user_name  # noqa: PLC0415 - as above
+
+    return str(options.by or environ.get("SUDO_USER") or user_name())
 
 
 def _rebaseline(settings: Settings, options: Any, out: TextIO) -> int:

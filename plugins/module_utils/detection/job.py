@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import os
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from contextlib import suppress
 from functools import partial
 from typing import Any, Optional
@@ -36,13 +36,12 @@ from .host_scan import (
     write_baseline,
 )
 from .programs import run_guarded
-from .rules import SEVERITIES
 from .scanners import integrity
 from .scanners.infrastructure import BackgroundScan
 from .scanners.random_ports import DETAIL
 from .settings import Settings
 from .state import alert_log as alerts
-from .state import image, records
+from .state import declared, image, records
 from .state.scan_state import ScanState, back_up_damaged_file
 
 MAX_GAP_SECONDS = 3600
@@ -146,7 +145,9 @@ def _run(
             result.scans["delivery"] = Scan(
                 [create_finding(*problem, (problem.subject,)) for problem in spool.problems(scan_state.delivery)], []
             )
-        scan_state.update(result.scans, now, os.uname().nodename, settings.reminder_seconds)
+        # A declaration that has begun since this run has read the clock is not in the future.
+        scans = declared.postpone(settings.state_directory, result.scans, clock(), root)
+        scan_state.update(scans, now, os.uname().nodename, settings.reminder_seconds)
         report = _build_report(result, scan_state, version, now)
         # If there are no events, the state is saved only once, at the end, and without waiting for the disk.
         has_events = bool(scan_state.pending or scan_state.delivery.get("queue"))
@@ -163,7 +164,7 @@ def _run(
         disk.save(partial(scan_state.save, sync=has_events))
         report["problem"] = report["problem"] or disk.problem or None
         report = {**report, "findings": scan_state.list_open_findings()}
-        _write_metrics(settings, report, clock())
+        _write_metrics(settings, report, clock(), delivery.list_paged(scan_state.delivery, settings.delivery))
         return report
 
 
@@ -253,16 +254,13 @@ def _format_log_line(report: dict[str, Any], problems: list[str]) -> str:
 
 
 def _build_report(result: ScanResult, scan_state: ScanState, version: str, now: float) -> dict[str, Any]:
-    counts = dict.fromkeys(reversed(SEVERITIES), 0)
-    for entry in scan_state.open_findings.values():
-        counts[entry.finding.severity] += 1
     return {
         "version": version,
         "host": os.uname().nodename,
         "started": format_utc(now),
         "duration": None,
         "baseline": result.baseline,
-        "counts": counts,
+        "counts": scan_state.count_open_findings(),
         "blind_spots": [message for scan in result.scans.values() for message in scan.blind_spots],
         "log_store": result.log_store,
         "delivery": {},
@@ -270,13 +268,13 @@ def _build_report(result: ScanResult, scan_state: ScanState, version: str, now: 
     }
 
 
-def _write_metrics(settings: Settings, report: dict[str, Any], ended: float) -> None:
+def _write_metrics(settings: Settings, report: dict[str, Any], ended: float, paged: Collection[str] = ()) -> None:
     if settings.metrics_file is None:
         return
     from ..base.host import textfile  # noqa: PLC0415 - not every host has node_exporter
     from .state import metrics  # noqa: PLC0415
 
-    textfile.write(settings.metrics_file, metrics.render(report, ended))
+    textfile.write(settings.metrics_file, metrics.render(report, ended, paged))
 
 
 def rebaseline(

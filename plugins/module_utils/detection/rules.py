@@ -268,7 +268,7 @@ RULES = {
         advice="Alerts may not reach on-call now. Check Prometheus and Alertmanager, then the network between them.",
     ),
     "baseline.written": Rule(
-        "info", "", "a baseline was created on a host that had none",
+        "info", "", "a baseline was written; this is an event in `alerts.log`, and no report lists it as a finding",
         advice="If you expected a new baseline, no action is needed. Everything on the host now counts as legitimate.",
     ),
     "baseline.incomplete": Rule(

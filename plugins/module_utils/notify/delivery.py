@@ -10,7 +10,7 @@ receiver's 2xx and that save, the events are sent again with the same IDs.
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple, Optional
 
 from ..base.durations import SECONDS
@@ -39,7 +39,8 @@ class Options(NamedTuple):
 
     Attributes:
         when: "degraded" sends events only while the log store is not ready; "always" sends them in every run.
-            "auto" is "always" for critical events, and "degraded" for the others.
+            "auto" is "always" for critical events and for the first event of a high finding about the host itself, and
+            otherwise "degraded".
         to: "first" stops when one destination has accepted an event; "all" sends the event to every destination.
         min_severity: one of SEVERITIES.
         hold_seconds: how long the log store must be ready before an event counts as stored there.
@@ -85,6 +86,13 @@ _OPTIONS: dict[str, tuple[Kind, Any]] = {
     "budget": (SECONDS, 60.0),
     "destinations": (list, []),
 }
+
+
+def list_paged(spool_state: Mapping[str, Any], options: Options) -> set[str]:
+    """Return the fingerprints of the findings that have an open incident at a pager."""
+    states = spool_state.get("destinations", {})
+    pagers = (one.name for one in options.destinations if one.type in receivers.PAGER_TYPES)
+    return {fingerprint for name in pagers for fingerprint in states[name]["open"]}
 
 
 def _full_jitter(ceiling: float) -> float:

@@ -16,3 +16,8 @@ Event = Mapping[str, Any]
 
 RULES_OF_ANY_USER = ("process.", "listener.", "scan.")
 """Prefixes of the rules whose events a user may be able to cause in the name of root."""
+
+
+def get_reported_rule(event: Event) -> str:
+    """Return the rule of an event. For a flood, return the rule whose findings it counts."""
+    return str(event["subject"] if event["rule"] == "state.flood" else event["rule"])

@@ -42,7 +42,7 @@ _DEFAULT_URLS = {
     "jsm": "https://api.atlassian.com/jsm/ops/integration/v2/alerts",
 }
 """Default URL of each destination type. In the EU, Opsgenie's URL is https://api.eu.opsgenie.com/v2/alerts."""
-_TYPES_REQUIRING_TOKEN = ("pagerduty", "opsgenie", "jsm")
+PAGER_TYPES = ("pagerduty", "opsgenie", "jsm")
 END_OF_SERVICE = {
     "opsgenie": "Atlassian turns off Opsgenie and its API on 2027-04-05. Migrate to Jira Service Management, and "
     "change the type of this destination to jsm."
@@ -124,7 +124,7 @@ def read_destination(config: Any, option_path: str) -> Destination:
         raise ConfigError(
             f"Configuration option '{option_path}.proxy' must begin with http://, and 'url' must begin with https://."
         )
-    if kind in _TYPES_REQUIRING_TOKEN and not options["token"]:
+    if kind in PAGER_TYPES and not options["token"]:
         raise ConfigError(f"Configuration section '{option_path}' is missing 'token' or 'token_credential'.")
     token = options["token"] or ""
     if not token.isascii() or not token.isprintable() or " " in token:

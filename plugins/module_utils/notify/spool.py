@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 
 from ..base.times import parse_timestamp
 from ..base.untrusted import load_json
-from .events import RULES_OF_ANY_USER, SEVERITIES, Event
+from .events import RULES_OF_ANY_USER, SEVERITIES, Event, get_reported_rule
 
 MAX_EVENT_BYTES = 16 * 1024
 """Maximum size of a JSON-encoded event in bytes. Larger events are sent without their evidence (see alerts.log)."""
@@ -21,7 +21,7 @@ MAX_OPEN = 5000
 EVENTS_PER_TURN = 10
 """Number of events that one source can send, or keep in a full queue, before the other sources have their turn."""
 
-HELD_SEVERITIES = {"auto": SEVERITIES[:-1], "degraded": SEVERITIES, "always": ()}
+HELD_SEVERITIES = {"auto": SEVERITIES[:-2], "degraded": SEVERITIES, "always": ()}
 """For each value of the option `when`, the severities that are not sent while the log store is ready."""
 
 Entry = dict[str, Any]
@@ -127,7 +127,7 @@ class Spool:
 
     def _is_held(self, entry: Entry) -> bool:
         """Return whether no destination needs this event while the log store stays ready."""
-        return entry["event"]["severity"] in self._held_severities and not self._resolves_any_alert(entry)
+        return _is_left_to_store(self.value, entry, self._held_severities) and not self._resolves_any_alert(entry)
 
     def count_held(self) -> int:
         """Return the number of queued events that are not due for any destination."""
@@ -295,8 +295,22 @@ def problems(value: Mapping[str, Any]) -> list[Problem]:
 def list_undelivered(value: Mapping[str, Any], when: str) -> list[Event]:
     """Return the alerts in a saved spool that are due for a webhook, and that none has accepted."""
     held = HELD_SEVERITIES.get(when, ()) if value.get("ready_since") is not None else ()
-    events = [entry["event"] for entry in value.get("queue", ()) if not entry["acked"]]
-    return [event for event in events if event["state"] != "resolved" and event["severity"] not in held]
+    due = [
+        entry for entry in value.get("queue", ()) if not entry["acked"] and not _is_left_to_store(value, entry, held)
+    ]
+    return [entry["event"] for entry in due if entry["event"]["state"] != "resolved"]
+
+
+def _is_left_to_store(value: Mapping[str, Any], entry: Entry, held_severities: Sequence[str]) -> bool:
+    """A high event is held like a medium one if it repeats a notification, or if each host of a fleet would send it."""
+    event = entry["event"]
+    if event["severity"] != "high":
+        return event["severity"] in held_severities
+    sent_seqs = (state["open"].get(event["fingerprint"], entry["seq"]) for state in value["destinations"].values())
+    is_reminder = event["state"] == "reminded" and not event.get("escalated")
+    is_repeated = is_reminder and any(seq < entry["seq"] for seq in sent_seqs)
+    is_central = get_reported_rule(event).startswith("infrastructure.")
+    return ("medium" if is_repeated or is_central else "high") in held_severities
 
 
 def _share_fairly(entries: list[Entry]) -> list[Entry]:

@@ -20,7 +20,7 @@ from ...module_utils.base.playbooks.patterns import protect_names
 from ...module_utils.detection.fleet import acceptance, answers, report, selection, view
 from ...module_utils.detection.fleet.settings import AssessmentSettings
 from ...module_utils.detection.state.accepted import parse_ids
-from ...module_utils.door.marks import on_controller
+from ...module_utils.door.marks import as_lookup, on_controller
 from ...module_utils.report.commands import format_playbooks
 from ...module_utils.report.model import Report
 from ...module_utils.report.outcome import Outcome
@@ -70,9 +70,14 @@ def show_assessment(task: Task) -> Result:
 @on_controller
 def plan_acceptance(task: Task, ids: Any) -> Result:
     """Return the arguments of `hosts.accept` as ``settings``. `ids` is a list, or a text with commas."""
+    return {"settings": {"ids": parse_ids(ids), "operator": name_operator(task.variables)}}
+
+
+@as_lookup
+def name_operator(variables: Mapping[str, Any]) -> str:
+    """Return the name that an acceptance records."""
     login = os.environ.get("SUDO_USER") or user_name()
-    operator = task.variables.get("awx_user_name") or f"{login}@{os.uname().nodename}"
-    return {"settings": {"ids": parse_ids(ids), "operator": operator}}
+    return str(variables.get("awx_user_name") or f"{login}@{os.uname().nodename}")
 
 
 @on_controller

@@ -6,14 +6,23 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from pathlib import Path
 from typing import Any
+
+from ansible import constants
 
 from ...module_utils.base.playbooks.patterns import protect_names
 from ...module_utils.door.marks import as_filter
+
+LEFT_OUT = Path(constants.DEFAULT_LOCAL_TMP, "custodes-left-out")
+"""Exists while --tags leaves out the running playbook. Its plays then have no hosts, because Ansible would otherwise
+gather facts and validate the arguments of roles. Ansible removes the directory at the end of the run."""
 
 
 @as_filter
 def patterns(terms: object, *, variables: Mapping[str, Any]) -> list[str]:
     """Return host patterns in which Ansible cannot read the name of a host as a pattern."""
+    if LEFT_OUT.exists():
+        return ["!all"]
     listed = terms if isinstance(terms, Iterable) and not isinstance(terms, str) else [terms]
     return protect_names(map(str, listed), variables["groups"]["all"])

@@ -29,6 +29,7 @@ from ..ansible_core import Result, masks_secrets, match_hosts
 from ..door import functions
 from ..door.task import Task
 from .conflicts import iter_conflicts, iter_unused
+from .hosts import LEFT_OUT
 from .variables import load_registry
 
 
@@ -59,6 +60,7 @@ def check(
     """
     for function in preload:
         functions.announce(function, Place.CONTROLLER)
+    LEFT_OUT.unlink(missing_ok=True)
     needs = Needs(any_host_in=any_host_in, all_hosts_in=all_hosts_in, needs_nodes=needs_nodes, allow_tags=allow_tags)
     variables = task.variables
     registry = load_registry()
@@ -75,6 +77,7 @@ def check(
     )
     if optional and _is_imported(playbook):
         if not selection.has_all_tasks:
+            LEFT_OUT.touch()
             return {"is_left_out": True}
         if has_no_host(needs, selection):
             run_state.report(Note(f"{playbook} did nothing, because none of its hosts is selected."))

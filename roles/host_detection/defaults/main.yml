@@ -16,7 +16,7 @@ host_detection_allow: []
 host_detection_infrastructure: "{{ __host_detection_derived.settings.host_detection_infrastructure | default({}) }}"
 # More certificates to check. rotate_root_ca --check writes an inventory with the listeners of each host.
 host_detection_endpoints: []
-# Webhooks that receive critical findings, and the other findings while the log store is not ready:
+# Webhooks that receive high and critical findings, and the other findings while the log store is not ready:
 # {destinations: [{name: …, type: slack, url_credential: …}]}
 host_detection_delivery: {}
 # Secrets, keyed by name. The options above refer to a secret by its name, for example url_credential: NAME.
@@ -35,6 +35,8 @@ host_detection_sweep_on_calendar: "03:00"
 host_detection_randomized_delay: 30s
 # If a run exceeds this time limit, systemd stops the run and marks it as failed.
 host_detection_timeout: 2min
+# If a play has not reached end_changes this long after begin_changes, the scanner reports its changes.
+host_detection_changes_timeout: 15min
 # The kernel kills a run that exceeds this memory limit.
 host_detection_memory_max: 128M
 # Keep the scanner in memory between scans. This takes up to 30 MiB permanently, and halves the CPU time of a scan.

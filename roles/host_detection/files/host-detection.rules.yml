@@ -44,7 +44,7 @@ groups:
       description: Host detection has found signs of an intruder. For details, run "custodes detect --last" on {{ $labels.instance }}.
       runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-finding.md
   - alert: HostDetectionFinding
-    expr: sum by (cluster, instance, rule) (host_detection_findings{severity="high"}) > 0
+    expr: sum by (cluster, instance, rule) (host_detection_findings{severity="high"} unless host_detection_findings == host_detection_findings_paged) > 0
     keep_firing_for: 1m
     labels:
       severity: warning

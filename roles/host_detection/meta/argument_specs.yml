@@ -9,8 +9,9 @@ argument_specs:
       host_detection_delivery:
         description:
           - Webhooks that receive the findings. C(destinations) lists them in order of preference.
-          - With C(when=auto), the default, the agent always sends critical events. It sends the others only while the log store is not ready,
-            or if there is no C(log_store). V(degraded) holds critical events too, and V(always) ignores the log store.
+          - With C(when=auto), the default, the agent always sends critical events, and each high finding once, except for C(infrastructure.*).
+            It sends the others only while the log store is not ready, or if there is no C(log_store).
+            V(degraded) holds all events, and V(always) ignores the log store.
             A held event counts as delivered if the log store stays ready for C(hold_seconds) (default 600).
           - C(to=first) tries the destinations until one accepts the event, and C(to=all) sends it to every destination.
           - C(min_severity) is the lowest severity to send (default V(medium)). C(spool_max) limits the queued events (default 1000).
@@ -125,6 +126,10 @@ argument_specs:
         description: The service's C(TimeoutStartSec).
         type: str
         default: 2min
+      host_detection_changes_timeout:
+        description: Time after the role's tasks C(begin_changes) at which the scanner reports a play's changes, unless C(end_changes) has accepted them.
+        type: str
+        default: 15min
       host_detection_memory_max:
         description: The service's C(MemoryMax).
         type: str

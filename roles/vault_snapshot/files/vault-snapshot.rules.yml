@@ -18,12 +18,12 @@ groups:
       description: The last run that stored a verified snapshot in every required destination was {{ $value | humanizeDuration }} ago. If the cluster is lost, all changes since then are lost.
       runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-snapshot-failed.md
   - alert: VaultSnapshotFailed
-    expr: vault_snapshot_last_run_result{result="failed"} == 1
+    expr: vault_snapshot_last_run_result{result="failed"} == 1 or on (cluster, instance, vault) vault_snapshot_state_unwritable == 1
     keep_firing_for: 1m
     labels:
       severity: warning
     annotations:
-      summary: The last run of the Vault snapshot agent on {{ $labels.instance }} failed.
+      summary: The last run of the Vault snapshot agent on {{ $labels.instance }} {{ if $labels.result }}failed{{ else }}could not save its state{{ end }}.
       description: The reason is in the journal of custodes-snapshot.service on {{ $labels.instance }}. Older snapshots are kept.
       runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-snapshot-failed.md
   - alert: VaultSnapshotDestinationFailed

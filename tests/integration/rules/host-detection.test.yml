@@ -90,13 +90,15 @@ tests:
                 Scans start but fail. For the reason, see the journal of custodes-detection.service on app-1.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-failed.md
 
-  - name: Findings of two rules; lower severities do not fire
+  - name: Findings of two rules; lower severities do not fire, and neither does a high finding that has paged
     interval: 1m
     input_series:
       - {series: 'host_detection_findings{job="node", instance="app-1", severity="critical", rule="process.miner_name"}', values: _x5 2x20}
       - {series: 'host_detection_findings{job="node", instance="app-1", severity="critical", rule=""}', values: 0x25}
       - {series: 'host_detection_findings{job="node", instance="app-1", severity="high", rule="schedule.cron"}', values: _x5 1x20}
       - {series: 'host_detection_findings{job="node", instance="app-1", severity="medium", rule="persistence.unit"}', values: 4x25}
+      - {series: 'host_detection_findings{job="node", instance="app-2", severity="high", rule="schedule.cron"}', values: _x5 2x20}
+      - {series: 'host_detection_findings_paged{job="node", instance="app-2", severity="high", rule="schedule.cron"}', values: _x5 2x20}
     alert_rule_test:
       - {eval_time: 4m, alertname: HostDetectionFinding}
       - eval_time: 7m

@@ -92,6 +92,23 @@ tests:
       - {eval_time: 10m, alertname: VaultSnapshotDestinationFailed}
       - {eval_time: 25m, alertname: VaultSnapshotFailed}
 
+  - name: The run succeeded, but its state directory is read-only
+    interval: 1m
+    input_series:
+      - {series: 'vault_snapshot_last_run_result{instance="vault-1", result="failed"}', values: 0x25}
+      - {series: 'vault_snapshot_state_unwritable{instance="vault-1"}', values: 0x5 1x10 0x10}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: VaultSnapshotFailed
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: vault-1}
+            exp_annotations:
+              summary: The last run of the Vault snapshot agent on vault-1 could not save its state.
+              description: >-
+                The reason is in the journal of custodes-snapshot.service on vault-1. Older snapshots are kept.
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-snapshot-failed.md
+      - {eval_time: 25m, alertname: VaultSnapshotFailed}
+
   - name: The run succeeded, but an optional destination has no snapshot
     interval: 1m
     input_series:

@@ -87,8 +87,9 @@ def get_rules(report: dict[str, Any]) -> set[str]:
     return {finding["rule"] for finding in report["findings"]}
 
 
-def test_first_run_writes_and_reports_the_baseline(host: Host) -> None:
+def test_the_first_baseline_is_logged_and_is_no_finding(host: Host) -> None:
     report = host.run()
+    assert (report["findings"], sum(report["counts"].values())) == ([], 0)
     assert report["baseline"]["state"] == "written"
     assert report["problem"] is None
     assert host.read_logged_events() == [("new", "baseline.written")]
@@ -119,9 +120,9 @@ def test_allowed_finding_is_reported_when_the_entry_expires(tmp_path: Path) -> N
     host = Host(tmp_path, allow=[entry])
     host.run()
     (host.root / "etc/cron.d/x").write_text("* * * * * root x\n")
-    assert get_rules(host.run()) == {"baseline.written"}
+    assert get_rules(host.run()) == set()
     host.now += 86400
-    assert get_rules(host.run()) == {"baseline.written", "schedule.cron", "allowlist.expired"}
+    assert get_rules(host.run()) == {"schedule.cron", "allowlist.expired"}
 
 
 @pytest.mark.parametrize(("damage", "rule"), [("missing", "baseline.missing"), ("damaged", "baseline.damaged")])
@@ -308,7 +309,7 @@ def test_new_baseline_lists_every_change_and_needs_confirmation(host: Host) -> N
     assert host.baseline.read_bytes() == before
     assert job.rebaseline(host.settings, host.now + 60, lambda _lines: True, str(host.root)) is not None
     assert set(baseline.load(host.baseline).items) >= {"/etc/cron.d/x"}
-    assert get_rules(host.run()) == {"baseline.written"}
+    assert get_rules(host.run()) == set()
     assert host.read_logged_events() == [("new", "baseline.written"), ("new", "baseline.written")]
 
 

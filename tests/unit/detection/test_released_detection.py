@@ -310,7 +310,13 @@ def test_the_last_report_of_a_release_has_the_keys_of_today(tmp_path, monkeypatc
     path.write_text(json.dumps({**(WATCHDOG if command is Watchdog else {}), "state_directory": str(tmp_path)}))
     modes = dict.fromkeys(("run", "check_config", "rebaseline", "prepare_image", "sweep", "serve"), False)
     monkeypatch.setattr("gc.disable", lambda: None)
-    command.run(SimpleNamespace(config=str(path), last=True, json=True, accept=None, **modes), {}, out)
+    command.run(
+        SimpleNamespace(
+            config=str(path), last=True, json=True, accept=None, begin_changes=None, end_changes=None, **modes
+        ),
+        {},
+        out,
+    )
     names = {"blind": "blind_spots", "looked": "checked_at", "silent": "failure_seconds"}
     report = json.loads(out.getvalue())
     assert report.items() >= {names.get(name, name): value for name, value in earlier.items()}.items()

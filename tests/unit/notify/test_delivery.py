@@ -38,14 +38,14 @@ def test_all_events_are_sent_while_the_log_store_is_not_ready(world: World, stor
 
 
 def test_nothing_is_sent_while_the_log_store_is_ready(world: World) -> None:
-    assert get_counts(world.run(world.event(), store="ready")) == (0, 1, 0, 0)
+    assert get_counts(world.run(world.event("medium"), store="ready")) == (0, 1, 0, 0)
     assert world.calls == []
 
 
 @pytest.mark.parametrize(("config", "sent"), [({}, ["e2"]), ({"when": "degraded"}, [])])
 def test_critical_event_is_sent_while_the_log_store_is_ready_unless_the_user_declines(config, sent):
     world = World(**config)
-    world.run(world.event("high"), world.event("critical"), store="ready")
+    world.run(world.event("medium"), world.event("critical"), store="ready")
     assert world.accepted_ids["a"] == sent
 
 
@@ -90,7 +90,7 @@ def test_mode_always_keeps_events_until_a_webhook_accepts_them() -> None:
 
 
 def test_event_is_kept_until_the_hold_time_ends(world: World) -> None:
-    world.run(world.event(), store="ready")
+    world.run(world.event("medium"), store="ready")
     assert world.run(store="ready", advance_seconds=299)["waiting"] == 1
     assert world.run(store="ready")["waiting"] == 1
     assert world.run(store="ready")["waiting"] == 0
@@ -107,7 +107,7 @@ def test_event_is_sent_if_the_log_store_fails_within_the_hold_time(world: World)
 
 def test_hold_time_restarts_after_an_outage_of_the_log_store(world: World) -> None:
     world.replies = {"a": "refuse", "b": "refuse"}
-    world.run(world.event(), store="ready")
+    world.run(world.event("medium"), store="ready")
     world.run(store="unreachable")
     world.run(store="ready")
     assert world.run(store="ready")["waiting"] == 1
@@ -218,8 +218,8 @@ def test_resolved_event_is_queued_behind_its_alert(world: World) -> None:
 
 
 def test_resolved_event_of_a_sent_alert_is_sent_even_if_the_log_store_is_ready(world: World) -> None:
-    world.run(world.event(finding="f"), world.event())
-    world.run(world.event(state="resolved", finding="f"), world.event(), store="ready")
+    world.run(world.event("medium", finding="f"), world.event("medium"))
+    world.run(world.event("medium", state="resolved", finding="f"), world.event("medium"), store="ready")
     assert world.accepted_ids["a"] == ["e1", "e2", "e3"]
 
 
@@ -235,10 +235,10 @@ def test_resolved_event_of_a_sent_alert_is_kept_after_the_hold_time(world: World
 
 
 def test_resolved_event_of_an_alert_in_the_log_store_is_not_sent(world: World) -> None:
-    world.run(world.event(finding="f"), store="ready")
+    world.run(world.event("medium", finding="f"), store="ready")
     for _iteration in range(3):
         world.run(store="ready")
-    world.run(world.event(state="resolved", finding="f"))
+    world.run(world.event("medium", state="resolved", finding="f"))
     assert world.calls == []
 
 

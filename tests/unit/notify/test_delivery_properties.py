@@ -13,6 +13,7 @@ from hypothesis import strategies as st
 from unit.notify.deliveries import Crashed, World, get_delivery_findings
 
 HOLD_SECONDS = 600
+URGENT = ("high", "critical")
 ALERT_SEVERITIES = ("medium", "high", "critical")
 
 
@@ -105,7 +106,7 @@ class Host:
             return
         self.ready_since = now if self.ready_since is None else self.ready_since
         if (when := self.world.config["when"]) != "always":
-            held = {name for name, event in self.events.items() if when != "auto" or event["severity"] != "critical"}
+            held = {name for name, event in self.events.items() if when != "auto" or event["severity"] not in URGENT}
             dequeued_ids = held - {entry["event"]["id"] for entry in self.world.disk["queue"]}
             self.stored_ids |= {
                 event_id

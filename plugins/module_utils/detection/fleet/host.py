@@ -148,8 +148,7 @@ def accept(scanner: Scanner, ids: Sequence[str], operator: str, *, check_mode: b
     """Return the IDs that this host has accepted now, and those that it had accepted before. Raises CustodesError."""
     if not scanner.is_installed:
         return {"accepted": [], "earlier": []}
-    for kind, message in scanner.check_files():
-        raise DetectionError(f"{kind}: {message} Nothing was changed. Check the host, and run the rollout first.")
+    _check_files(scanner)
     earlier = {one.id for one in accepted.load(scanner.state_directory)}
     if check_mode:
         rules = {one["id"]: one["rule"] for one in _call_scanner(scanner)["findings"]}
@@ -162,6 +161,27 @@ def accept(scanner: Scanner, ids: Sequence[str], operator: str, *, check_mode: b
             # The scan logs the acceptance, and ends the alert.
             scanner.run(["systemctl", "start", SERVICE])
     return {"accepted": done, "earlier": [one for one in ids if one in earlier and one not in done]}
+
+
+def begin_changes(scanner: Scanner, operator: str, seconds: float) -> str:
+    """Return the token of a new declaration, see state/declared.py. Raises DetectionError."""
+    _check_files(scanner)
+    return str(_call_scanner(scanner, f"--begin-changes={seconds}", f"--by={operator}")["lines"][0])
+
+
+def end_changes(scanner: Scanner, token: str) -> list[str]:
+    """Accept the changes of a declaration, and return a line for each. Raises DetectionError."""
+    _check_files(scanner)
+    lines: list[str] = _call_scanner(scanner, f"--end-changes={token}")["lines"]
+    if lines:
+        # The scan logs the acceptances.
+        scanner.run(["systemctl", "start", SERVICE])
+    return lines
+
+
+def _check_files(scanner: Scanner) -> None:
+    for kind, message in scanner.check_files():
+        raise DetectionError(f"{kind}: {message} Nothing was changed. Check the host, and run the rollout first.")
 
 
 def _call_scanner(scanner: Scanner, *options: str) -> dict[str, Any]:

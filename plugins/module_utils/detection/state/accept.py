@@ -1,12 +1,12 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Accept single findings on this host."""
+"""Accept single findings on this host, or the changes that a play has declared."""
 
 from __future__ import annotations
 
 import os
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import ExitStack
 from typing import Any
 
@@ -18,12 +18,12 @@ from ..changes.baseline import Baseline
 from ..changes.inventory import Reader
 from ..changes.items import Item
 from ..changes.known_lines import KnownLines
-from ..findings import Finding, one_line
+from ..findings import Finding, Scan, one_line
 from ..host_scan import scan_host
 from ..rules import RULES
-from ..scanners import listeners
+from ..scanners import infrastructure, listeners
 from ..settings import Settings
-from . import accepted
+from . import accepted, declared
 from .accepted import Acceptance
 from .scan_state import ScanState
 
@@ -35,6 +35,41 @@ def accept(settings: Settings, ids: Collection[str], operator: str, now: float, 
 
     A file that has changed again since the operator saw it has another ID, and stays a finding.
     """
+    return _accept(settings, lambda _scans: ids, operator, now, root)
+
+
+def begin_changes(settings: Settings, operator: str, now: float, seconds: float, root: str = "/") -> str:
+    """Scan now, and declare all changes of the next `seconds`. Return the token. Raises DetectionError, FileError."""
+    result = scan_host(_omit_servers(settings), ScanState.load(settings.state_file), now, record=False, root=root)
+    if result.compared is None:
+        raise DetectionError(f"Cannot declare changes: {settings.baseline_file} is missing or damaged.")
+    declaration = declared.Declaration.create(one_line(operator), now, seconds, result.scans)
+    with _lock_between_scans(settings.state_directory):
+        declared.save(settings.state_directory, [*declared.load(settings.state_directory), declaration], now)
+    return declaration.token
+
+
+def end_changes(settings: Settings, token: str, now: float, root: str = "/") -> list[Acceptance]:
+    """Scan now, and accept the changes since `begin_changes`. Return them. Raises DetectionError and FileError."""
+    own = next((one for one in declared.load(settings.state_directory) if one.token == token), None)
+    if own is None:
+        return []
+    acceptances = _accept(_omit_servers(settings), lambda scans: own.select(scans, root), own.by, now, root)
+    with _lock_between_scans(settings.state_directory):
+        others = [one for one in declared.load(settings.state_directory) if one.token != token]
+        declared.save(settings.state_directory, others, now)
+    return acceptances
+
+
+def _omit_servers(settings: Settings) -> Settings:
+    """The play may be the one that repairs a server, and must not wait for its timeouts."""
+    return settings._replace(infrastructure=infrastructure.Options.from_config({}))
+
+
+def _accept(
+    settings: Settings, select: Callable[[Mapping[str, Scan]], Collection[str]], operator: str, now: float, root: str
+) -> list[Acceptance]:
+    """`select` returns the IDs or the fingerprints of the findings to accept."""
     scan_state = ScanState.load(settings.state_file)
     result = scan_host(settings, scan_state, now, record=False, root=root)
     if result.compared is None:
@@ -45,11 +80,11 @@ def accept(settings: Settings, ids: Collection[str], operator: str, now: float, 
     seen = {finding.fingerprint for scan in result.scans.values() for finding in scan.findings}
     scan_state.update(result.scans, now, os.uname().nodename, settings.reminder_seconds)
     opened = {entry.fingerprint: entry.finding for entry in scan_state.open_findings.values()}
-    acceptances, findings = [], []
+    acceptances, findings, selected = [], [], select(result.scans)
     for shown in scan_state.list_open_findings():
-        if shown["id"] not in ids:
-            continue
         finding = opened[shown["fingerprint"]]
+        if shown["id"] not in selected and finding.fingerprint not in selected:
+            continue
         _check_acceptable(shown["id"], finding, is_seen=finding.fingerprint in seen)
         is_listener = finding.rule.startswith("listener.")
         acceptance = Acceptance(

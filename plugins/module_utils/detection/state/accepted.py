@@ -24,6 +24,8 @@ FORMAT = 1
 NAME = "accepted.json"
 
 _ITEM_FIELDS = 7
+_KEEP_SUPERSEDED_SECONDS = 90 * 86400
+"""A daily deployment accepts the same file each day, and each scan reads the whole record."""
 
 
 class Acceptance(NamedTuple):
@@ -94,5 +96,9 @@ def _parse(row: Mapping[str, Any]) -> Acceptance:
 
 def add(directory: str, new: Sequence[Acceptance]) -> None:
     """Extend the record. The caller holds the lock of the scan. Raises FileError."""
-    rows = [one._asdict() for one in (*load(directory), *new)]
+    record = [*load(directory), *new]
+    newest = {path: one for one in record for path in one.items}
+    superseded = {id(one) for one in record if one.items and all(newest[path] is not one for path in one.items)}
+    cutoff = record[-1].time - _KEEP_SUPERSEDED_SECONDS
+    rows = [one._asdict() for one in record if id(one) not in superseded or one.time > cutoff]
     write_json(os.path.join(directory, NAME), {"format": FORMAT, "accepted": rows})

@@ -5,11 +5,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections import Counter
+from collections.abc import Collection, Mapping
 from typing import Any
 
 from ...base.host.textfile import Family, render_gauges
 from ...base.times import parse_timestamp
+from ..limits import floods
 from ..rules import SEVERITIES
 
 PREFIX = "host_detection_"
@@ -21,12 +23,13 @@ _DELIVERY = {
 }
 
 
-def render(report: Mapping[str, Any], ended: float) -> str:
+def render(report: Mapping[str, Any], ended: float, paged: Collection[str] = ()) -> str:
     """Return the metrics as text for textfile.write.
 
     Args:
         report: the run report. Metrics without a value are omitted, for example after an early failure.
         ended: end of the run in seconds since the epoch.
+        paged: the fingerprints of the findings that a pager has accepted.
     """
     baseline, delivery = report.get("baseline") or {}, dict(report.get("delivery") or {})
     # No webhook was called for a held event, so it says nothing about the webhooks.
@@ -39,6 +42,7 @@ def render(report: Mapping[str, Any], ended: float) -> str:
         ("last_run_duration_seconds", "Duration of the last run.", [({}, report.get("duration"))]),
         ("last_run_success", "1 if the last run succeeded, else 0.", [({}, _get_success_value(report))]),
         ("findings", "Number of open findings.", _count_findings(report)),
+        ("findings_paged", "Number of open findings that a pager has accepted.", _count_paged(report, paged)),
         (
             "blind_spots",
             "Number of locations that the last run could not scan.",
@@ -69,6 +73,19 @@ def _count_findings(report: Mapping[str, Any]) -> list[tuple[Mapping[str, str], 
     for finding in findings:
         key = finding["severity"], finding["rule"]
         counts[key] = counts.get(key, 0) + 1
+    return [({"severity": severity, "rule": rule}, count) for (severity, rule), count in sorted(counts.items())]
+
+
+def _count_paged(report: Mapping[str, Any], paged: Collection[str]) -> list[tuple[Mapping[str, str], Any]]:
+    """The page for a flood stands for each finding of its rule."""
+    findings = report.get("findings") or ()
+    sent = (one for one in findings if one["rule"] == floods.RULE and one["fingerprint"] in paged)
+    flooded = {(one["severity"], one["subject"]) for one in sent}
+    counts = Counter(
+        (one["severity"], one["rule"])
+        for one in findings
+        if (one["severity"], one["rule"]) in flooded or one["fingerprint"] in paged
+    )
     return [({"severity": severity, "rule": rule}, count) for (severity, rule), count in sorted(counts.items())]
 
 

@@ -6,11 +6,21 @@
 from __future__ import annotations
 
 LINES = "lines.txt"
+DECLARED = "declared.json"
 UNFINISHED_SWEEP = "sweep.started"
 """Exists from the start of a sweep until it has stored its result."""
 IMAGE = "image.prepared"
 """Exists from the preparation of an image until a machine that boots from it has its baseline."""
 
-STATE = ("baseline.json*", "state.json*", "memory.json*", "sweep.json", "accepted.json", LINES, UNFINISHED_SWEEP)
+STATE = (
+    "baseline.json*",
+    "state.json*",
+    "memory.json*",
+    "sweep.json",
+    "accepted.json",
+    DECLARED,
+    LINES,
+    UNFINISHED_SWEEP,
+)
 LOGS = ("alerts.log*", "degraded-mode.log*")
 BY_DIRECTORY = {"state_directory": (*STATE, IMAGE), "log_directory": LOGS}

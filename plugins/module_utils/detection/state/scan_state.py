@@ -230,12 +230,13 @@ class ScanState:
                 events.append(_make_event("resolved", entry, timestamp, host, self.digest_key))
         events.sort(key=lambda event: str(event["fingerprint"]))
         for name, (scanner, finding) in findings.items():
-            entry = self._update_open_finding(
-                self.open_findings.get(name), scanner, finding, timestamp, reminder_seconds
-            )
+            previous = self.open_findings.get(name)
+            entry = self._update_open_finding(previous, scanner, finding, timestamp, reminder_seconds)
             self.open_findings[name] = entry
             if entry.state != "ongoing":
                 event = _make_event(entry.state, entry, timestamp, host, self.digest_key)
+                if previous and _rank(finding) > _rank(previous.finding):
+                    event["escalated"] = True
                 is_in_flood = floods.Batch.of(finding, entry.episode_id) in flooded
                 events.append({**event, "in_flood": True} if is_in_flood else event)
         self._normalize_open_findings(findings, timestamp)
@@ -255,13 +256,22 @@ class ScanState:
         their id is that of shown.Shown.
         """
         ordered = sorted(
-            self.open_findings.values(),
+            self._iter_listed(),
             key=lambda entry: (-SEVERITIES.index(entry.finding.severity), -entry.first_seen),
         )
         findings = [{"state": entry.state, **_build_event_fields(entry, self.digest_key)} for entry in ordered]
         for finding in findings:
             finding["id"] = shown.read(finding).id
         return findings
+
+    def count_open_findings(self) -> dict[str, int]:
+        """Return the number of open findings of each severity, most severe first."""
+        counts = Counter(entry.finding.severity for entry in self._iter_listed())
+        return {severity: counts[severity] for severity in reversed(SEVERITIES)}
+
+    def _iter_listed(self) -> Iterator[OpenFinding]:
+        """A baseline is no finding. Its entry only ensures that each new baseline is logged once."""
+        return (entry for entry in self.open_findings.values() if entry.finding.rule != "baseline.written")
 
     def close_accepted(self, acceptance: Acceptance, finding: Finding, host: str) -> None:
         """Resolve a finding with an event that names the operator, even if no recorded scan has reported it yet."""

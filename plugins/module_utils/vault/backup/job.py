@@ -605,8 +605,9 @@ class _Run:
             report.remarks.append(OpenPoint(self.disk.problem))
         if path := self.settings.metrics_file:
             free = read_free_bytes(self.settings.data_directory)
+            disks = {"data_free_bytes": free, "state_unwritable": bool(self.disk.problem)}
             _write_metrics(
-                report, state, self.uploads, path, ended, self.settings.name, self.settings.rpo, self.pki_text, free
+                report, state, self.uploads, path, ended, self.settings.name, self.settings.rpo, self.pki_text, disks
             )
 
 
@@ -633,7 +634,7 @@ def _write_metrics(
     name: str,
     rpo: float | None,
     pki_text: str | None = None,
-    free_bytes: int | None = None,
+    disks: Mapping[str, int | None] | None = None,
 ) -> None:
     if pki_text is None:
         pki_text = pki_metrics.read_previous(path)
@@ -641,7 +642,7 @@ def _write_metrics(
         values = {
             "duration_seconds": report.duration,
             "rpo_seconds": rpo,
-            "data_free_bytes": free_bytes,
+            **(disks or {}),
             "escrow_outdated": report.escrow_outdated,
             "kit_outdated": report.kit_outdated,
             "bucket_at_risk": report.bucket_at_risk,

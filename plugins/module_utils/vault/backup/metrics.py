@@ -33,6 +33,7 @@ _RUN_METRICS = {
     "escrow_outdated": "Whether the last escrow snapshot is lost, or the root key or the recovery keys have changed.",
     "bucket_at_risk": "Whether a bucket grows without limit, or its lifecycle rules may remove what a recovery needs.",
     "kit_outdated": "Whether the recovery kit has another version or other nodes, or has lost a program or its record.",
+    "state_unwritable": "Whether the state directory is missing, read-only or full.",
     "audit_devices_disabled": "Number of audit devices that were disabled, as of this host's last snapshot.",
 }
 _DESTINATION_METRICS = {

@@ -36,7 +36,7 @@ def read_events(host):
 
 def list_digests(host):
     """Return all hexadecimal values in the log, in the report and in the answer to the controller."""
-    findings = [one for one in job.load_last_report(host.settings)["findings"] if one["rule"] != "baseline.written"]
+    findings = job.load_last_report(host.settings)["findings"]
     published = json.dumps([read_events(host), findings, json.loads(host.reply()["answer"])["findings"]])
     assert "hunter2" not in published
     return set(re.findall(r'\b[0-9a-f]{16,}\b|(?<="application_id": ")\w+', published))

@@ -14,9 +14,9 @@ REPORT: dict[str, Any] = {
     "duration": 0.25,
     "baseline": {"state": "compared", "written": "2026-01-01T00:00:00Z", "items": 3},
     "findings": [
-        {"severity": "critical", "rule": "process.miner_name"},
-        {"severity": "critical", "rule": "process.miner_name"},
-        {"severity": "low", "rule": "allowlist.expired"},
+        {"severity": "critical", "rule": "process.miner_name", "fingerprint": "f"},
+        {"severity": "critical", "rule": "process.miner_name", "fingerprint": "f"},
+        {"severity": "low", "rule": "allowlist.expired", "fingerprint": "f"},
     ],
     "blind_spots": ["x"],
     "log_store": "unready",

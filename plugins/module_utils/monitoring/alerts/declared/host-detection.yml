@@ -53,8 +53,11 @@ rules:
         {{ $labels.instance }}.
     per: [rule]
 
+  # A finding that the host has sent to a pager has its incident already.
   - alert: HostDetectionFinding
-    expr: sum by (cluster, instance, rule) (host_detection_findings{severity="high"}) > 0
+    expr: >-
+      sum by (cluster, instance, rule)
+      (host_detection_findings{severity="high"} unless host_detection_findings == host_detection_findings_paged) > 0
     keep_firing_for: 1m
     labels: {severity: warning}
     annotations:

@@ -52,11 +52,11 @@ rules:
         separate_rule: true
 
   - alert: VaultSnapshotFailed
-    expr: vault_snapshot_last_run_result{result="failed"} == 1
+    expr: vault_snapshot_last_run_result{result="failed"} == 1 or on (cluster, instance, vault) vault_snapshot_state_unwritable == 1
     keep_firing_for: 1m
     labels: {severity: warning}
     annotations:
-      summary: The last run of the Vault snapshot agent on {{ $labels.instance }} failed.
+      summary: The last run of the Vault snapshot agent on {{ $labels.instance }} {{ if $labels.result }}failed{{ else }}could not save its state{{ end }}.
       description: >-
         The reason is in the journal of custodes-snapshot.service on {{ $labels.instance }}. Older snapshots are
         kept.
