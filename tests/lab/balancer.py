@@ -39,12 +39,12 @@ def _serve(handler, host: str = "127.0.0.1", port: int = 0) -> Iterator[int]:
 
 @contextmanager
 def balance_connections(nodes: Sequence[VaultNode], host: str = "127.0.0.1", port: int = 0) -> Iterator[int]:
-    """Pass each TCP connection to the next node, and yield the port. TLS ends at the node."""
-    turns = itertools.cycle(nodes)
+    """Pass each TCP connection to the next node, and yield the port. TLS ends at the node. `nodes` may change."""
+    turns = itertools.count()
 
     class Handler(socketserver.BaseRequestHandler):
         def handle(self):
-            target = urlsplit(next(turns).address)
+            target = urlsplit(nodes[next(turns) % len(nodes)].address)
             with socket.create_connection((target.hostname, target.port)) as node, suppress(OSError):
                 peers = {node: self.request, self.request: node}
                 while True:

@@ -59,7 +59,7 @@ _INCLUDE = (
 )
 _PYTHONS = {"bookworm": "3.11", "trixie": "3.13", **{name: one.python for name, one in DISTRIBUTIONS.items()}}
 _SUITE = os.environ.get("LAB_SUITE") or "bookworm"
-_PYTHON = _PYTHONS.get(_SUITE, "")
+HOST_PYTHON = _PYTHONS.get(_SUITE, "")
 _PATH = f"{os.environ.get('PATH', os.defpath)}:/usr/sbin:/sbin"
 _DOWNLOAD = """
 apt-get update -qq
@@ -204,12 +204,12 @@ class Hosts:
         podman("rm", "--force", "--time=0", "--volumes", host.container)
         self.hosts.remove(host)
 
-    def reboot(self) -> None:
-        """Kill all hosts, and boot them with their disks and an empty /run."""
-        containers = [host.container for host in self.hosts]
-        for verb in ("kill", "wait", "start"):
-            podman(verb, *containers)
-        for host in self.hosts:
+    def reboot(self, *only: Host, is_clean: bool = False) -> None:
+        """Kill or shut down these hosts, by default all, and boot them with their disks and an empty /run."""
+        hosts = only or self.hosts
+        for verb in ("stop --time=120" if is_clean else "kill", "wait", "start"):
+            podman(*verb.split(), *(host.container for host in hosts))
+        for host in hosts:
             wait_ssh(host)
             self.run(host.name, "mount", "--make-rshared", "/")
 
@@ -312,13 +312,13 @@ def wheels(*locks: Path) -> Path:
     """
     locks = locks or (_AGENT_LOCK, _AGENT_LOCK.with_name("log.lock"))
     requirements = "\n".join(sorted({line for lock in locks for line in _select_requirements(lock)}))
-    wanted = hashlib.sha256((requirements + _PYTHON).encode()).hexdigest()[:16]
+    wanted = hashlib.sha256((requirements + HOST_PYTHON).encode()).hexdigest()[:16]
     directory = cache_directory() / f"wheels-{wanted}"
     with locked("hosts-wheels"):
         if not directory.exists():
             unfinished = Path(tempfile.mkdtemp(prefix="wheels-", dir=cache_directory()))
             pip = (sys.executable, "-m", "pip", "download", "--quiet", "--disable-pip-version-check")
-            target = (f"--python-version={_PYTHON}", "--only-binary=:all:", "--no-deps")
+            target = (f"--python-version={HOST_PYTHON}", "--only-binary=:all:", "--no-deps")
             _run(*pip, *target, "--dest", str(unfinished), "--requirement=/dev/stdin", given=requirements)
             unfinished.rename(directory)
     return directory
@@ -329,7 +329,9 @@ def _select_requirements(lock: Path) -> Iterator[str]:
     for line in lock.read_text().replace("\\\n", "").splitlines():
         text, option, hashes = line.partition("--hash=")
         pin, _separator, marker = text.partition(";")
-        if not marker or Marker(marker).evaluate({"python_version": _PYTHON, "python_full_version": f"{_PYTHON}.0"}):
+        if not marker or Marker(marker).evaluate(
+            {"python_version": HOST_PYTHON, "python_full_version": f"{HOST_PYTHON}.0"}
+        ):
             yield f"{pin} {option}{hashes}"
 
 
@@ -380,7 +382,7 @@ def sweep() -> None:
 
 def host_image() -> str:
     """Return the name of the image for hosts. Create it on first use (1.5 minutes). Raises LabError."""
-    if not _PYTHON:
+    if not HOST_PYTHON:
         raise LabError(f"LAB_SUITE is {_SUITE!r}. Set it to {' or '.join(_PYTHONS)}.")
     _install_programs()
     if _SUITE in DISTRIBUTIONS:

@@ -22,10 +22,14 @@ FAST_CURVE = "prime256v1"
 
 
 class Authority:
-    """A root that signs server certificates. Its key never touches the disk."""
+    """A root that signs server certificates. Its key never touches the disk.
 
-    def __init__(self, directory: Path, name: str = "custodes lab CA", *, days: int = 30) -> None:
+    Its certificates are also valid on a clock that is up to `days_behind` days behind.
+    """
+
+    def __init__(self, directory: Path, name: str = "custodes lab CA", *, days: int = 30, days_behind: int = 0) -> None:
         self.directory = directory
+        self._behind = dt.timedelta(days=days_behind)
         self.ca_file = directory / "ca.pem"
         self._key = ec.generate_private_key(ec.SECP256R1())
         self._name = _common_name(name)
@@ -84,7 +88,7 @@ class Authority:
             subject_name=subject,
             public_key=key,
             serial_number=x509.random_serial_number(),
-            not_valid_before=start,
+            not_valid_before=start - self._behind,
             not_valid_after=end,
         )
 

@@ -78,9 +78,8 @@ class World:
 
     def __init__(self, lab, network, *, quick):
         self.lab, self._network, self._quick = lab, network, quick
-        self.has_own_pki = server().product == "OpenBao"
-        self.s3 = lab.seaweedfs
-        self.store = f"s3://{self.s3.create_bucket(BUCKET, locked=self.can_lock)}/prod?endpoint_url={self.s3.endpoint}"
+        self.s3 = self._set_up_store()
+        self.store = f"s3://{BUCKET}/prod?endpoint_url={self.s3.endpoint}"
         self.ca_file = lab.authority.ca_file
         self.token, self.pki_token, self.shares = "", "", []
         self.ssh_config = lab.directory / "ssh_config"
@@ -91,6 +90,10 @@ class World:
         self._create_home(has_collection=True)
         self._set_up_seal()
 
+    def _set_up_store(self):
+        self.lab.seaweedfs.create_bucket(BUCKET, locked=self.can_lock)
+        return self.lab.seaweedfs
+
     def _set_up_seal(self):
         if self.has_own_pki:
             self._seal, self.withheld = "", {"METRICS_LICENSE": secrets.token_hex(16)}
@@ -100,6 +103,10 @@ class World:
                 "awskms", {"region": kms.region, "endpoint": kms.endpoint, "kms_key_id": kms.key_id}
             )
             self.withheld = {"AWS_ACCESS_KEY_ID": kms.access_key, "AWS_SECRET_ACCESS_KEY": kms.secret_key}
+
+    @property
+    def has_own_pki(self):
+        return server().product == "OpenBao"
 
     @property
     def hosts(self):
@@ -120,7 +127,7 @@ class World:
         self._initialize()
         if self.has_own_pki:
             self._move_to_own_pki()
-        else:
+        if server().product == "Vault":
             self.write("sys/audit/main", type="file", options={"file_path": self.layout.AUDIT_LOG})
         self.write("sys/mounts/apps", type="kv")
         self.write("apps/first", value="first")
