@@ -6,7 +6,9 @@ bugfixes:
   - protect_vault - each bucket takes its own key for the kit, so two stores no longer force the risk ``writing_kit_key``.
     If the nodes have a role, the playbook offers that key too, and reads the bucket's settings with it.
   - protect_vault - the playbook connects to a new S3 store before it asks for the keys. If the store or the heartbeat service
-    has a company's CA, it uses Vault's CA or asks for the file.
+    has a company's CA, it uses Vault's CA or asks for the file. For a store that only the nodes reach, set
+    ``vault_store_credentials=role``.
+  - vault_snapshot - if the store refuses the agents' key, the message says how to enter a new one.
   - protect_vault - if the seal names its KMS key by an alias, a snapshot shows the real key, so the bucket's default key is used.
   - S3 stores - the agents' own lock no longer replaces the event hold of a bucket's default retention.
   - A second site's ``/etc/custodes`` gets the mode 0755 also with a strict umask, so the agent can read its configuration.

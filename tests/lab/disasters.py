@@ -184,6 +184,7 @@ class World:
 
     def locked(self):
         self.use_bucket(locked=True)
+        self.s3.expire_versions(self.store["bucket"])
         self.store.update(object_lock_mode="COMPLIANCE", object_lock_days=1)
         self.protected()
 

@@ -39,7 +39,7 @@ from ...vault_api.login import auth
 from ...vault_api.login.refusals import explaining_denials
 from ...vault_api.products import replication_problem
 from ...vault_api.survey import Survey
-from ..catalog.abandoned import iter_abandoned, list_recorded, record_kept
+from ..catalog.abandoned import KEPT_SECONDS, iter_abandoned, list_recorded, record_kept
 from ..catalog.clusters import advise
 from ..catalog.copies import MAX_CLOCK_SKEW, MAX_COMPARED
 from ..catalog.lineage import Identity, Line, Relation, identify, identify_cluster, list_replaced_names, relate
@@ -391,7 +391,8 @@ class _Run:
             if upload.last_good:
                 sample.append(upload.last_good)
             abandoned += iter_abandoned(manifest, self.line, sample, upload.entries)
-        record_kept(manifest, abandoned, now.timestamp())
+        doubt = max((upload.find_doubt(now, KEPT_SECONDS) for upload in self.uploads), default=0)
+        record_kept(manifest, abandoned, now.timestamp(), doubt)
 
     def _record_audit_devices(self, manifest: Manifest) -> None:
         """Add to the manifest the audit devices that are disabled. They neither flag the snapshot nor fail the run."""

@@ -14,6 +14,7 @@ from ...base.errors import CustodesError, StoreError
 from ...net.deadline import run_within
 from ...vault_api.login import auth
 from ...vault_api.login.refusals import find_token_refusal
+from ..stores.credentials import explain_to_agent
 from ..stores.s3_encryption import check_upload
 from .settings import Destination, Settings
 
@@ -45,7 +46,7 @@ def _attempt(test: Callable[[], None]) -> str:
     try:
         delay = run_within(test, _SECONDS)
     except (CustodesError, OSError) as error:
-        return str(error)
+        return explain_to_agent(error)
     return f"{delay}." if delay else ""
 
 

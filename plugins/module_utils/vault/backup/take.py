@@ -26,7 +26,7 @@ from ...base.errors import FileError, ManifestError, RefusedError, SnapshotError
 from ...base.times import format_exact_time
 from ...net.deadline import MIN_PROGRESS_BYTES, run_within, start_in_thread
 from ...report.model import Note, OpenPoint, Remark
-from ..catalog.abandoned import KEPT_SECONDS, list_recorded
+from ..catalog.abandoned import list_recorded
 from ..catalog.clusters import Seen, read_sample
 from ..catalog.copies import Copy, find_future_dated, isolate_store, iter_valid_copies, list_store
 from ..catalog.generations import describe_previous, estimate_generations
@@ -38,6 +38,7 @@ from ..snapshot.names import UNKNOWN_TIME, cluster_in_name
 from ..snapshot.passport import get_passport
 from ..stores.base import Store, StoredSnapshot
 from ..stores.clock import find_clock_doubt
+from ..stores.credentials import explain_to_agent
 from ..stores.encrypted import EncryptedStore
 from .download import Source, file_name
 from .pruning import delete_snapshots, select_expired
@@ -203,7 +204,7 @@ class Upload:
         except FileError as error:
             # If only the manifests fail, the upload shows whether the store works.
             if not (self.entries and hasattr(error, "status")):
-                self.problem = str(error)
+                self.problem = explain_to_agent(error)
                 return
             self.has_lost_manifests = True
             self.report(Note(f"Cannot compare the new snapshot with the snapshots in {self.label}: {error}"))
@@ -311,7 +312,7 @@ class Upload:
                     expired = select_expired(
                         self.store, self.entries, now, rule, line, own_names, self._note_skipped, newest
                     )
-                    expired = self._spare_abandoned(expired, now)
+                    expired = self._spare_abandoned(expired)
                     expired = self._spare_bases(expired, now)
                     self._note_orphans(now, rule.max_age_days, expired)
                     if forget:
@@ -323,20 +324,20 @@ class Upload:
             self.prune_problem = str(error)
             self.report(OpenPoint(f"Cannot delete old snapshots from {self.label}: {error}"))
 
+    def find_doubt(self, now: datetime, span: float) -> float:
+        """Return `find_clock_doubt` for the last listing."""
+        earlier = [entry.taken_at.timestamp() for entry in self.entries if UNKNOWN_TIME < entry.taken_at < now]
+        return find_clock_doubt(self.store, [now.timestamp(), *earlier], span)
+
     def _confirm_days(self, now: datetime, days: float) -> float:
         """Return the age, by this host's clock, at which an object is certainly that many days old."""
-        earlier = [entry.taken_at.timestamp() for entry in self.entries if UNKNOWN_TIME < entry.taken_at < now]
-        return days + find_clock_doubt(self.store, [now.timestamp(), *earlier], days * DAY) / DAY
+        return days + self.find_doubt(now, days * DAY) / DAY
 
-    def _spare_abandoned(self, expired: list[StoredSnapshot], now: datetime) -> list[StoredSnapshot]:
+    def _spare_abandoned(self, expired: list[StoredSnapshot]) -> list[StoredSnapshot]:
         if self.has_lost_manifests:
             # This run has not seen which snapshots are abandoned.
             return []
         kept = {one.name for one in list_recorded(self._manifest)}
-        # A clock that is ahead has already dropped these from the new manifest.
-        since = now.timestamp() - self._confirm_days(now, KEPT_SECONDS / DAY) * DAY
-        if now.timestamp() - since > KEPT_SECONDS + DAY:
-            kept.update(one.name for one in list_recorded(self.last_good or {}) if one.at > since)
         return [entry for entry in expired if entry.name not in kept]
 
     def _spare_bases(self, expired: list[StoredSnapshot], now: datetime) -> list[StoredSnapshot]:
@@ -403,7 +404,7 @@ class Upload:
         except _DiscardedError:
             pass
         except FileError as error:
-            self.problem = str(error)
+            self.problem = explain_to_agent(error)
         except Exception as error:  # noqa: BLE001 - `store_snapshot` raises it later if the store is required
             self.problem, self.unexpected_error = f"{self.label}: {type(error).__name__}: {error}", error
 

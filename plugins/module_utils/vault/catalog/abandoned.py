@@ -41,10 +41,10 @@ class Abandoned(NamedTuple):
     is_before_election: bool = False
 
 
-def select_kept(abandoned: Iterable[Abandoned], now: float) -> dict[str, int]:
-    """Return the names that must stay, each with the time of its last abandonment."""
+def select_kept(abandoned: Iterable[Abandoned], now: float, doubt: float = 0) -> dict[str, int]:
+    """Return the names that must stay, each with the time of its last abandonment. `now` may be `doubt` s ahead."""
     # A date from a clock that was far ahead must not keep a state for years.
-    recent = [one for one in abandoned if abs(now - one.at) <= KEPT_SECONDS]
+    recent = [one for one in abandoned if -KEPT_SECONDS <= now - one.at <= KEPT_SECONDS + doubt]
     kept: dict[str, int] = {}
     for one in sorted(recent, key=lambda one: one.at, reverse=True):
         if len(kept) < MAX_KEPT:
@@ -62,11 +62,11 @@ def list_recorded(manifest: Manifest) -> list[Abandoned]:
     ]
 
 
-def record_kept(manifest: Manifest, abandoned: Sequence[Abandoned], now: float) -> None:
-    """Add the snapshots that must stay to a new manifest."""
-    if known := select_kept((one for one in abandoned if not one.is_before_election), now):
+def record_kept(manifest: Manifest, abandoned: Sequence[Abandoned], now: float, doubt: float) -> None:
+    """Add the snapshots that must stay to a new manifest. See `select_kept`."""
+    if known := select_kept((one for one in abandoned if not one.is_before_election), now, doubt):
         manifest["abandoned"] = known
-    if suspected := select_kept((one for one in abandoned if one.is_before_election), now):
+    if suspected := select_kept((one for one in abandoned if one.is_before_election), now, doubt):
         manifest["before_elections"] = suspected
 
 

@@ -131,6 +131,8 @@ class Preparation:
     def _ask_required(self, cluster: Cluster, password: str) -> Answers:
         run, interview = self._run, self.interview
         choice = StoreChoice(run, interview)
+        choice.connect()
+        password = password or interview.choose_password()
         stores, test_nodes = choice.find(), {}
         if run.check_mode:
             # This comes before the tests, because the files may be the remedy for a refusal.

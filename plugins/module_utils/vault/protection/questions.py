@@ -73,21 +73,24 @@ class Interview:
         return answers
 
     def open_kit(self, cluster_id: str) -> tuple[str, Mapping[str, Any]]:
-        """Return the password of the kit, and its variables if it exists. Raises CustodesError."""
-        run = self._run
-        exists = run.read_kit(None, cluster_id)["exists"]
-        if run.check_mode and not exists:
+        """Return the password and the variables of the kit. Both are empty without a kit. Raises CustodesError."""
+        if not self._run.read_kit(None, cluster_id)["exists"]:
             return "", {}
-        question = "Password of the recovery kit" if exists else "Choose a password for the recovery kit"
-        password = self.require("vault_kit_password", question, is_secret=True)
-        if password is None and exists:
-            raise ProtectionError("There is no terminal to ask for the password of the kit. Set vault_kit_password.")
+        password = self.require("vault_kit_password", "Password of the recovery kit", is_secret=True)
         if password is None:
-            return "", {}
-        is_new_answer = not exists and not run.settings.kit_password
-        if is_new_answer and self.ask("Repeat the password", "vault_kit_password") != password:
+            raise ProtectionError("There is no terminal to ask for the password of the kit. Set vault_kit_password.")
+        return str(password), self._run.read_kit(str(password), cluster_id)["variables"]
+
+    def choose_password(self) -> str:
+        """Return the password for a new kit, or "" in check mode and without a terminal. Raises ProtectionError."""
+        if self._run.check_mode:
+            return ""
+        password = self.require("vault_kit_password", "Choose a password for the recovery kit", is_secret=True)
+        if password is None:
+            return ""
+        if not self._run.settings.kit_password and self.ask("Repeat the password", "vault_kit_password") != password:
             raise ProtectionError("The two passwords differ. Run this again.")
-        return str(password), run.read_kit(str(password), cluster_id)["variables"]
+        return str(password)
 
     def ask_key_shares(
         self, purpose: str, threshold: int, are_right: Callable[[Sequence[str]], bool | None]

@@ -213,8 +213,9 @@ class Service:
     def prune(self, shipper: Shipper) -> None:
         readings = (time.time(), self._pruned_at[shipper.label])
         self._pruned_at[shipper.label] = readings[0]
-        # The store's last listing may be older than a jump of the clock, so it cannot confirm the time.
-        now = readings[0] - find_clock_doubt(None, readings, math.inf, _PRUNE_SECONDS)
+        # The store's last listing may be older than a jump of the clock, so the pause counts too.
+        stores = (shipper.archive.segments.store, None)
+        now = readings[0] - max(find_clock_doubt(store, readings, math.inf, _PRUNE_SECONDS) for store in stores)
         if self._leader and shipper.chain:
             with self._attempt(f"delete old segments from {shipper.label}"):
                 self._node.prune(shipper.archive, now - self._options.keep_days * 24 * HOUR, now)

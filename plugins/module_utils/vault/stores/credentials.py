@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from ...base.errors import RefusedError, S3Error, StoreError
+from ...base.errors import RefusedError, S3Error, S3RefusedError, StoreError
 from .base import TYPES
 
 QUESTIONS = {kind: store.questions for kind, store in TYPES.items() if store.scheme}
@@ -38,3 +38,11 @@ def is_refusal(error: StoreError) -> bool:
     if error.code == "RequestTimeTooSkewed":
         return False
     return error.status in (401, 403) or error.code in ("ExpiredToken", "InvalidToken")
+
+
+def explain_to_agent(error: Exception) -> str:
+    """Return the message of a backup's error. If the store has refused the key, it says how to enter a new one."""
+    lacks_permission = isinstance(error, S3RefusedError) or isinstance(error.__cause__, PermissionError)
+    if isinstance(error, StoreError) and is_refusal(error) and not lacks_permission:
+        return f"{error} To enter a new key, run protect_vault with -e vault_store_credentials=ask."
+    return str(error)

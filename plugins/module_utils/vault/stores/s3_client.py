@@ -259,7 +259,7 @@ class Bucket:
         from botocore.exceptions import BotoCoreError, ClientError  # noqa: PLC0415
 
         try:
-            response = make_client(self.options, timeout=10, retries=0, signs=False).head_bucket(Bucket=self.name)
+            response = make_client(self.options, timeout=10, retries=1, signs=False).head_bucket(Bucket=self.name)
         except ClientError as error:
             response = error.response
         except BotoCoreError as error:

@@ -47,9 +47,11 @@ def test_without_a_second_clock_the_retention_resumes_after_an_outage(world):  #
     assert [len(names & before) for names in stored] == [20] * 3 + [1] * 3
 
 
-def test_a_clock_that_is_ahead_keeps_an_abandoned_history(world):  # noqa: F811
+@pytest.mark.parametrize("has_clock", [False, True])
+def test_a_clock_that_stays_ahead_keeps_an_abandoned_history(world, has_clock):  # noqa: F811
     store = world.store("a")
     abandoned = store.add(NOW - 10 * DAY)
     for minutes in (3, 2, 1):
         store.add(NOW - minutes * MINUTE, abandoned={abandoned: int((NOW - 9 * DAY).timestamp())})
-    assert abandoned in back_up_at(world, NOW + 400 * DAY, NOW)
+    for moment in (NOW, NOW + MINUTE, NOW + 2 * MINUTE):
+        assert abandoned in back_up_at(world, moment + 400 * DAY, moment if has_clock else None)

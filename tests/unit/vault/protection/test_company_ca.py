@@ -6,8 +6,10 @@
 import http.server
 import ssl
 import threading
+from dataclasses import replace
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ProtectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations.store_choice import (
     StoreChoice,
 )
@@ -15,6 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.run import Run
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import read_stores
 from lab.pki import Authority
+from unit.vault.protection.estate import Estate
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -50,21 +53,39 @@ def describe_run(variables, vault_ca, answers):
     return Run(variables, {"ca_cert": str(vault_ca)}, ask, lines.append, None, None), lines
 
 
+def find_stores(run):
+    choice = StoreChoice(run, Interview(run))
+    choice.connect()
+    return choice.find()
+
+
 @pytest.mark.parametrize("is_known", [True, False])
 def test_the_store_gets_its_ca_before_the_question_for_a_key(service, is_known):
     url, company, other = service
     answers = [] if is_known else ["missing.pem", str(other), str(company)]
     run, lines = describe_run({"vault_store": f"s3://b?endpoint_url={url}"}, company if is_known else other, answers)
-    [store] = StoreChoice(run, Interview(run)).find()
+    [store] = find_stores(run)
     assert store["ca_cert"] == str(company)
     assert [line.split()[0] for line in lines] == ["File"] * len(answers) + ["access_key"]
 
 
-def test_without_the_ca_the_option_is_named_before_the_question_for_a_key(service):
+def test_without_the_ca_the_run_stops_before_each_secret(service, tmp_path, monkeypatch):
+    connect = StoreChoice._connect
+    estate = Estate(tmp_path, monkeypatch)
+    monkeypatch.setattr(StoreChoice, "_connect", connect)
+    for name in ("choose_password", "ask_for"):
+        monkeypatch.setattr(Interview, name, lambda *_arguments: pytest.fail("A secret is asked for."))
+    with pytest.raises(ProtectionError, match=r"Set ca_cert.*vault_store_credentials=role"):
+        estate.protect({"vault_store": f"s3://b?endpoint_url={service[0]}"})
+
+
+@pytest.mark.parametrize(("credentials", "check_mode"), [("role", False), ("", True)])
+def test_a_role_and_a_plan_need_no_connection(service, credentials, check_mode):
     url, _company, other = service
-    run, lines = describe_run({"vault_store": f"s3://b?endpoint_url={url}"}, other, [""])
-    StoreChoice(run, Interview(run)).find()
-    assert ["Set ca_cert" in line for line in lines] == [False, True, False]
+    variables = {"vault_store": f"s3://b?endpoint_url={url}", "vault_store_credentials": credentials}
+    run, lines = describe_run(variables, other, [""])
+    assert len(find_stores(replace(run, check_mode=check_mode))) == 1
+    assert "Set ca_cert" in lines[-1]
 
 
 @pytest.mark.parametrize("is_known", [True, False])

@@ -316,6 +316,19 @@ def test_the_leader_prunes_an_ended_chain_after_30_days(node, monkeypatch):
         assert bool(node.archive.read_after(node.snapshots[0].member.sha256)) is is_kept
 
 
+def test_a_clock_that_stays_ahead_of_the_store_prunes_nothing(node, monkeypatch):
+    node.apply((4, "", b""))
+    node.restart()
+    node.settle()
+    now, lead, shipper = time.time(), 400 * 86400, node.service.shippers[0]
+    for minutes in (0, 20, 40):
+        monkeypatch.setattr(time, "time", lambda minutes=minutes: now + lead + minutes * 60)
+        node.service.prune(shipper)
+        # The listing of a bucket shows its clock.
+        shipper.archive.segments.store.clock_offset = -lead
+        assert node.archive.read_after(node.snapshots[0].member.sha256)
+
+
 def test_a_proof_needs_no_age_identity_and_leaves_no_files(tmp_path):
     node = Node(tmp_path, age_recipients=[str(pyrage.x25519.Identity.generate().to_public())])
     assert node.prove() == "proven"

@@ -13,7 +13,7 @@ import os
 import re
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from functools import reduce
+from functools import cached_property, reduce
 
 from ....base.errors import CustodesError, ProtectionError, StoreError
 from ....base.hiding.secret_values import clean_secrets
@@ -64,24 +64,33 @@ class StoreChoice:
         """Return the stores of the kit, which has their CAs, and then of the agents, whose keys can write."""
         return self.in_kit + self._installed
 
+    def connect(self) -> None:
+        """Test the connection to each new S3 store, and find its CA. This asks for no secret."""
+        for number, given in enumerate(self._wanted):
+            if given["type"] == "s3" and not self._list_known(given):
+                self._wanted[number] = self._connect(given, [*self._wanted, *self.in_kit])
+
     def find(self) -> list[StoreSpec]:
-        """Return the stores, buckets first."""
+        """Return the stores with their keys, buckets first."""
         stores: list[StoreSpec] = []
-        for wanted in self._find_wanted():
-            given = StoreSpec(clean_secrets(wanted))
-            _check_place(given)
+        for given in self._wanted:
             known = self._list_known(given)
             store = reduce(StoreSpec.merge, [*known, given])
             if store.find_in(stores):
                 continue
-            if store["type"] == "s3" and not known:
-                store = self._connect(store, stores)
             has_given_key = bool(self._run.settings.stores) and given.has_credentials
             if not (store.is_directory or has_given_key):
                 store = self._add_credentials(store, is_known=bool(known) or given.has_credentials)
             self._interview.secrets += [store.get(name) for name in CREDENTIALS]
             stores.append(store)
         return sorted(stores, key=lambda store: store.is_directory)
+
+    @cached_property
+    def _wanted(self) -> list[StoreSpec]:
+        stores = [StoreSpec(clean_secrets(store)) for store in self._find_wanted()]
+        for store in stores:
+            _check_place(store)
+        return stores
 
     def _find_wanted(self) -> list[StoreSpec]:
         if stores := self._run.settings.stores or self._list_on_hosts() or self.in_kit:
@@ -106,7 +115,7 @@ class StoreChoice:
         return [in_kit, *on_hosts] if in_kit else on_hosts
 
     def _connect(self, store: StoreSpec, others: Sequence[StoreSpec]) -> StoreSpec:
-        """Return a new store with the CA of its server, before the user types its keys."""
+        """Return a new store with the CA of its server. A failure ends a run that would ask for a key."""
 
         def find_problem(ca_file: str) -> str:
             try:
@@ -115,12 +124,16 @@ class StoreChoice:
                 return str(error)
             return ""
 
-        # A failure ends no run here, because only the nodes may have a route to the store.
         ca_file = store.get("ca_cert")
         if ca_file:
             problem = find_problem(ca_file)
         else:
             ca_file, problem = self._interview.find_ca(store.label, find_problem, others)
+        has_answer = store.has_credentials or (self._run.settings.store_credentials or "ask") != "ask"
+        if problem and not (has_answer or self._run.check_mode):
+            raise ProtectionError(
+                f"{problem} If only the nodes reach this store, and they have a role, add -e {_CREDENTIALS}=role."
+            )
         if problem:
             self._run.say(problem)
         return store.merge({"ca_cert": ca_file}) if ca_file else store
