@@ -20,3 +20,6 @@ breaking_changes:
   - protect_vault - the run stops at the risk ``bucket_at_risk`` if a bucket grows without limit, or if a lifecycle rule
     reaches something that a recovery reads. It stops at ``expiring_key`` if a key is a temporary token. Before the upgrade,
     run it with ``--check``, and apply the three files.
+  - assess_vault - beside a kit that has its own key for the store, the playbook tests that key, and so asks for the kit's
+    password. Without it, the recoveries from that store are ``unknown``. For a run without a terminal, set
+    ``vault_kit_password``, or run it in the kit.

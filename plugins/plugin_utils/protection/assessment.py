@@ -87,5 +87,5 @@ def _assess(task: Task, reader: Reader, given: dict[str, Any], *, writes: bool) 
     if options["url"]:
         options["url"] = normalize_address(options["url"])
     hosts, free_bytes = collect_hosts(variables, _INSPECTION), collect_free_bytes(variables, _INSPECTION)
-    unread = list_unread(backup.stores, variables)
+    unread = list_unread(backup.stores, variables, backup.untested)
     return assess_options(options, os.environ, hosts, free_bytes, settings.rto, unread)

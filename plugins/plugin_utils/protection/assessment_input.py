@@ -16,12 +16,12 @@ from ansible.template import Templar
 
 from ...filter.controller_path import controller_path
 from ...module_utils.base.errors import ConfigError, FileError, KubectlError
-from ...module_utils.report.model import Fix, Note
+from ...module_utils.report.model import Note
 from ...module_utils.vault.assessment.facts import Unread
 from ...module_utils.vault.catalog.escrows import locate_escrow
 from ...module_utils.vault.protection import discovery
 from ...module_utils.vault.protection.discovery import Backup
-from ...module_utils.vault.protection.for_kit.saved_agent import recall_kit_key
+from ...module_utils.vault.protection.for_kit.saved_agent import list_own_keys, recall_kit_key
 from ...module_utils.vault.protection.nodes import Host
 from ...module_utils.vault.stores.identity import identify
 from ...module_utils.vault.stores.spec import StoreSpec
@@ -56,11 +56,24 @@ def describe_sites(task_vars: Mapping[str, Any], inspection: str) -> dict[str, A
     return {**sites, "addresses": addresses, "inspections": inspections}
 
 
-def list_unread(assessed: Sequence[Mapping[str, Any]], task_vars: Mapping[str, Any]) -> list[Unread]:
-    """Return those of the stores, and of their escrow folders, that a recovery with these variables would not read."""
+def list_unread(
+    assessed: Sequence[Mapping[str, Any]], task_vars: Mapping[str, Any], untested: Sequence[str] = ()
+) -> list[Unread]:
+    """Return those of the stores, and of their escrow folders, that a recovery may not read.
+
+    Args:
+        untested: see `Backup`.
+    """
     unread = []
     for playbook, store in product(("recover_vault", "recover_vault_secrets"), assessed):
-        if reason := explain_unread(playbook, identify(store), task_vars["hostvars"]["localhost"]):
+        identity = identify(store)
+        reason = explain_unread(playbook, identity, task_vars["hostvars"]["localhost"])
+        if not reason and identity.label in untested:
+            reason = (
+                f"The snapshot in {identity.label} is usable, but a recovery reads it with the kit's own key, which "
+                "was not tested. Run this in the kit, or set vault_kit_password."
+            )
+        if reason:
             unread += [Unread(playbook, identify(place).label, reason) for place in (store, locate_escrow(store))]
     return unread
 
@@ -117,7 +130,9 @@ class Finder:
         path, kit = self._find_kit(vault)
         if not kit:
             return installed
-        return self._take_keys_of_kit(installed, path) if installed.stores else self._read_kit_directory(path, kit)
+        if not installed.stores:
+            return self._read_kit_directory(path, kit)
+        return self._take_keys_of_kit(installed, path, kit)
 
     def _find_kit(self, vault: Mapping[str, Any]) -> tuple[Path, Mapping[str, Any]]:
         """Return the kit that protect_vault has written here, and its public variables if it is that of the cluster."""
@@ -127,29 +142,29 @@ class Finder:
             return path, read_kit_without_secrets(path, cluster_id) if cluster_id else {}
         return path, {}
 
-    def _take_keys_of_kit(self, installed: Backup, path: Path) -> Backup:
-        """A lost cluster takes the agents' keys with it."""
+    def _take_keys_of_kit(self, installed: Backup, path: Path, locked: Mapping[str, Any]) -> Backup:
+        """A lost cluster takes the agents' keys with it. A kit without a key of its own has a copy of theirs."""
         found = list(map(StoreSpec, installed.stores))
-        if not (password := self._read("vault_kit_password")):
-            if any(store.has_credentials for store in found):
-                text = "The assessment has read the stores with the agents' keys, and has not tested those of the kit."
-                run_state.report(Note(text, Fix("To test them, set vault_kit_password, or run this in the kit.")))
-            return installed
-        kit = read_kit(path, VaultCipher(self._templar, str(password)))["variables"]
+        untested = [store.label for store in found if store.find_in(list_own_keys(locked))]
+        if not untested or not (password := self._ask_password(path, ". Leave it empty to skip the test of that key")):
+            return installed._replace(untested=untested)
+        kit = read_kit(path, VaultCipher(self._templar, password))["variables"]
         return Backup([dict(store.merge(recall_kit_key(kit, store))) for store in found], installed.rpo)
+
+    def _ask_password(self, path: Path, hint: str = "") -> str:
+        question = f"Password of the kit {path}, which has the store's key{hint}"
+        return str(self._read("vault_kit_password") or ask(question, True) or "")
 
     def _read_kit_directory(self, path: Path, kit: Mapping[str, Any]) -> Backup:
         if not self._read("vault_kit_password") and (found := self._open_without_password(kit)):
-            return Backup(found, kit.get("vault_recovery_rpo"))
-        password = self._read("vault_kit_password") or ask(
-            f"Password of the kit {path}, which has the store's key", True
-        )
+            return Backup(found, kit.get("vault_recovery_rpo"), [store.label for store in list_own_keys(kit)])
+        password = self._ask_password(path)
         if not password:
             raise ConfigError(
                 f"The key of the store is in the recovery kit {path}, which needs its password. Set vault_kit_password "
                 "or vault_store_credentials, or export your own key for the store, such as AWS_ACCESS_KEY_ID."
             )
-        kit = read_kit(path, VaultCipher(self._templar, str(password)))["variables"]
+        kit = read_kit(path, VaultCipher(self._templar, password))["variables"]
         return Backup(stores(kit.get("vault_recovery_store")), kit.get("vault_recovery_rpo"))
 
     def _open_without_password(self, kit: Mapping[str, Any]) -> list[dict[str, Any]]:

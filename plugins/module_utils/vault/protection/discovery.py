@@ -36,10 +36,15 @@ _LOGIN_OPTIONS = ("auth_method", "token", "token_path", "token_file")
 
 
 class Backup(NamedTuple):
-    """The stores of a backup, and its objective as a duration."""
+    """The stores of a backup, and its objective as a duration.
+
+    Attributes:
+        untested: the labels of the stores for which the kit has another key than the one in `stores`.
+    """
 
     stores: Sequence[Options] = ()
     rpo: Any = None
+    untested: Sequence[str] = ()
 
 
 def read_cluster_id(options: Mapping[str, Any]) -> str | None:
