@@ -4,7 +4,8 @@ bugfixes:
   - protect_vault - the run tests the kit's key by reading the backups, and assesses the cluster with that key. With SSE-KMS
     and the manual's policy, the key could read nothing, and the result was still good. Add ``kms:Decrypt`` to such a key.
   - protect_vault - each bucket takes its own key for the kit, so two stores no longer force the risk ``writing_kit_key``.
-    If the nodes have a role, the playbook offers that key too, and reads the bucket's settings with it.
+    If the nodes have a role, the playbook offers that key too, and reads the bucket's settings with it. Without it, a node
+    tests the bucket, so a correct one is no longer the risk ``unlocked_store``.
   - protect_vault - the playbook connects to a new S3 store before it asks for the keys. If the store or the heartbeat service
     has a company's CA, it uses Vault's CA or asks for the file. For a store that only the nodes reach, set
     ``vault_store_credentials=role``.

@@ -3,6 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The way from an empty bucket to a tested pair of keys. The lab's S3 simulates AWS, with IAM and KMS."""
 
+import argparse
+import io
 import json
 import os
 import re
@@ -10,15 +12,18 @@ import shlex
 from pathlib import Path
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent.snapshot import Snapshot
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ProtectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import OpenPoint
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import RiskError
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.deployment.first_runs import check_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import access
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations.kit_keys import (
     iter_read_problems,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import StoreSpec
 from integration.test_protect import User
+from lab.pki import write_private
 
 
 @pytest.fixture(scope="module")
@@ -129,9 +134,34 @@ def test_wrong_rules_are_a_risk_of_each_run(user, lab, rules, words):
 
 def test_with_a_role_the_key_of_the_kit_reads_the_settings(user, lab):
     variables = set_up(user, lab.moto)
-    with pytest.raises(RiskError, match="Give the kit a key that only reads"):
-        user.protect(vault_store_credentials="role")
+    assert user.protect(vault_store_credentials="role")["hosts"][user.host.name]["checks_lock"]
+    assert user.has_remark("Only the nodes have access")
+    user.kit = {}
     result = user.protect(vault_store_credentials="role", **variables)
     assert not user.has_remark("risk")
     assert result["controller"]["stores"][0]["kms_key_id"] == lab.moto.key_id
     assert variables["vault_kit_store_credentials"]["secret_key"] not in json.dumps(result["hosts"])
+
+
+@pytest.mark.parametrize("is_locked", [True, False])
+def test_a_node_tests_the_bucket_with_its_role(user, lab, monkeypatch, tmp_path, is_locked):
+    bucket = lab.moto.create_bucket(f"role-{user.bucket}", locked=is_locked)
+    # The environment stands for the role.
+    for name, value in zip(("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"), lab.moto.create_keys(bucket)[0].values()):
+        monkeypatch.setenv(name, value)
+    store = {"type": "s3", "bucket": bucket, "endpoint_url": lab.moto.endpoint, "region": lab.moto.region}
+    config = {
+        "vault": {"url": user.root.connection.url, "token": "unused"},
+        "state_directory": str(tmp_path),
+        "destinations": [{**store, "retention": {"max_age_days": 1, "min_count": 1}, "required": True}],
+    }
+    write_private(tmp_path / "snapshot.json", json.dumps(config).encode())
+
+    def run_agent(command, _environment):
+        parser, out = argparse.ArgumentParser(), io.StringIO()
+        Snapshot.add_arguments(parser)
+        return Snapshot.run(parser.parse_args(command[2:]), {}, out), out.getvalue(), ""
+
+    verdict = check_lock(run_agent, "a", str(tmp_path / "snapshot.json"))
+    assert verdict.has_failed is not is_locked
+    assert ("neither Object Lock nor versioning" in verdict.text) is not is_locked

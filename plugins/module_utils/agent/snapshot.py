@@ -53,6 +53,7 @@ class Snapshot:
         mode.add_argument("--check-config", action="store_true", help="only validate the configuration")
         mode.add_argument("--check-login", action="store_true", help="validate the configuration, and log in to Vault")
         mode.add_argument("--check-access", action="store_true", help="test the login and the stores; store nothing")
+        mode.add_argument("--check-lock", action="store_true", help="test that this host cannot destroy the backups")
         mode.add_argument(
             "--recovery-kit", metavar="DIRECTORY", help="create a directory with recovery.yml for this backup"
         )
@@ -113,6 +114,8 @@ class Snapshot:
                 raise ConfigError(f"{options.config}: {error}") from error
             if options.check_access:
                 return _check_access(settings, config, out, logs_in=cls.expects_server(config))
+            if options.check_lock:
+                return _check_lock(settings, config, out)
             if options.check_login:
                 _check_login(settings)
             if options.check_config or options.check_login:
@@ -174,6 +177,22 @@ def _check_access(settings: Settings, config: Mapping[str, Any], out: TextIO, *,
     problems = " ".join(iter_problems(settings, logs_in=logs_in))
     out.write(f"{escape_line(Redactor(config).text(problems)) or 'The agent can take a snapshot.'}\n")
     return Outcome(failure=problems).exit_code
+
+
+def _check_lock(settings: Settings, config: Mapping[str, Any], out: TextIO) -> int:
+    """Print the weaknesses, unless one store has none. Return the exit code. Raises ConfigError."""
+    from ..base.hiding.redaction import Redactor  # noqa: PLC0415
+    from ..report.outcome import Outcome  # noqa: PLC0415
+    from ..vault.catalog import edition  # noqa: PLC0415
+
+    if not edition.READS_VERSIONS:
+        raise ConfigError("The agent for pods cannot test a lock.")
+    from ..vault.backup.weakness import find_own_exposure  # noqa: PLC0415 - that agent lacks this file
+
+    switch_to_directory_owner(config.get("state_directory"))
+    exposure = find_own_exposure(settings.destinations)
+    out.write(f"{escape_line(Redactor(config).text(exposure)) or 'This host cannot destroy the backups.'}\n")
+    return Outcome(failure=exposure).exit_code
 
 
 def _write_recovery_kit(directory: str, vault: Mapping[str, Any], destinations: list[Mapping[str, Any]]) -> str:

@@ -63,6 +63,8 @@ def verify(task: HostTask, job: FirstRuns) -> Result:
         first_runs.stage(task.run_with, job.standby_service)
     if job.inspects_standby:
         result["host"] = {"directories": {STAGE_DIRECTORY: read_history(open_store(STAGE_DIRECTORY))}}
+    if job.lock_config:
+        result["lock_check"] = first_runs.check_lock(task.run_with, job.host, job.lock_config)._asdict()
     if job.log_config:
         result["log_proof"] = first_runs.prove_log(task.run_with, job.host, job.log_config)._asdict()
     if job.proves:

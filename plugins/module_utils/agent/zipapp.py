@@ -149,7 +149,7 @@ def _read_for_pod(read: FileReader, path: str) -> bytes:
         raise FileNotFoundError(path)
     if path in ("vault/catalog/tampering.py", "base/disk/owned_files.py"):
         raise FileNotFoundError(path)
-    if path in ("vault/backup/bucket_check.py", "vault/stores/s3_lifecycle.py"):
+    if path in ("vault/backup/bucket_check.py", "vault/backup/weakness.py", "vault/stores/s3_lifecycle.py"):
         raise FileNotFoundError(path)
     # A pod has no kubectl.
     if path in ("net/kubectl.py", "vault_api/pods/statefulset.py"):

@@ -193,6 +193,8 @@ class _Installation:
         if not self._task.check_mode:
             if plan.agent and plan.agent.settings.verify and self._renderer.has_sites:
                 runs.standby_service = f"custodes-standby{self._renderer.suffix}.service"
+            if plan.checks_lock:
+                runs.lock_config = f"{self._renderer.directory}/snapshot.json"
             if plan.proves_log:
                 runs.log_config = f"{self._renderer.directory}/snapshot.json"
             if plan.restore_test and self._must_prove():

@@ -84,6 +84,18 @@ def prove_log(run: CommandRunner, host: str, config_file: str) -> Verdict:
     return Verdict(f"The log archive on {host} is not proven. {answer['problem']}", has_failed=True)
 
 
+def check_lock(run: CommandRunner, host: str, config_file: str) -> Verdict:
+    """Let the agent test its stores for the risk unlocked_store, because the controller has no access to them."""
+    status, out, error = run([AGENT, "snapshot", "--check-lock", "--config", config_file], {})
+    if not status:
+        return Verdict(f"With its role, {host} cannot destroy the backups.")
+    return Verdict(
+        f"{host} has tested the stores with its role. {(out or error).strip()} Protect the bucket, or accept this with "
+        "-e custodes_accept_risks=unlocked_store.",
+        has_failed=True,
+    )
+
+
 def _read_report(run: CommandRunner) -> dict[str, Any]:
     status, out, _error = run([*RESTORE_TEST_COMMAND, "--last", "--json"], {})
     return {} if status else dict(load_json(out, surrogates=True))

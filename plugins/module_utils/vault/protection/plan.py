@@ -52,6 +52,7 @@ class Answers:
         skips_shares: the user has answered the question for the key shares with nothing.
         exposures: the risks of exposure.py. A takeover has None, because it tests nothing.
         starts_locking: a store can lock, but its snapshots so far are not locked.
+        node_checks_lock: only the nodes have access to a bucket, so one of them tests it once it has its agent.
         history: the former stores that the kit remembers, with the keys that it may keep.
     """
 
@@ -66,6 +67,7 @@ class Answers:
     skips_shares: bool = False
     exposures: Sequence[Risk] | None = None
     starts_locking: bool = False
+    node_checks_lock: bool = False
     history: Sequence[StoreSpec] = ()
 
     @property

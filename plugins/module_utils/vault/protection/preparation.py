@@ -16,13 +16,14 @@ from functools import partial
 
 from ...base.errors import CustodesError, FileError, ProtectionError, VaultError
 from ...base.times import format_utc
-from ...report.model import Note
+from ...report.model import Fix, Note
 from ...settings.declaration import Options
 from ...vault_api.client import VaultClient
 from ...vault_api.login import approle
 from ...vault_api.own_objects import AUTH_MOUNT, RECOVERY, RESTORE_TEST, SNAPSHOT, get_role_path
 from ...vault_api.products import OPENBAO
 from ..assessment.cluster import read_present_keys
+from ..backup.weakness import UNLOCKED_STORE
 from ..kit.former_stores import list_history
 from ..sandbox import bubblewrap as sandbox
 from ..snapshot.authentication import KEY_OPTION
@@ -36,6 +37,7 @@ from .destinations.outlook import look_ahead
 from .destinations.store_choice import StoreChoice
 from .destinations.weakening import list_weakenings
 from .for_kit.kit_options import PREVIOUS, describe_kit
+from .for_kit.saved_agent import KIT_KEY
 from .former_hosts import plan_cleanup
 from .hosts.plans import HostPlanner, ask_test_node, describe_pod_proof
 from .observation import (
@@ -61,6 +63,7 @@ from .work import ControllerPlan, HostPlan, Work
 
 _PLACEHOLDER = {"auth_method": "approle", "role_id": "new", "secret_id": "new"}
 _NO_SNAPSHOT = "vault_snapshot_verify is false, so this run takes no snapshot. Run it again after the first one"
+_NO_KIT_KEY = "Only the nodes have access to the bucket. A recovery needs a login to it that works without Vault."
 _SHARE_QUESTIONS = {
     ShareUse.PROOF: "Unseal key shares, to prove the snapshot",
     ShareUse.ESCROW: "An escrow snapshot lets the recovery key shares open every later snapshot without the seal "
@@ -161,11 +164,16 @@ class Preparation:
     def _test_keys(self, answers: Answers, earlier: Sequence[StoreSpec]) -> Answers:
         run, stores, kit_keys = self._run, answers.stores, answers.kit_keys
         starts_locking = any(map(exposure.lacks_first_lock, answers.readers))
-        new = [store for store in answers.readers if not (store.is_directory or store.find_in(earlier))]
-        untested = [store.label for store in new if run.check_mode and not store.has_credentials]
         exposures = list(exposure.iter_store_risks(stores, run.report, may_write=not run.check_mode, kit_keys=kit_keys))
-        if untested and any(exposure.NO_ACCESS in risk.text for risk in exposures):
-            run.report(Note(f"This plan has no key for {', '.join(untested)}. The real run tests the bucket."))
+        lacks_access = any(exposure.NO_ACCESS in risk.text for risk in exposures)
+        is_left_to_node = lacks_access and bool(run.agents) and not run.has_accepted(UNLOCKED_STORE, stores)
+        has_new_store = not all(store.is_directory or store.find_in(earlier) for store in stores)
+        if run.check_mode and lacks_access and (has_new_store or is_left_to_node):
+            labels = [store.label for store in answers.readers if not (store.is_directory or store.has_credentials)]
+            run.report(Note(f"This plan has no key for {', '.join(labels)}. The real run tests the bucket."))
+            exposures.clear()
+        elif is_left_to_node:
+            run.report(Note(_NO_KIT_KEY, Fix(f"Give the kit a key that only reads, with -e {KIT_KEY}=ask.")))
             exposures.clear()
         # The test of the lock has stored an object, so this proves a read even before the first snapshot.
         if problems := list(iter_read_problems(answers.kit_stores)):
@@ -173,7 +181,8 @@ class Preparation:
         exposures += exposure.iter_kit_risks(stores, kit_keys, list_escrow_stores(run))
         exposures += exposure.iter_expiry_risks([*stores, *answers.kit_stores])
         history = exposure.drop_writing_keys(list_history(run.kit, stores), stores, kit_keys[0])
-        return replace(answers, exposures=exposures, starts_locking=starts_locking, history=history)
+        tested = replace(answers, exposures=exposures, starts_locking=starts_locking, history=history)
+        return replace(tested, node_checks_lock=is_left_to_node)
 
     def _require_answers(self, *, is_enough_for_a_plan: bool) -> None:
         unanswered = self.interview.unanswered

@@ -57,7 +57,8 @@ def summarize(controller: Mapping[str, Any], installed: Results, verified: Resul
     """
     proofs = [result["proof"] for result in verified.values() if result.get("proof", {}).get("text")]
     escrows = [result["escrow"] for result in verified.values() if "escrow" in result]
-    verdicts = [*(proofs or [controller]), *_list_log_proofs(verified), *escrows]
+    locks = [result["lock_check"] for result in verified.values() if "lock_check" in result]
+    verdicts = [*(proofs or [controller]), *_list_log_proofs(verified), *escrows, *locks]
     is_proven = any(not proof["has_failed"] for proof in proofs) if proofs else bool(controller.get("is_proven"))
     summary = Summary(is_proven, remarks=list(map(OpenPoint, _describe_obstacles(installed))))
     for verdict in verdicts:

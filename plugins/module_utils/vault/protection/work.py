@@ -75,6 +75,7 @@ class HostPlan:
         restore_note: see `Job`.
         inspects_standby: report the staged snapshots, for the assessment.
         proves_log: prove the archive of the Raft log, if this host ships it.
+        checks_lock: see `Answers.node_checks_lock`.
         program_from: the option ``kubernetes`` of the pods whose program the restore test gets, or None.
     """
 
@@ -86,6 +87,7 @@ class HostPlan:
     restore_note: Options | None = None
     inspects_standby: bool = False
     proves_log: bool = False
+    checks_lock: bool = False
     program_from: Options | None = None
     packages: Packages = field(default_factory=Packages)
     proof: HostProof = field(default_factory=HostProof)

@@ -41,7 +41,8 @@ def test_a_directory_has_no_key(tmp_path, monkeypatch):
         raise PermissionError(13, "Permission denied")
 
     store = open_store(str(tmp_path))
-    with monkeypatch.context() as patch, pytest.raises(RefusedError) as caught:
+    with monkeypatch.context() as patch:
         patch.setattr(os, "scandir", refuse)
-        store.list_snapshots()
+        with pytest.raises(RefusedError) as caught:
+            store.list_snapshots()
     assert explain_to_agent(caught.value) == str(caught.value)

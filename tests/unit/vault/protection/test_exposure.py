@@ -5,8 +5,11 @@
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import heartbeat
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import OpenPoint
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import RiskError
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.deployment.first_runs import check_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import exposure
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.summary import summarize
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import read_stores
 from unit.vault.protection.estate import CA, Estate
 
@@ -73,6 +76,24 @@ def test_with_a_role_the_kit_is_offered_a_key_once(estate, answer):
     estate.take_over({})
     assert estate.kit["vault_recovery_store"].get("secret_key") == ("reads" if answer else None)
     assert "'reads'" not in str(estate.files)
+
+
+@pytest.mark.parametrize("is_accepted", [False, True])
+def test_a_node_tests_a_bucket_that_only_its_role_reads(estate, is_accepted):
+    estate.weakness = f"It is not known, {exposure.NO_ACCESS}."
+    accepted = {"custodes_accept_risks": "unlocked_store"} if is_accepted else {}
+    for variables in (FIRST | {"vault_store_credentials": "role"} | accepted, {}):
+        hosts = estate.protect(variables).hosts
+        assert [name for name, plan in hosts.items() if plan.checks_lock] == ([] if is_accepted else ["a"])
+        assert bool(estate.kit.get(exposure.ACCEPTED)) == is_accepted
+
+
+@pytest.mark.parametrize("status", [0, 1])
+def test_the_weakness_that_a_node_finds_is_an_open_point(status):
+    verdict = check_lock(lambda *_arguments: (status, "It has no lock.", ""), "a", "snapshot.json")
+    proof = {"text": "Proven", "has_failed": False, "is_proven": True}
+    remarks = summarize(proof, {}, {"a": {"lock_check": verdict._asdict()}}, expects_proof=True).remarks
+    assert [(type(remark), "It has no lock." in remark.text) for remark in remarks] == [(OpenPoint, True)] * status
 
 
 TWO = {

@@ -86,6 +86,7 @@ class FirstRuns:
         proves: run the restore test.
         is_forced: do that even if a node has recently passed.
         log_config: prove the archive of the Raft log with this configuration file.
+        lock_config: test the lock of the stores with this configuration file.
     """
 
     host: str
@@ -94,3 +95,4 @@ class FirstRuns:
     proves: bool = False
     is_forced: bool = False
     log_config: str = ""
+    lock_config: str = ""

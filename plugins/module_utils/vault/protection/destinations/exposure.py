@@ -11,25 +11,24 @@ from contextlib import suppress
 from itertools import zip_longest
 from typing import Any, cast
 
-from ....base.errors import S3Error, StoreError
+from ....base.errors import StoreError
 from ....report.model import Fix, Note
 from ....report.risks import Risk
 from ....settings.declaration import Options
-from ...backup.lock_times import get_longest_days
+from ...backup.weakness import UNLOCKED_STORE, describe_exposure, find_weakness
 from ...kit.former_stores import list_with_keys
 from ...kit.staleness import for_record
 from ...stores import open_store
 from ...stores.credentials import CREDENTIALS, TEMPORARY_CREDENTIALS, is_refusal
-from ...stores.lock_probe import is_allowed, probe_lock, read_probe
+from ...stores.lock_probe import is_allowed, read_probe
 from ...stores.objects import ObjectStore
 from ...stores.s3_encryption import check_upload, open_for_tests, try_upload
-from ...stores.s3_lock import MODE, BucketRule, read_lock_settings
-from ...stores.sdk import SdkStore
+from ...stores.s3_lock import read_lock_settings
 from ...stores.spec import StoreSpec
 from ..for_kit.saved_agent import KIT_KEY
 from .bucket_setup import HOW_TO_GET
 
-UNLOCKED_STORE, WRITING_KIT_KEY, EXPIRING_KEY = "unlocked_store", "writing_kit_key", "expiring_key"
+WRITING_KIT_KEY, EXPIRING_KEY = "writing_kit_key", "expiring_key"
 NO_ACCESS = "because neither the controller nor the kit has access to it"
 ACCEPTED = "vault_protect_accepted_risks"
 """The kit's variable. It has an item from `describe_acceptance` for each of these risks that the estate has."""
@@ -60,8 +59,7 @@ def iter_store_risks(
     for store, kit_key in zip_longest(stores, kit_keys):
         reader = store if store.has_credentials else store.merge(kit_key or {})
         weaknesses.append(_find_weakness(reader, report, may_write=may_write and store.has_credentials))
-    if all(weaknesses):
-        text = f"An intruder on a node may be able to destroy the cluster and its backups. {' '.join(weaknesses)}"
+    if text := describe_exposure(weaknesses):
         advice = f"Use an S3 bucket with Object Lock, and give the agents only the policy that {HOW_TO_GET}."
         if any(NO_ACCESS in weakness for weakness in weaknesses):
             advice = f"Give the kit a key that only reads, with -e {KIT_KEY}=ask. That key also reads the settings."
@@ -71,50 +69,11 @@ def iter_store_risks(
 
 
 def _find_weakness(store: StoreSpec, report: Callable[[Note], None], *, may_write: bool) -> str:
-    if store.is_directory:
-        return f"{store.label} is a directory, which has neither a lock nor versions."
-    if store.get("object_lock_mode") == "COMPLIANCE" and store.get("on_missing_protection") != "warn":
-        # A backup fails without this lock.
-        return ""
     try:
-        if store["type"] == "s3":
-            return _test_bucket(store, report, may_write=may_write)
-        # The wrappers of a store pass these members on.
-        objects: SdkStore = cast("Any", open_store({**store, "retries": 0, "timeout": 10}))
-        with objects.explain("read the settings"):
-            # On these services, the permission to delete an object also deletes its versions.
-            return "" if objects.is_protected() else f"{store.label} has no retention policy that binds the agents."
+        return find_weakness(store, report, may_write=may_write)
     except StoreError as error:
-        if store.has_credentials:
-            return f"The protection of {store.label} is not known. {error}"
-        return f"The protection of {store.label} is not known, {NO_ACCESS}. {error}"
-
-
-def _test_bucket(store: StoreSpec, report: Callable[[Note], None], *, may_write: bool) -> str:
-    bucket = open_for_tests(store)
-    settings = read_lock_settings(bucket) or {}
-    can_lock, rule = bool(settings), BucketRule.from_settings(settings)
-    if rule.mode != MODE and not store.get("object_lock_mode") and rule.days < get_longest_days(store):
-        text = (
-            f"The default retention of {store.label} locks the snapshots for only {rule.days:g} day(s). The agents "
-            f"do not lengthen it, because no one can lift a lock in the mode {rule.mode}."
-        )
-        report(Note(text, Fix("For a longer lock, add object_lock_mode and object_lock_days to vault_store.")))
-    is_testable = store.has_credentials and may_write
-    try:
-        if not can_lock and bucket.send("get_bucket_versioning", "read the versioning").get("Status") != "Enabled":
-            return f"{store.label} has neither Object Lock nor versioning."
-    except S3Error:
-        if not is_testable:
-            raise
-    # Only the agents can test the role of their nodes.
-    probe = probe_lock(open_store(store)) if is_testable else read_probe(open_store(store))
-    if probe and probe.can_destroy:
-        return f"The agents' key has destroyed a test object in {store.label}, or has lifted its lock."
-    if probe and not probe.is_locked:
-        cause = "Allow s3:PutObjectRetention for the agents" if can_lock else "Enable Object Lock"
-        report(Note(f"The snapshots in {store.label} have versions, but no lock. {cause}."))
-    return ""
+        cause = "" if store.has_credentials else f", {NO_ACCESS}"
+        return f"The protection of {store.label} is not known{cause}. {error}"
 
 
 def iter_expiry_risks(stores: Sequence[StoreSpec]) -> Iterator[Risk]:

@@ -149,6 +149,7 @@ class HostPlanner:
             files=attachments.files,
             is_requested=plan.needs_snapshot,
             proves_log=bool(run.objective.log) and can_prove_log,
+            checks_lock=plan.answers.node_checks_lock and host == plan.source,
         )
 
     def _add_heartbeat(self, attachments: Attachments) -> Options:
