@@ -18,7 +18,7 @@ from ..backup.bucket_check import forecast_by_manifest
 from ..backup.servers.server_files import is_intact
 from ..catalog.choice import CANDIDATES
 from ..catalog.clusters import read_keys
-from ..catalog.copies import order, sort_newest_first
+from ..catalog.copies import sort_newest_first
 from ..catalog.escrows import Escrow, copy_marks, find_best, list_escrows, locate_escrow
 from ..catalog.fetch import FetchResult, preview
 from ..catalog.inventory import take_inventory
@@ -128,7 +128,8 @@ def _add_opened(observed: _Observed, ordinary: Sequence[FetchResult], trials: Se
         for found in ordinary
         if not find_obstacle(found.manifest or {}, get_passport(found.to_dict()), snapshot.passport)
     ]
-    copies = sorted((copy for found in combinable for copy in found.alternatives), key=order, reverse=True)
+    alternatives = [copy for found in combinable for copy in found.alternatives]
+    copies = sort_newest_first(alternatives, datetime.fromtimestamp(now, timezone.utc), verified_only=False)
     opens = predict_by_marks(Escrow(escrow.copy, snapshot.manifest), trials, now)
     with suppress(FileError):
         if copy := find_newest_opened(escrow.copy, copies, opens) or find_source(escrow.copy, copies, opens):
@@ -220,7 +221,8 @@ def _find_unread(store: Store, now: datetime) -> Unknown | None:
 
 def _describe_failure(error: CustodesError) -> Unknown:
     is_refused = isinstance(error, S3Error) and error.code == "AccessDenied"
-    return Unknown(str(error), "s3:GetObject" if is_refused else "")
+    permission = "kms:Decrypt" if "kms:Decrypt" in str(error) else "s3:GetObject"
+    return Unknown(str(error), permission if is_refused else "")
 
 
 def _refuses_listing(options: Mapping[str, Any]) -> bool:

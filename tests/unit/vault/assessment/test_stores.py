@@ -140,6 +140,29 @@ def test_an_escrow_snapshot_that_has_failed_or_is_damaged_is_replaced_and_named(
     assert file.name in assessment_stores.observe_stores([str(tmp_path)], CLUSTER, NOW)[0].rejected[0]
 
 
+def test_an_escrow_snapshot_opens_the_newest_data_despite_a_date_in_the_future(tmp_path, monkeypatch):
+    own(tmp_path, 60)
+    misdated = tmp_path / f"prod-{datetime.fromtimestamp(NOW + 86400, timezone.utc):%Y%m%dT%H%M%SZ}.snap"
+    misdated.write_bytes(archives.dated(NOW + 86400, 5))
+    origin = Origin(cluster_id="ours")
+    write_manifest(misdated, verify_file(misdated), origin, datetime.fromtimestamp(NOW + 86400, timezone.utc))
+    (folder := tmp_path / "escrow").mkdir()
+    own(folder, 600)
+    ordinary, escrow = (
+        assessment_stores._observe({"type": "filesystem", "path": str(path)}, CLUSTER, NOW)
+        for path in (tmp_path, folder)
+    )
+    monkeypatch.setattr(type(escrow.backups.snapshot), "is_escrow", True)
+    monkeypatch.setattr(assessment_stores, "predict_by_marks", lambda *_arguments: lambda _keys: True)
+    opened = assessment_stores._add_opened(escrow, [ordinary.found], [], NOW).snapshot.opened
+    assert opened[0] == ordinary.backups.snapshot.name != misdated.name
+
+
+def test_a_refusal_by_the_kms_names_its_permission():
+    error = S3RefusedError("User is not authorized to perform: kms:Decrypt", "AccessDenied", 403)
+    assert assessment_stores._describe_failure(error) == Unknown(str(error), "kms:Decrypt")
+
+
 def test_a_damaged_manifest_does_not_hide_older_snapshots(tmp_path):
     own(tmp_path, 60).with_suffix(".snap.json").write_text("{")
     assert isinstance(observe(tmp_path), Unknown)
