@@ -43,7 +43,8 @@ class Usage(NamedTuple):
         lock_days: the days of the options' lock on each snapshot, or 0.
         longest_lock_days: the days for which some snapshot stays locked, if the bucket can lock.
         cluster: the cluster's name, with which the name of a snapshot begins, or "" if it is not known.
-        snapshot_bytes, program_bytes: the size of one snapshot and of all saved programs, or 0 if it is not known.
+        snapshot_bytes, program_bytes: the size of one snapshot, and that of all saved programs and earlier escrow
+            snapshots. Each is 0 if it is not known.
     """
 
     prefix: str

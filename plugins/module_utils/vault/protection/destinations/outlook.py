@@ -5,17 +5,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import math
+from collections.abc import Collection, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 
-from ....base.errors import CustodesError
+from ....base.errors import CustodesError, StoreError
 from ....report.model import Fix
 from ....report.risks import Risk
 from ....vault_api.client import VaultClient
 from ...backup.download import SNAPSHOT_API
 from ...backup.forecast import Usage, forecast_recommended, forecast_store
+from ...catalog.escrows import locate_folder
 from ...kit.staleness import for_record
+from ...snapshot.names import ESCROW_FOLDER, SERVER_FILES_FOLDER
 from ...stores import open_store
 from ...stores.s3_encryption import open_for_tests
 from ...stores.s3_lock import BucketRule, read_lock_settings
@@ -53,7 +56,8 @@ def look_ahead(plan: Plan, agents: Sequence[HostSettings | PodSettings], reader:
     cluster = str(plan.cluster.health.cluster_name)
     for store, destination in buckets:
         size = snapshot_bytes or _EXAMPLE_BYTES
-        usage = Usage.of(destination, run.objective.snapshots, log_days, cluster, size, sum(programs))
+        lasting_bytes = _count_lasting(plan, store, programs)
+        usage = Usage.of(destination, run.objective.snapshots, log_days, cluster, size, lasting_bytes)
         forecast = forecast_store(open_store(for_record(store)), usage)
         # The agents read the rules with their own role each day, and alert.
         problems += forecast.warnings if store.has_credentials else forecast.problems
@@ -65,6 +69,20 @@ def look_ahead(plan: Plan, agents: Sequence[HostSettings | PodSettings], reader:
         fix = Fix(f"{HOW_TO_GET} the lifecycle rules and the policies, and shows the commands that apply them.")
         outlook.risks.append(Risk(BUCKET_AT_RISK, " ".join(problems), fix))
     return outlook
+
+
+def _count_lasting(plan: Plan, store: StoreSpec, programs: Collection[int]) -> int:
+    """Return the bytes of all programs and escrow snapshots after this run. The forecast adds the current escrow."""
+    saved, escrows = (_list_sizes(store, folder) for folder in (SERVER_FILES_FOLDER, ESCROW_FOLDER))
+    # age adds a little to the size.
+    new = [size for size in programs if not any(math.isclose(size, one, rel_tol=0.001) for one in saved)]
+    return sum(saved) + sum(new) + sum(escrows if plan.needs_escrow else escrows[1:])
+
+
+def _list_sizes(store: StoreSpec, folder: str) -> list[int]:
+    with suppress(StoreError):
+        return [entry.size for entry in open_store(locate_folder(for_record(store), folder)).list_snapshots()]
+    return []
 
 
 def _measure_snapshot(plan: Plan, store: StoreSpec, reader: Reader) -> int:
@@ -83,9 +101,17 @@ def _measure_snapshot(plan: Plan, store: StoreSpec, reader: Reader) -> int:
 
 
 def _describe_size(store: StoreSpec, stored_bytes: int, snapshot_bytes: int, *, has_log: bool) -> str:
-    size = f"{stored_bytes / 2**30:.1f} GiB ({stored_bytes} bytes)"
-    basis = f"with snapshots of {snapshot_bytes / 2**20:.1f} MiB" if snapshot_bytes else "if a snapshot has 100 MiB"
-    return f"Expected size of {store.label} after a year: {size}, {basis}{', plus the archived log' * has_log}"
+    size = f"{_format_size(stored_bytes)} ({stored_bytes} bytes)"
+    basis = f"with snapshots of {_format_size(snapshot_bytes)}" if snapshot_bytes else "if a snapshot has 100 MiB"
+    log = ", plus the archived log" if has_log else ""
+    return f"Expected size of {store.label} after a year: {size}, {basis}{log}"
+
+
+def _format_size(size: int) -> str:
+    for unit, factor in (("GiB", 2**30), ("MiB", 2**20)):
+        if size >= factor:
+            return f"{size / factor:.1f} {unit}"
+    return f"{size / 2**10:.1f} KiB"
 
 
 def _describe_event_hold(store: StoreSpec) -> list[str]:
