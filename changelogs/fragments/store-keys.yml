@@ -13,6 +13,9 @@ bugfixes:
   - protect_vault - if the seal names its KMS key by an alias, a snapshot shows the real key, so the bucket's default key is used.
   - S3 stores - the agents' own lock no longer replaces the event hold of a bucket's default retention.
   - A second site's ``/etc/custodes`` gets the mode 0755 also with a strict umask, so the agent can read its configuration.
+  - vault_snapshot - a backup copies the newest escrow snapshot to each further bucket, so a second region also survives the
+    loss of the seal key. A changed or unreadable escrow snapshot fires ``VaultEscrowOutdated``.
+  - assess_vault - for a lost seal key, a snapshot with a date in the future no longer hides newer data.
 minor_changes:
   - protect_vault - ``--check`` needs no key. It writes the policies of both keys and the lifecycle rules into
     ``vault-bucket-setup``, with the commands that apply them. A real run no longer prints the policies. The plan states the

@@ -56,9 +56,9 @@ def check_escrow(
             problem = str(error)
         if problem:
             remarks.append(Note(f"Cannot check the escrow snapshots in {store.label}: {problem}"))
-    archived = [location for one in holdings for location in one.archived]
-    remarks += [Note(f"The escrow snapshot {location} is in an archive storage class.") for location in archived]
-    escrows = [escrow for escrow in escrows if escrow.location not in archived]
+    flaws = {location: flaw for one in holdings for location, flaw in one.flaws.items()}
+    remarks += [Note(f"The escrow snapshot {location} {flaw}") for location, flaw in flaws.items()]
+    escrows = [escrow for escrow in escrows if escrow.location not in flaws]
     best = find_best(escrows, newest.get("cluster_id"), get_passport(newest))
     if best and best[1] is not Fit.CURRENT:
         proofs = find_escrow_proofs(_read_evidence(evidence), newest, now.timestamp())

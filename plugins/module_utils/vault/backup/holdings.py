@@ -9,26 +9,28 @@ too. It also has the options that decide the store's future, which an assessment
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import asdict, dataclass, field
 from datetime import datetime
 from typing import Any
 
-from ...base.errors import FileError, StoreError
+from ...base.errors import FileError, RefusedError, StoreError
 from ...base.untrusted import sanitize
-from ..catalog.copies import get_time
-from ..catalog.escrows import list_escrows, locate_escrow
+from ..catalog.copies import affects_one_item, get_time
+from ..catalog.escrows import Escrow, list_escrows, locate_escrow
 from ..catalog.kit_record import KitRecord, parse_kit_record, read_kit_record
 from ..snapshot.manifest import Manifest
 from ..snapshot.names import UNKNOWN_TIME
 from ..stores import open_store
-from ..stores.base import Store, limit_size
+from ..stores.base import Store, StoredSnapshot, limit_size
 from ..streams import hash_chunks
 from .servers.server_files import read_start
 from .settings import Destination
 
 _OPTIONS = ("interval_hours", "tags", "object_lock_mode", "object_lock_days")
+_MAX_VERIFIED_BYTES = 256 * 2**20
+"""A larger download would not end within the time that a check may add to a backup."""
 
 
 @dataclass
@@ -38,21 +40,26 @@ class Holdings:
     Attributes:
         kit: the last record of the recovery kit that was seen.
         escrow: the name of the cluster's last escrow snapshot that was seen, or "".
+        verified: the name and the modification time of the last escrow snapshot whose checksum was right, or "".
         lacks_escrow: whether this run found that the store no longer lists an escrow snapshot of the cluster.
-        archived: the locations of the escrow snapshots that this run found in an archive storage class.
+        escrows: the cluster's escrow snapshots, newest first, or None if this run could not list them.
+        flaws: why a recovery cannot use one of those, by its location.
     """
 
     kit: KitRecord | None = None
     escrow: str = ""
+    verified: str = ""
     lacks_escrow: bool = False
-    archived: list[str] = field(default_factory=list)
+    escrows: list[Escrow] | None = None
+    flaws: dict[str, str] = field(default_factory=dict)
 
     @classmethod
     def recall(cls, label: str, manifests: Iterable[Manifest]) -> Holdings:
         """Return the memory of a store from the newest of these manifests that has one."""
         newest = max((one for one in manifests if get_entry(one, label)), key=get_time, default=Manifest())
         entry = get_entry(newest, label)
-        return cls(parse_kit_record(entry["kit"]) if entry.get("kit") else None, sanitize(entry.get("escrow"), str))
+        kit = parse_kit_record(entry["kit"]) if entry.get("kit") else None
+        return cls(kit, sanitize(entry.get("escrow"), str), sanitize(entry.get("verified"), str))
 
     def observe(self, destination: Destination, cluster_id: str, now: datetime) -> None:
         """Add what the store has now. What is unreadable stays in the memory, and the later checks report it."""
@@ -65,14 +72,41 @@ class Holdings:
             if own:
                 self.escrow = own[0].copy.entry.name
                 folder = _open_escrow_folder(destination)
-                self.archived = [one.location for one in own if read_start(folder, one.copy.entry) is None]
+                self.flaws = {one.location: flaw for one in own if (flaw := self._find_flaw(folder, one.copy.entry))}
+            self.escrows = own
+
+    def _find_flaw(self, folder: Store, entry: StoredSnapshot) -> str:
+        """The newest one is downloaded again only if the store shows a new modification time. Raises FileError."""
+        try:
+            if read_start(folder, entry) is None:
+                return "is in an archive storage class."
+            if entry.name != self.escrow or entry.size > _MAX_VERIFIED_BYTES:
+                return ""
+            # With age, only the stored form of the manifest describes the encrypted bytes.
+            manifest = folder.read_manifest(entry.name) or Manifest()
+            if entry.size != _get_size(manifest):
+                return "has a wrong size."
+            version = f"{entry.name} {folder.look_up(entry.name).stored_at}"
+            if version != self.verified and not _is_intact(folder, entry.name, manifest):
+                return "has a wrong checksum."
+        except FileError as error:
+            if not (isinstance(error, RefusedError) or affects_one_item(error)):
+                raise
+            return f"is unreadable. {error}"
+        self.verified = version
+        return ""
+
+    def list_trusted(self) -> list[Escrow]:
+        """Return the escrow snapshots that are authentic and have no flaw."""
+        return [escrow for escrow in self.escrows or () if escrow.is_authentic and escrow.location not in self.flaws]
 
     def describe(self, destination: Destination) -> dict[str, Any]:
         """Return the store's entry for the field ``stores`` of a manifest."""
         options = {name: destination.options[name] for name in _OPTIONS if destination.options.get(name)}
         options["retention"] = {**asdict(destination.retention), "keep_before": None} if destination.retention else None
         kit = self.kit._asdict() if self.kit else None
-        return {"kit": kit, "escrow": self.escrow, "options": options, "log_days": destination.log_days}
+        memory = {"kit": kit, "escrow": self.escrow, "verified": self.verified}
+        return {**memory, "options": options, "log_days": destination.log_days}
 
 
 def get_entry(manifest: Manifest, label: str) -> Mapping[str, Any]:
@@ -88,18 +122,36 @@ def _open_escrow_folder(destination: Destination) -> Store:
     return open_store({**locate_escrow(destination.options), **unset})
 
 
+def _get_size(manifest: Manifest) -> int:
+    return manifest.get("stored_size") or manifest.get("size") or 0
+
+
+def _is_intact(folder: Store, name: str, manifest: Manifest, write: Callable[[bytes], object] | None = None) -> bool:
+    """Return whether the stored bytes have the manifest's checksum. They are also passed to `write`."""
+    with folder.reader(name) as chunks:
+        sha256 = hash_chunks(limit_size(chunks, name, _get_size(manifest)), write)
+    return sha256 == (manifest.get("stored_sha256") or manifest.get("sha256"))
+
+
 def restore_escrow(destination: Destination, name: str) -> None:
     """Upload a deleted escrow snapshot again from its earlier version. Raises FileError."""
     folder = _open_escrow_folder(destination)
-    for earlier in folder.open_earlier(UNKNOWN_TIME, ""):
-        if manifest := earlier.read_manifest(name):
+    _copy(folder.open_earlier(UNKNOWN_TIME, ""), folder, name)
+
+
+def copy_escrow(source: Destination, target: Destination, name: str) -> None:
+    """Copy an escrow snapshot to another store with the same age keys. Raises FileError."""
+    _copy([_open_escrow_folder(source)], _open_escrow_folder(target), name)
+
+
+def _copy(sources: Iterable[Store], folder: Store, name: str) -> None:
+    for source in sources:
+        if manifest := source.read_manifest(name):
             break
     else:
         raise StoreError("The store has no earlier version of it.")
     if name not in {entry.name for entry in folder.list_snapshots()}:
-        size = manifest.get("stored_size") or manifest.get("size") or 0
-        with earlier.reader(name) as chunks, folder.writer(name) as writer:
-            sha256 = hash_chunks(limit_size(chunks, name, size), writer.write)
-            if sha256 != (manifest.get("stored_sha256") or manifest.get("sha256")):
-                raise StoreError("Its earlier version has a wrong checksum.")
+        with folder.writer(name) as writer:
+            if not _is_intact(source, name, manifest, writer.write):
+                raise StoreError("The copy that was read has a wrong checksum.")
     folder.write_manifest(name, manifest)

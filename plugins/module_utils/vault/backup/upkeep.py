@@ -20,7 +20,7 @@ from ..catalog.lineage import Line
 from ..snapshot.manifest import Manifest
 from . import locks
 from .escrow_check import check_escrow
-from .holdings import Holdings, restore_escrow
+from .holdings import Holdings, copy_escrow, restore_escrow
 from .lock_times import find_fixed_days
 from .servers import server_files
 from .settings import Destination, Settings
@@ -107,6 +107,7 @@ class Upkeep:
         is_first_of_day = state.is_first_of_day(upload.label)
         upload.maintain(partial(self._keep_server_files, upload, is_first_of_day))
         upload.maintain(partial(self._keep_escrow, upload))
+        upload.maintain(partial(self._share_escrow, upload))
         upload.maintain(partial(self._keep_locked, upload, state))
 
     def inspect_programs(self) -> None:
@@ -127,6 +128,27 @@ class Upkeep:
             upload.report(Note(f"{subject} {error}"))
         else:
             upload.report(Note(f"{subject} It was uploaded again from its earlier version. Check the lifecycle rules."))
+
+    def _share_escrow(self, upload: Upload) -> None:
+        """One disaster can take the seal key and the first store, so each bucket gets the newest escrow snapshot."""
+        target, listed = upload.destination, self.holdings[upload.label].escrows
+        if listed is None or target.options.get("type") == "filesystem":
+            return
+        offers = [
+            (escrow.copy.entry, source)
+            for source in self.settings.destinations
+            if source.options.get("age_recipients") == target.options.get("age_recipients")
+            for escrow in self.holdings[source.store.label].list_trusted()
+        ]
+        if not offers:
+            return
+        newest, source = max(offers, key=lambda offer: offer[0].taken_at)
+        if any(escrow.copy.entry.taken_at >= newest.taken_at for escrow in listed):
+            return
+        try:
+            copy_escrow(source, target, newest.name)
+        except FileError as error:
+            upload.report(Note(f"Cannot copy the escrow snapshot {newest.name} to {upload.label}. {error}"))
 
     def _keep_kit_record(self, upload: Upload) -> KitRecord | None:
         """Return the store's record, or else the remembered one, which is then stored again."""

@@ -337,7 +337,8 @@ def _is_usable(escrow: Escrow, history: History) -> bool:
     if has_failed(escrow, history):
         return False
     try:
-        preview([escrow.copy.store], 1, now, MAX_DOWNLOAD, Request.named(entry.name))
+        found = preview([escrow.copy.store], 1, now, MAX_DOWNLOAD, Request.named(entry.name))
     except CustodesError:
         return False
-    return True
+    # An earlier version expires when its lock ends.
+    return not found.tampering
