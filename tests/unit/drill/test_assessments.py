@@ -39,6 +39,10 @@ def judge_vault(**outcome):
         ({"stores": [replace(STORE, lock=Lock())]}, []),
         ({"stores": [replace(WITH_PROGRAM, files=["f" * 64])]}, []),
         ({"stores": [WITH_PROGRAM]}, ["server_file_lost"]),
+        (
+            {"stores": [replace(WITH_PROGRAM, files=["f" * 64]), replace(WITH_PROGRAM, label="s3://second")]},
+            ["server_file_lost"],
+        ),
         ({"stores": [replace(STORE, forecast=Forecast(["It grows without limit."], 0))]}, ["bucket_at_risk"]),
         ({"stores": [replace(STORE, forecast=Forecast([], 0, "The rules are unreadable."))]}, []),
         ({"stores": [replace(STORE, snapshot=NoSnapshot("It is empty."))]}, ["cluster_lost"]),

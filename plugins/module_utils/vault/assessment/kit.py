@@ -59,8 +59,20 @@ def check_kit(estate: Estate) -> Iterator[Finding]:
         has_new_nodes = compare(record, None, nodes)
         fix = estate.fixes.protect_new_nodes() if has_new_nodes else estate.fixes.protect()
         yield Finding("kit_outdated", difference, fix)
-    if lost := _check_files(estate, record):
+    if lost := _check_files(estate, record) or _check_buckets(estate, record):
         yield lost
+
+
+def _check_buckets(estate: Estate, record: KitRecord) -> Finding | None:
+    """Each bucket must suffice for a recovery, because a disaster can take the others."""
+    for store in estate.deciding_stores:
+        if store.options["type"] == "filesystem" or isinstance(store.files, Unknown):
+            continue
+        expected = set(record.files).intersection(store.kit.files if isinstance(store.kit, KitRecord) else ())
+        if lost := ", ".join(sha256[:12] for sha256 in sorted(expected.difference(store.files))):
+            message = f"{store.label} has no usable copy of the program or plugin {lost}. Only another store has one."
+            return Finding("server_file_lost", message, estate.fixes.protect())
+    return None
 
 
 def _check_files(estate: Estate, record: KitRecord) -> Finding | None:
