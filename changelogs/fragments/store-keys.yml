@@ -16,6 +16,8 @@ bugfixes:
   - vault_snapshot - a backup copies the newest escrow snapshot to each further bucket, so a second region also survives the
     loss of the seal key. A changed or unreadable escrow snapshot fires ``VaultEscrowOutdated``.
   - assess_vault - for a lost seal key, a snapshot with a date in the future no longer hides newer data.
+  - prove_vault, dr_drill - an escrow snapshot that is listed but unreadable is a failed check, like a missing one.
+  - assess_vault - ``server_file_lost`` also reports a program that only one of several buckets has lost.
 minor_changes:
   - protect_vault - ``--check`` needs no key. It writes the policies of both keys and the lifecycle rules into
     ``vault-bucket-setup``, with the commands that apply them. A real run no longer prints the policies. The plan states the

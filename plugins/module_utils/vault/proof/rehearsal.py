@@ -14,6 +14,7 @@ from ...base.errors import CustodesError, NodeStartError, VaultConfigError, Vaul
 from ...vault_api.client import VaultClient
 from ...vault_api.login.generate_root import generate_root
 from ...vault_api.mounts.secrets import check_secret
+from ..catalog.escrows import Escrow
 from ..catalog.fetch import FetchResult
 from ..catalog.trials.proven import ESCROW, LOGIN, RESTORE, SECRET, SHARES
 from ..recovery.restore.escrow_choice import find_obstacle, list_candidates
@@ -141,7 +142,10 @@ class Rehearsal:
         if obstacle := find_obstacle(manifest, subject.passport, subject.passport):
             return Check(NOT_TESTED, f"No escrow snapshot can open the snapshot: {obstacle}.")
         stores = [open_store(options) for options in recovery.list_escrow_stores(recovery.stores)]
-        escrows = list_candidates(stores, subject.snapshot.to_dict(), problems.append)
+        flawed: list[Escrow] = []
+        escrows = list_candidates(stores, subject.snapshot.to_dict(), problems.append, flawed.append)
+        if flawed and not escrows:
+            return Check(FAILED, " ".join(["No escrow snapshot is readable.", *problems]), _PROTECT)
         if not escrows:
             missing = "No escrow snapshot of this cluster was found."
             if problems:

@@ -8,16 +8,23 @@ from datetime import datetime, timezone
 from types import SimpleNamespace
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import S3Error, SnapshotError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.stores import observe_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.escrow_check import check_escrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.escrows import MARKS
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.fetch import find
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.trials.evidence import add_trial
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.trials.proven import ESCROW, SHARES
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.checks import FAILED, PROVEN, Check
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.checks import (
+    FAILED,
+    NOT_TESTED,
+    PROVEN,
+    Check,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.rehearsal import Rehearsal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.run import _make_trial
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import escrow_choice
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.manifest import Origin, write_manifest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
@@ -123,3 +130,22 @@ def test_the_folder_of_the_escrow_is_not_counted_as_a_store(tmp_path):
     keys = world.newest["passport"]
     stores = observe_stores([str(tmp_path)], replace(CLUSTER, keys=keys), NOW)
     assert "1 of 1 stores, the escrow snapshot" in row("seal_key_lost", stores=stores, keys=keys)["covers"]
+
+
+@pytest.mark.parametrize(
+    ("error", "result"),
+    [
+        (S3Error("Denied.", "AccessDenied", 403), FAILED),
+        (SnapshotError("Damaged."), FAILED),
+        (S3Error("Busy.", "SlowDown", 503), NOT_TESTED),
+    ],
+)
+def test_an_unreadable_escrow_snapshot_fails_the_proof_unless_its_store_is_down(tmp_path, monkeypatch, error, result):
+    def read_keys(_copy):
+        raise error
+
+    world = World(tmp_path)
+    monkeypatch.setattr(escrow_choice, "read_keys", read_keys)
+    recovery = Settings("", store={"type": "filesystem", "path": str(tmp_path)})
+    rehearsal = Rehearsal(SimpleNamespace(recovery=recovery, key_shares=[SHARE]), None, find(tmp_path, 1, world.time))
+    assert rehearsal._open_with_escrow()[0] == result

@@ -46,14 +46,25 @@ class Candidate(NamedTuple):
         return f"{self.escrow.location} needs {shares} that were valid at {format_time(self.taken_at.timestamp())}"
 
 
-def list_candidates(stores: Sequence[Store], chosen: ChosenSnapshot, note: Callable[[str], None]) -> list[Candidate]:
-    """Return the escrow snapshots of the chosen snapshot's cluster, newest first."""
+def list_candidates(
+    stores: Sequence[Store],
+    chosen: ChosenSnapshot,
+    note: Callable[[str], None],
+    on_flaw: Callable[[Escrow], None] = lambda _escrow: None,
+) -> list[Candidate]:
+    """Return the escrow snapshots of the chosen snapshot's cluster, newest first.
+
+    Args:
+        on_flaw: receives each one that is damaged, or that its store withholds although it works.
+    """
     candidates = []
     for escrow in _iter_escrows(stores, note):
         try:
             candidate = Candidate(escrow, read_keys(escrow.copy))
         except (FileError, SnapshotError) as error:
             note(f"Skipped the escrow snapshot {escrow.location}: {error}")
+            if isinstance(error, SnapshotError) or may_affect_one_item(error):
+                on_flaw(escrow)
             continue
         if _is_escrow_of(candidate, chosen):
             candidates.append(candidate)
