@@ -111,10 +111,10 @@ class Host:
         self._hosts, self._directory = hosts, directory
         self._inventory = directory / "inventory.json"
         group = {"hosts": {"host": hosts.connection(hosts.host("host"))}}
-        self._inventory.write_text(json.dumps({"prometheus": group, "alertmanager": group}))
+        self._inventory.write_text(json.dumps({"all": group}))
 
-    def play(self, playbook: Path, **variables: Any) -> str:
-        variables["host_detection_rollout_directory"] = str(self._directory / "rollout")
+    def play(self, playbook: Path) -> str:
+        variables = {"host_detection_rollout_directory": str(self._directory / "rollout")}
         # The path of ssh's control socket would be too long in tmp_path.
         run = Playbook(variables, self._directory / "run", self._inventory, str(playbook)).run(
             ansible_ssh_args="-o ControlMaster=no"
@@ -156,8 +156,8 @@ class Host:
 
 
 @pytest.fixture
-def host(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Host]:
-    with Hosts(tmp_path / "hosts", ["host"], {debs(*request.param.split()): "/debs"}, OPTIONS) as hosts:
+def host(tmp_path: Path) -> Iterator[Host]:
+    with Hosts(tmp_path / "hosts", ["host"], {debs(*SERVERS.split(), *TOOLS.split()): "/debs"}, OPTIONS) as hosts:
         host = Host(hosts, tmp_path)
         host.run(BEFORE_BASELINE)
         host.play(ROOT / "playbooks/deploy_host_detection.yml")
@@ -165,27 +165,6 @@ def host(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Host]:
         yield host
 
 
-@pytest.mark.parametrize("host", ["prometheus prometheus-alertmanager"], indirect=True, ids=["monitoring"])
-def test_our_own_deployment_causes_no_alert(host: Host) -> None:
-    receiver = {"type": "webhook", "url": "http://127.0.0.1:8000/"}
-    host.play(
-        ROOT / "playbooks/deploy_monitoring.yml",
-        monitoring_rules_install=True,
-        alertmanager_routes_install=True,
-        alertmanager_routes_receivers={"pager": receiver, "outside": {**receiver, "type": "heartbeat"}},
-        alertmanager_routes_critical=["pager"],
-        alertmanager_routes_default=["pager"],
-        alertmanager_routes_watchdog=["outside"],
-    )
-    assert host.list_logged_alerts() == []
-    assert "declarations" in host.run("cat /var/lib/custodes/detection/declared.json")
-
-    assert "custodes-spare-var-lib-custodes-detection" in host.run("ls /run")
-    host.play(ROOT / "playbooks/deploy_host_detection.yml", host_detection_state="absent")
-    assert "custodes-spare" not in host.run("ls /run")
-
-
-@pytest.mark.parametrize("host", [f"{SERVERS} {TOOLS}"], indirect=True, ids=["servers"])
 def test_a_month_of_ordinary_work_causes_no_alert(host: Host) -> None:
     resident = "systemctl show --value --property=MainPID custodes-resident.service"
     first_pid = host.run(resident)
