@@ -54,7 +54,7 @@ def find_weakness(store: StoreSpec, report: Callable[[Note], None], *, may_write
     if store["type"] == "s3":
         return _test_bucket(store, report, may_write=may_write)
     # The wrappers of a store pass these members on.
-    objects: SdkStore = cast("Any", open_store({**store, "retries": 0, "timeout": 10}))
+    objects: SdkStore = cast(Any, open_store({**store, "retries": 0, "timeout": 10}))
     with objects.explain("read the settings"):
         # On these services, the permission to delete an object also deletes its versions.
         return "" if objects.is_protected() else f"{store.label} has no retention policy that binds the agents."

@@ -86,7 +86,7 @@ def check_lock(store: Options) -> None:
     if not store.get("object_lock_mode") or store.get("on_missing_protection") == "warn" or not has_credentials(store):
         return
     # The wrappers of a store pass these members on.
-    objects: SdkStore = cast("Any", open_store(store))
+    objects: SdkStore = cast(Any, open_store(store))
     # Credentials for the objects may not read the settings. The first snapshot then shows whether the lock works.
     with suppress(RefusedError), objects.explain("read the settings"):
         if not objects.accepts_lock():
