@@ -18,6 +18,8 @@ bugfixes:
   - assess_vault - for a lost seal key, a snapshot with a date in the future no longer hides newer data.
   - prove_vault, dr_drill - an escrow snapshot that is listed but unreadable is a failed check, like a missing one.
   - assess_vault - ``server_file_lost`` also reports a program that only one of several buckets has lost.
+  - vault_snapshot - ``VaultBucketAtRisk`` fires if the snapshots lose their lock or their versioning, or if the bucket keeps
+    each of them for a year or more against the retention.
 minor_changes:
   - protect_vault - ``--check`` needs no key. It writes the policies of both keys and the lifecycle rules into
     ``vault-bucket-setup``, with the commands that apply them. A real run no longer prints the policies. The plan states the

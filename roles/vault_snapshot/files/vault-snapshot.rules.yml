@@ -117,8 +117,8 @@ groups:
     labels:
       severity: warning
     annotations:
-      summary: The lifecycle rules of a bucket endanger the backups of Vault{{ with or $labels.vault $labels.cluster }} cluster {{ . }}{{ end }}.
-      description: A rule deletes or archives objects that a recovery needs, the bucket grows without limit, or the agent cannot read the rules. The details are in the journal of custodes-snapshot.service on {{ $labels.instance }}.
+      summary: The settings of a bucket endanger the backups of Vault{{ with or $labels.vault $labels.cluster }} cluster {{ . }}{{ end }}.
+      description: A rule deletes or archives objects that a recovery needs, the bucket grows without limit or has lost its lock, or the agent cannot read its settings. The details are in the journal of custodes-snapshot.service on {{ $labels.instance }}.
       runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-bucket-at-risk.md
   - alert: VaultRestoreTestFailed
     expr: vault_snapshot_restore_result{result="passed"} == 0

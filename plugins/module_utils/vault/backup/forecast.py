@@ -203,6 +203,8 @@ def _iter_losses(lifecycle: Lifecycle, usage: Usage, kinds: Sequence[_Objects]) 
         }
         return rule.days < limits.get(rule.action, 0)
 
+    if lifecycle.leaves_markers and not lifecycle.keeps_versions:
+        yield "the versioning is suspended, so the agents' key can destroy each new snapshot. Enable it again."
     for rule in lifecycle.rules:
         if titles := [kind.title for kind in kinds if kind.may_match(rule) and is_too_early(rule, kind)]:
             when = f"after {rule.days:g} days"
@@ -216,7 +218,7 @@ def _iter_losses(lifecycle: Lifecycle, usage: Usage, kinds: Sequence[_Objects]) 
 
 def _iter_growth(lifecycle: Lifecycle, usage: Usage, rotated: Sequence[_Objects], count: float) -> Iterator[str]:
     def lacks(action: Action) -> bool:
-        return any(kind.find_days(lifecycle.rules, action) == math.inf for kind in deleted)
+        return any(kind.find_days(lifecycle.rules, action) >= YEAR_DAYS for kind in deleted)
 
     is_expired = rotated[0].find_days(lifecycle.rules, Action.EXPIRE) < math.inf
     deleted = rotated if usage.retention or is_expired else rotated[2:]
@@ -225,6 +227,12 @@ def _iter_growth(lifecycle: Lifecycle, usage: Usage, rotated: Sequence[_Objects]
         yield (
             f"the bucket grows without limit, to {count:,.0f} snapshots in a year, because deleted objects stay as "
             f"earlier versions. Add a lifecycle rule that expires them (S3: NoncurrentVersionExpiration) {scope}."
+        )
+    has_default_lock = not usage.lock_days and lifecycle.lock_days >= YEAR_DAYS
+    if has_default_lock and usage.retention and usage.retention.max_age_days < YEAR_DAYS:
+        yield (
+            f"the bucket's default retention locks each object for {lifecycle.lock_days:g} days, so it grows to "
+            f"{count:,.0f} snapshots in a year. Shorten it, or set object_lock_mode and object_lock_days in the store."
         )
     if lifecycle.leaves_markers and lacks(Action.REMOVE_MARKERS):
         yield (

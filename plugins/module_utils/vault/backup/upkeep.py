@@ -93,14 +93,16 @@ class Upkeep:
         return self.has_lost_file or is_outdated
 
     def check_buckets(self, newest: Manifest) -> bool | None:
-        """Return whether the forecast of a store has a problem or is unknown, or None in a pod."""
+        """Return whether a forecast has a problem or is unknown, or a store has refused a lock. None in a pod."""
         if not edition.READS_LIFECYCLE:
             return None
         from .bucket_check import check_stores  # noqa: PLC0415 - the agent for pods lacks this file
 
         warnings = check_stores([one.store for one in self._list_reachable()], newest, _CHECK_SECONDS)
         self.remarks += map(Note, warnings)
-        return bool(warnings)
+        # `check_protection` has reported such a refusal.
+        default_locks = [getattr(upload.store, "default_lock", None) for upload in self.uploads]
+        return bool(warnings) or any(lock and lock.refusal for lock in default_locks)
 
     def repair(self, upload: Upload, state: State) -> None:
         """Store again what a destination has lost, and extend its locks."""

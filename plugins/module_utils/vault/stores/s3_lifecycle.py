@@ -13,7 +13,7 @@ import math
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
-from ...base.errors import S3Error
+from ...base.errors import S3Error, StoreError
 from .lifecycle import Action, Lifecycle, Rule
 from .s3_client import Bucket
 from .s3_lock import BucketRule, read_lock_settings
@@ -39,7 +39,13 @@ def read_lifecycle(bucket: Bucket) -> Lifecycle:
 
     rules = read("get_bucket_lifecycle_configuration", "read the lifecycle rules (s3:GetLifecycleConfiguration)")
     versioning = read("get_bucket_versioning", "read the versioning (s3:GetBucketVersioning)")
-    lock = BucketRule.from_settings(read_lock_settings(bucket) or {})
+    settings = read_lock_settings(bucket)
+    if settings is None and versioning.get("Status") == "Enabled":
+        raise StoreError(
+            f"Cannot read the Object Lock settings of {bucket.label}, without which the agents add no default lock. "
+            "Allow s3:GetBucketObjectLockConfiguration."
+        )
+    lock = BucketRule.from_settings(settings or {})
     return parse_s3_lifecycle(rules, versioning.get("Status"), lock.days)
 
 

@@ -10,8 +10,10 @@ import math
 import random
 from collections import Counter
 from datetime import UTC, datetime, timedelta
+from types import SimpleNamespace
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import S3RefusedError, StoreError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.bucket_check import list_bucket_warnings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.forecast import Usage, forecast
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.retention import select_for_deletion
@@ -19,6 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.s3_lifecycle import (
     format_lifecycle_rules,
     parse_s3_lifecycle,
+    read_lifecycle,
 )
 from lab.lifecycle import Version, apply_rules
 from unit.vault.backup.world import NOW, MemoryStore
@@ -104,6 +107,7 @@ def test_without_a_retention_a_rule_may_delete_old_snapshots():
         ({"Status": "Disabled"}, "Suspended", False, True),
         ({"Status": "Disabled"}, None, False, False),
         ({"Filter": {"Prefix": "eu/log/"}}, "Enabled", True, True),
+        ({"NoncurrentVersionExpiration": {"NoncurrentDays": 3650}}, "Enabled", True, False),
         ({"Filter": {"Prefix": "eu/prod-"}}, "Enabled", True, True),
         ({"Filter": {"ObjectSizeGreaterThan": MIB}}, "Enabled", True, True),
         ({"Expiration": {"ExpiredObjectDeleteMarker": False}}, "Enabled", False, True),
@@ -228,3 +232,27 @@ def test_the_forecast_is_close_to_a_simulated_year(rpo, retention, noncurrent_da
     lifecycle = parse_s3_lifecycle({"Rules": [rule] * (noncurrent_days < math.inf)}, "Enabled", lock_days)
     stored = (count_after_a_year(usage, noncurrent_days, lock_days) + 1) * 100 * MIB + 400 * MIB
     assert 1 / 1.25 < stored / forecast(lifecycle, usage, 0).stored_bytes < 1.25
+
+
+def test_a_suspended_versioning_is_a_problem():
+    assert "versioning is suspended" in find_problems([RECOMMENDED], "Suspended")
+
+
+@pytest.mark.parametrize(
+    ("days", "own_lock", "is_problem"),
+    [(2562, {}, True), (30, {}, False), (2562, {"object_lock_mode": "COMPLIANCE", "object_lock_days": 7}, False)],
+)
+def test_a_default_retention_of_years_is_a_problem(days, own_lock, is_problem):
+    lifecycle = parse_s3_lifecycle({"Rules": [RECOMMENDED]}, "Enabled", days)
+    problems = forecast(lifecycle, Usage.of(OPTIONS | own_lock, 3600), 0).problems
+    assert ["default retention" in problem for problem in problems] == [True] * is_problem
+
+
+def test_unreadable_lock_settings_are_no_good_forecast():
+    def send(operation, _action):
+        if operation == "get_object_lock_configuration":
+            raise S3RefusedError("Denied.", "AccessDenied", 403)
+        return {"Rules": [RECOMMENDED], "Status": "Enabled"}
+
+    with pytest.raises(StoreError, match="s3:GetBucketObjectLockConfiguration"):
+        read_lifecycle(SimpleNamespace(send=send, label="s3://b"))

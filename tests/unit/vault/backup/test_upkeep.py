@@ -120,3 +120,11 @@ def test_only_the_newest_authentic_escrow_snapshot_is_copied(site):
     site.back_up()
     assert site.list_escrows("one") == [site.file.name, newer.name]
     assert site.list_escrows("two") == [newer.name, forged.name]
+
+
+@pytest.mark.parametrize("is_refused", [False, True])
+def test_a_refused_lock_puts_the_bucket_at_risk(site, is_refused):
+    [destination] = site.destinations
+    destination.store.default_lock = SimpleNamespace(refusal=is_refused)
+    upkeep = Upkeep(SimpleNamespace(destinations=[destination]), [Upload(destination)], NOW, [])
+    assert upkeep.check_buckets({}) is is_refused

@@ -216,10 +216,11 @@ rules:
     keep_firing_for: 1m
     labels: {severity: warning}
     annotations:
-      summary: The lifecycle rules of a bucket endanger the backups of Vault{{ with or $labels.vault $labels.cluster }} cluster {{ . }}{{ end }}.
+      summary: The settings of a bucket endanger the backups of Vault{{ with or $labels.vault $labels.cluster }} cluster {{ . }}{{ end }}.
       description: >-
-        A rule deletes or archives objects that a recovery needs, the bucket grows without limit, or the agent cannot read
-        the rules. The details are in the journal of custodes-snapshot.service on {{ $labels.instance }}.
+        A rule deletes or archives objects that a recovery needs, the bucket grows without limit or has lost its lock, or
+        the agent cannot read its settings.
+        The details are in the journal of custodes-snapshot.service on {{ $labels.instance }}.
     per: [vault]
 
   - alert: VaultRestoreTestFailed
