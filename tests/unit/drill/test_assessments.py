@@ -15,7 +15,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.as
     UNWATCHED,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.estate import Estate
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.facts import Lock, NoSnapshot
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.facts import (
+    Lock,
+    NoSnapshot,
+    Unknown,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.job import conclude
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.forecast import Forecast
 from unit.drill.samples import running, settings
@@ -45,6 +49,11 @@ def judge_vault(**outcome):
         ),
         ({"stores": [replace(STORE, forecast=Forecast(["It grows without limit."], 0))]}, ["bucket_at_risk"]),
         ({"stores": [replace(STORE, forecast=Forecast([], 0, "The rules are unreadable."))]}, []),
+        ({"stores": [STORE, replace(STORE, label="s3://second", snapshot=Unknown("It is down."))]}, []),
+        (
+            {"stores": [STORE, replace(STORE, label="s3://second", snapshot=Unknown("403", is_key_refused=True))]},
+            ["key_refused"],
+        ),
         ({"stores": [replace(STORE, snapshot=NoSnapshot("It is empty."))]}, ["cluster_lost"]),
         ({"hosts": hosts(b={"timer_problem": "stopped"})}, ["timer_disabled"]),
         ({"hosts": hosts(b={"access_problem": "It cannot use the bucket."})}, ["agent_failing"]),

@@ -23,7 +23,7 @@ _DISASTERS = ("cluster_lost", "no_login")
 _FINDINGS = (
     *("timer_disabled", "agent_missing", "agent_failing", "pods_refused"),
     *("log_archiver_missing", "log_lagging", "log_untrusted"),
-    *("backups_moved", "store_tampered", "kit_outdated", "server_file_lost", "bucket_at_risk"),
+    *("backups_moved", "store_tampered", "kit_outdated", "server_file_lost", "bucket_at_risk", "key_refused"),
 )
 """Its findings that end the backups, or keep a recovery from them. The others are about further disasters."""
 _MAX_LATENESS = 3600

@@ -29,11 +29,13 @@ class Unknown:
     """A fact that could not be read. `permission` is set if that permission would reveal the fact.
 
     If the run `lacks_login`, nothing shows that the user lacks that permission.
+    `is_key_refused` means that a bucket refuses a listing with the key in its options.
     """
 
     reason: str
     permission: str = ""
     lacks_login: bool = False
+    is_key_refused: bool = False
 
 
 class Unread(NamedTuple):

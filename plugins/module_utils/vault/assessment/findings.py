@@ -183,6 +183,9 @@ def _check_stores(estate: Estate) -> Iterator[Finding]:
         snapshot = store.snapshot
         if isinstance(snapshot, Unknown) and len(estate.stores) > 1:
             yield Finding("store_unread", snapshot.reason, checked=False)
+            if snapshot.is_key_refused:
+                advice = "If it is the kit's key, run protect_vault with -e vault_kit_store_credentials=ask."
+                yield Finding("key_refused", f"{store.label} refuses its key, so no recovery can use it. {advice}")
         if store.rejected:
             yield Finding(
                 "snapshot_rejected", f"A recovery would skip a snapshot in {store.label}. {store.rejected[0]}"

@@ -31,6 +31,7 @@ from ..recovery.restore.escrow_choice import find_newest_opened, find_obstacle, 
 from ..snapshot.passport import get_passport
 from ..stores import open_store
 from ..stores.base import Store
+from ..stores.credentials import has_credentials, is_refusal
 from ..stores.encrypted import FIELD
 from ..stores.options import parse_store
 from ..stores.s3_client import Bucket
@@ -166,8 +167,9 @@ def _observe(options: Mapping[str, Any], cluster: Cluster, now: float, request: 
         return without(_find_unread(store, moment) or NoSnapshot(str(error)))
     except FileError as error:
         # The inventory reports all failures of a listing as one error, so ask the store for the cause.
-        is_refused = options["type"] == "s3" and _refuses_listing(options)
-        return without(Unknown(str(error), "s3:ListBucket" if is_refused else ""))
+        refusal = _find_refusal(options) if options["type"] == "s3" else ""
+        permission = "s3:ListBucket" if refusal == "AccessDenied" else ""
+        return without(Unknown(str(error), permission, is_key_refused=bool(refusal) and has_credentials(options)))
     snapshot = _describe(found)
     if isinstance(snapshot, Unknown):
         return without(snapshot)
@@ -225,12 +227,14 @@ def _describe_failure(error: CustodesError) -> Unknown:
     return Unknown(str(error), permission if is_refused else "")
 
 
-def _refuses_listing(options: Mapping[str, Any]) -> bool:
+def _find_refusal(options: Mapping[str, Any]) -> str:
+    """Return the code with which an S3 bucket refuses a listing, or ""."""
     try:
         Bucket(options).without_retries().send("list_objects_v2", "list", Prefix=options.get("prefix", ""), MaxKeys=1)
     except FileError as error:
-        return isinstance(error, S3Error) and error.code == "AccessDenied"
-    return False
+        if isinstance(error, S3Error) and is_refusal(error):
+            return error.code
+    return ""
 
 
 def _describe(found: FetchResult) -> Snapshot | Unknown:

@@ -222,3 +222,16 @@ def test_a_large_snapshot_keeps_the_sealed_namespaces_of_its_manifest(tmp_path, 
     file = own(tmp_path, 60).with_suffix(".snap.json")
     file.write_text(json.dumps({**json.loads(file.read_text()), "passport": {"sealed_namespaces": 2}}))
     assert observe(tmp_path).passport["sealed_namespaces"] == 2
+
+
+@pytest.mark.parametrize(
+    ("code", "status", "is_refused"), [("InvalidAccessKeyId", 403, True), ("SlowDown", 503, False)]
+)
+def test_a_revoked_key_differs_from_an_outage(monkeypatch, code, status, is_refused):
+    def send(*_arguments, **_request):
+        raise S3Error("simulated", code, status)
+
+    monkeypatch.setattr(assessment_stores.Bucket, "send", send)
+    store = {"type": "s3", "bucket": "b", "region": "eu-west-1", "access_key": "a", "secret_key": "s"}
+    [found] = assessment_stores.observe_stores([{**store, "endpoint_url": "http://127.0.0.1:1"}], CLUSTER, NOW)
+    assert (found.snapshot.is_key_refused, found.snapshot.permission) == (is_refused, "")
