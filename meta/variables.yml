@@ -116,7 +116,9 @@ playbooks:
     variables:
       host_detection_hosts: "Host pattern. Default: all."
       host_detection_accept: IDs from assess_hosts, separated by commas. The run accepts only these findings, and installs nothing.
-      host_detection_batches: "Sizes of the batches. The last size is repeated. Default: one host, then 10% but at least 3 hosts, then 25% but at least 20 hosts."
+      host_detection_batches: >-
+        Sizes of the batches. The last size is repeated.
+        Default: one host, then 10% but at least 3 hosts, then 25% but at least 20 hosts.
       host_detection_max_fail_percentage: "The rollout stops when the total number of failures exceeds this percentage of the current batch size. Default: 10."
       host_detection_rollout_directory: "Directory on the controller for the files \"summary.json\" and \"unfinished\". Default: host-detection-rollout."
   deploy_log_pipeline:
@@ -231,7 +233,9 @@ playbooks:
       vault_protect_prove_again: "Restore a new snapshot although an earlier one is proven. Default: false."
       vault_protect_test_on_nodes: "With auto-unseal, restore a snapshot every night in a sandbox on a standby node. Default: true."
       vault_protect_save_program: "Upload the server's program and plugins to the store. Default: true."
-      vault_kit_store_credentials: "Key with which the kit reads the first store, a list with one for each bucket, or `ask`. Default: that of the last run, or the answer to a question."
+      vault_kit_store_credentials: >-
+        Key with which the kit reads the first store, a list with one for each bucket, or `ask`.
+        Default: that of the last run, or the answer to a question.
       vault_kit_directory: "Directory on the controller for the recovery kit. Default: the kit that the run is inside of, or else vault-kit."
       vault_failover_command: "With a second site, the command of fail_over_vault, for the kit. Default: that of the last run."
       vault_protect_vault: "Connection and login options of the Vault modules. Default: the environment and ~/.vault-token."

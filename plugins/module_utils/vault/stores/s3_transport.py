@@ -68,9 +68,9 @@ class Transport:
         proxy = self._proxies.get(url.scheme, "")
         is_forwarded = proxy and url.scheme == "http"
         try:
-            # The manager's own urlopen would normalize the path, which the signature covers.
+            # The manager would normalize the path, which the signature covers. Without fields, nothing is encoded.
             pool = self._get_manager(proxy).connection_from_url(request.url)
-            raw = pool.urlopen(
+            raw = pool.request_encode_url(
                 request.method,
                 request.url if is_forwarded else url._replace(scheme="", netloc="").geturl() or "/",
                 body=request.body,
