@@ -24,7 +24,8 @@ from unit.modules.test_empty_options import get_argument_spec
 from unit.planted_secrets import MODULES
 
 NOT_TIME_SPANS = (
-    r"\w*(bytes|port|percent|per_second|mib|keep|candidates|limit|every)|retries|attempts|min_count|hourly|daily|weekly|monthly|"
+    r"\w*(bytes|port|percent(age)?|per_second|mib|keep|candidates|limit|every)|retries|attempts|min_count|"
+    r"hourly|daily|weekly|monthly|"
     r"(logins_)?since|priority|[pug]id|logged_at|parallel|key_(shares|threshold)|through|maximum|at_most|measured|spool_max|"
     r"network_namespaces|index|\w+_(open_files|nice)"
 )

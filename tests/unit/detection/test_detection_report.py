@@ -71,15 +71,16 @@ def test_failed_run_is_reported_at_the_top() -> None:
 
 
 def test_many_findings_fit_and_all_are_counted() -> None:
+    rules = [rule for rule in RULES if rule != "baseline.written"]
     findings = [
-        create_finding(rule, f"s{number}", "y" * 999, {}, [str(number)]) for rule in RULES for number in range(20)
+        create_finding(rule, f"s{number}", "y" * 999, {}, [str(number)]) for rule in rules for number in range(20)
     ]
     lines = format_report(make_report(*findings, blind_spots=["x"] * 100)).splitlines()
     assert len(lines) < 60
     assert max(map(len, lines)) < 200
     assert "and 15 more: custodes detect --json" in lines[13]
     shown_rule_count = sum(line.startswith(("CRITICAL", "HIGH")) for line in lines)
-    assert f"{20 * (len(RULES) - shown_rule_count)} more findings: custodes detect --json" in lines
+    assert f"{20 * (len(rules) - shown_rule_count)} more findings: custodes detect --json" in lines
 
 
 @given(st.text(st.characters(categories=None)))

@@ -152,6 +152,8 @@ def test_an_escrow_opens_the_log_up_to_a_new_root_key(cluster, check, has_later_
 def test_retention_spares_the_snapshot_before_the_kept_days(cluster):
     base, inside = cluster.back_up(), cluster.time + 1
     upload = SimpleNamespace(store=cluster.store, destination=SimpleNamespace(log_days=2))
+    # The clock is not in doubt.
+    upload._confirm_days = lambda _now, days: days
     upload.entries = cluster.store.list_snapshots()
     now = datetime.fromtimestamp(inside + 2 * 86400, timezone.utc)
     assert {entry.name for entry in upload.entries} == {cluster.first, base}

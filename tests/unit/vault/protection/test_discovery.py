@@ -55,6 +55,6 @@ def test_the_agents_give_each_store_once_with_its_key_and_ca(tmp_path):
         "credentials": {"key": "s"},
         "files": {"/node/ca.pem": {"content": "UEVN"}},
     }
-    (bucket, directory), rpo = discovery.read_agents([Host(name, {}, facts) for name in "ab"], tmp_path)
+    (bucket, directory), rpo, _untested = discovery.read_agents([Host(name, {}, facts) for name in "ab"], tmp_path)
     assert (bucket["secret_key"], directory["path"], rpo) == ("s", "/backups", 900)
     assert Path(bucket["ca_cert"]).read_text() == "PEM"
