@@ -21,6 +21,7 @@ bugfixes:
   - vault_snapshot - ``VaultBucketAtRisk`` fires if the snapshots lose their lock or their versioning, or if the bucket keeps
     each of them for a year or more against the retention.
   - assess_vault, dr_drill - one of several S3 stores that refuses its key is the finding ``key_refused``, which fails the drill.
+  - dr_drill - the drill fails if the kit's key cannot read the earlier version of a locked snapshot.
 minor_changes:
   - protect_vault - ``--check`` needs no key. It writes the policies of both keys and the lifecycle rules into
     ``vault-bucket-setup``, with the commands that apply them. A real run no longer prints the policies. The plan states the

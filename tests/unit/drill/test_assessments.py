@@ -54,6 +54,8 @@ def judge_vault(**outcome):
             {"stores": [STORE, replace(STORE, label="s3://second", snapshot=Unknown("403", is_key_refused=True))]},
             ["key_refused"],
         ),
+        ({"stores": [replace(STORE, lock=Lock(versions=Unknown("Denied.", "s3:GetObjectVersion")))]}, ["key_refused"]),
+        ({"stores": [replace(STORE, lock=Lock(versions=Unknown("It is down.")))]}, []),
         ({"stores": [replace(STORE, snapshot=NoSnapshot("It is empty."))]}, ["cluster_lost"]),
         ({"hosts": hosts(b={"timer_problem": "stopped"})}, ["timer_disabled"]),
         ({"hosts": hosts(b={"access_problem": "It cannot use the bucket."})}, ["agent_failing"]),

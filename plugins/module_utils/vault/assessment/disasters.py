@@ -198,11 +198,12 @@ def _restore_after_theft(estate: Estate, store: Backups, snapshot: Snapshot, res
     held_at = probe.time if mode == "GOVERNANCE" and probe and probe.is_locked else 0
     if mode != "COMPLIANCE" and not lock.is_protected and not held_at:
         return Verdict(UNKNOWN, UNKNOWN, _describe_weak_lock(store, lock, mode), fix)
-    why = f"A retention policy of {store.label} protects the newest snapshot."
+    kind = "escrow" if snapshot.is_escrow else "newest"
+    why = f"A retention policy of {store.label} protects the {kind} snapshot."
     if mode == "COMPLIANCE":
-        why = f"Nobody can destroy the newest snapshot until {format_time(lock.until)}."
+        why = f"Nobody can destroy the {kind} snapshot until {format_time(lock.until)}."
     elif held_at:
-        why = f"The newest snapshot is locked until {format_time(lock.until)}."
+        why = f"The {kind} snapshot is locked until {format_time(lock.until)}."
         why += f" In a test at {format_time(held_at)}, the backup's key could not lift such a lock."
     if lock.versions:
         return replace(estate.unknown(lock.versions, why), needs=restore.needs)

@@ -186,6 +186,10 @@ def _check_stores(estate: Estate) -> Iterator[Finding]:
             if snapshot.is_key_refused:
                 advice = "If it is the kit's key, run protect_vault with -e vault_kit_store_credentials=ask."
                 yield Finding("key_refused", f"{store.label} refuses its key, so no recovery can use it. {advice}")
+        versions = None if isinstance(store.lock, Unknown) else store.lock.versions
+        if versions and versions.permission:
+            text = f"The key for {store.label} lacks {versions.permission}, so it cannot read what a thief has hidden."
+            yield Finding("key_refused", text)
         if store.rejected:
             yield Finding(
                 "snapshot_rejected", f"A recovery would skip a snapshot in {store.label}. {store.rejected[0]}"

@@ -639,3 +639,10 @@ def test_an_upgrade_of_the_pods_outdates_the_release_in_the_kit():
     result = assess(store(kit=describe_kit("id", ["2.6.0"], {}, "", True)), pods=Pods("ns", "bao"))
     assert result["kit_rebuilds"] == "no"
     assert "kit_outdated" in [finding["id"] for finding in result["findings"]]
+
+
+def test_the_lock_of_an_escrow_snapshot_is_not_credited_to_the_newest_snapshot():
+    recent = replace(ESCROWED, taken_at=STORE.snapshot.taken_at)
+    escrow = replace(ESCROW, snapshot=recent, lock=Lock("COMPLIANCE", NOW + DAY, True))
+    found = row("credentials_stolen", stores=[replace(STORE, lock=Lock(is_versioned=True)), escrow])
+    assert "destroy the escrow snapshot" in found["why"]
