@@ -60,6 +60,7 @@ def check(
     """
     for function in preload:
         functions.announce(function, Place.CONTROLLER)
+    # Not through base/: the directory is private to this run.
     LEFT_OUT.unlink(missing_ok=True)
     needs = Needs(any_host_in=any_host_in, all_hosts_in=all_hosts_in, needs_nodes=needs_nodes, allow_tags=allow_tags)
     variables = task.variables
@@ -77,6 +78,7 @@ def check(
     )
     if optional and _is_imported(playbook):
         if not selection.has_all_tasks:
+            # Not through base/: the directory is private to this run.
             LEFT_OUT.touch()
             return {"is_left_out": True}
         if has_no_host(needs, selection):
