@@ -16,11 +16,11 @@ from typing import Any
 
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible.plugins.action import ActionBase, normal
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.door import signature
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.door.marks import Place
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import is_hidden, iter_values
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_message
-from ansible_collections.custodes.security_dr.plugins.module_utils.door import signature
-from ansible_collections.custodes.security_dr.plugins.module_utils.door.marks import Place
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Risk
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Result, check_version, to_plain

@@ -9,7 +9,7 @@ import inspect
 from collections.abc import Callable
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.door.marks import Place
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.door.marks import Place
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.door import functions
 from jinja2 import pass_context
 from jinja2.runtime import Context

@@ -38,8 +38,8 @@ from typing import Any
 
 from ansible.errors import AnsibleLookupError
 from ansible.plugins.lookup import LookupBase
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.door.marks import Place
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.door.marks import Place
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.door import functions
 
 

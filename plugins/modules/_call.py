@@ -100,11 +100,11 @@ def main() -> None:
     sys.meta_path.insert(0, importer)
     # Imports leave no garbage, so the collector would search their objects in vain, also at the exit.
     gc.disable()
-    host = importlib.import_module(f"{PACKAGE}.module_utils.door.host")
-    function = host.load(name)
+    loader = importlib.import_module(f"{PACKAGE}.module_utils.loader")
+    function = loader.load(name)
     gc.freeze()
     gc.enable()
-    host.run(function)
+    loader.run(function)
 
 
 if __name__ == "__main__":

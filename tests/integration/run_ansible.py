@@ -26,7 +26,7 @@ from unittest import mock
 import ansible_collections.custodes.security_dr as collection
 import yaml
 from ansible.module_utils.testing import patch_module_args
-from ansible_collections.custodes.security_dr.plugins.module_utils.door import host
+from ansible_collections.custodes.security_dr.plugins.module_utils import loader
 from lab.pki import write_private
 from tools.checkout import get_import_name
 
@@ -97,7 +97,7 @@ class Ansible:
                 module_args = {**(defaults if name in _load_vault_module_names() else {}), **task_spec.options}
                 keywords = {f"_ansible_{keyword}": task_spec.keywords[keyword] for keyword in ("check_mode", "no_log")}
                 if function := module_args.pop("on_host", None):
-                    main = partial(host.run, host.load(function))
+                    main = partial(loader.run, loader.load(function))
                 else:
                     main = importlib.import_module(get_import_name(name)).main
                 stdout = io.StringIO()

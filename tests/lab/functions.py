@@ -6,7 +6,7 @@
 import sys
 from pathlib import Path
 
-_DOOR = "ansible_collections.custodes.security_dr.plugins.module_utils.door"
+_DOOR = "ansible_collections.custodes.security_dr.plugins.module_utils.base.door"
 
 
 def build_command(function: str, arguments: Path) -> list[str]:

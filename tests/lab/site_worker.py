@@ -15,18 +15,18 @@ import sys
 import tempfile
 
 from ansible.module_utils.testing import patch_module_args
-from ansible_collections.custodes.security_dr.plugins.module_utils.door import host
+from ansible_collections.custodes.security_dr.plugins.module_utils import loader
 
 
 def run_function(name, options):
-    function = host.load(name)
+    function = loader.load(name)
     with tempfile.TemporaryFile("w+") as output, tempfile.TemporaryFile("w+") as errors:
 
         def call():
             os.dup2(output.fileno(), 1)
             os.dup2(errors.fileno(), 2)
             with patch_module_args(options):
-                host.run(function)
+                loader.run(function)
 
         process = multiprocessing.get_context("fork").Process(target=call)
         process.start()

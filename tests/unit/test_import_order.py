@@ -16,8 +16,9 @@ UTILS = ROOT / "plugins" / "module_utils"
 
 
 def list_imports(path):
-    """Yield the files that a file imports."""
-    for node in ast.walk(ast.parse(path.read_bytes())):
+    """Yield the files that a file imports. The door's protocols may name types of any room, which only mypy reads."""
+    tree = ast.parse(path.read_bytes())
+    for node in tree.body if path == UTILS / "base/door/tasks.py" else ast.walk(tree):
         if isinstance(node, ast.ImportFrom) and node.level:
             source = path.parents[node.level - 1] / (node.module or "").replace(".", "/")
             for alias in node.names:

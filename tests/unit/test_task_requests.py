@@ -9,7 +9,7 @@ from functools import cache
 from typing import Any
 
 import yaml
-from ansible_collections.custodes.security_dr.plugins.module_utils.door import host
+from ansible_collections.custodes.security_dr.plugins.module_utils import loader
 from unit.test_skeleton import COLLECTION, MODULES, ROOT, fragments, tasks
 
 # These tasks need a login. The operator or the role sets it with module_defaults or with a dictionary of options.
@@ -56,7 +56,7 @@ def test_only_tasks_that_need_a_login_can_send_an_ambient_token() -> None:
             if may_send_ambient_token(modules[name], task[name]):
                 found.setdefault(file, set()).add(modules[name])
         function = task.get(f"{COLLECTION}._call", {}).get("on_host")
-        if function and host.get_task_type(host.load(function)) == "LoginTask":
+        if function and loader.get_task_type(loader.load(function)) == "LoginTask":
             found.setdefault(file, set()).add(function)
     assert found == NEEDS_LOGIN
 

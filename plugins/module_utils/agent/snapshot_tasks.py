@@ -8,9 +8,9 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any, TypeVar
 
+from ..base.door.marks import Private, on_host
+from ..base.door.tasks import HostTask
 from ..base.errors import CustodesError
-from ..door.marks import Private, on_host
-from ..door.tasks import HostTask
 from ..services.desired_state import inline_secrets
 from ..vault.catalog.history import read_history
 from ..vault.deployment import first_runs

@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Literal
 
+from ..base.door.marks import EMPTY, FilePath, Private, Secret, on_host
+from ..base.door.tasks import HostTask
 from ..detection.fleet.rollout import summarize_report
 from ..detection.state import records
-from ..door.marks import EMPTY, FilePath, Private, Secret, on_host
-from ..door.tasks import HostTask
 from ..notify.receivers import list_notes
 from ..services.desired_state import DesiredState, inline_secrets
 from ..services.service import Service

@@ -111,11 +111,11 @@ def _list_fleet_sources(read: FileReader) -> dict[str, bytes]:
     The agent itself never imports these files. `open_agent` in base/code_bundle.py reads them.
     """
     # Only a build needs these imports, which also make the controller send the files for it.
+    from .. import loader  # noqa: PLC0415
     from ..detection.fleet import finding_tasks, rollout_tasks  # noqa: PLC0415
-    from ..door import host as door_host  # noqa: PLC0415
     from ..estate import host as estate_host  # noqa: PLC0415
 
-    entries = (door_host, estate_host, finding_tasks, rollout_tasks)
+    entries = (loader, estate_host, finding_tasks, rollout_tasks)
     return {path: code for entry in entries for path, code in _package_sources(read, entry).items()}
 
 

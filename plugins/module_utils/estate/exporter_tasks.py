@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from ..door.marks import on_host
-from ..door.tasks import HostTask
+from ..base.door.marks import on_host
+from ..base.door.tasks import HostTask
 from . import node_exporter, servers
 
 

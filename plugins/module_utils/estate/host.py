@@ -16,12 +16,12 @@ from typing import Any, Optional
 from ..base.disk import owned_files
 from ..base.disk.files import read_own_json
 from ..base.disk.paths import set_up_directory
+from ..base.door.marks import on_host
+from ..base.door.tasks import HostTask
 from ..base.errors import FileError
 from ..base.host.receipts import DETECTION_CONFIG
 from ..base.untrusted import MAX_BYTES
 from ..detection.scanners import infrastructure
-from ..door.marks import on_host
-from ..door.tasks import HostTask
 from ..logs.host.installed import read_config_text
 
 CA_DIRECTORY = "/etc/custodes/ca"

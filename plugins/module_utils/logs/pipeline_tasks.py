@@ -9,9 +9,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Annotated, Any, Literal
 
+from ..base.door.marks import FilePath, Flat, Secret, on_host
+from ..base.door.tasks import HostTask
 from ..base.durations import WHOLE_SECONDS
-from ..door.marks import FilePath, Flat, Secret, on_host
-from ..door.tasks import HostTask
 from . import pipeline
 from .host.takeover import Service
 

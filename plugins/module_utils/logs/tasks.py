@@ -8,9 +8,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Annotated, Any, Literal
 
+from ..base.door.marks import FLAT, FilePath, on_host
+from ..base.door.tasks import HostTask
 from ..base.errors import LogsError
-from ..door.marks import FLAT, FilePath, on_host
-from ..door.tasks import HostTask
 from ..report.model import Note
 from . import marker as markers
 from .backends import marker_search

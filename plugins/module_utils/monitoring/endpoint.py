@@ -8,7 +8,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import Any
 
-from ..door.marks import FilePath, Seconds, Secret
+from ..base.door.marks import FilePath, Seconds, Secret
 from .login.files import USERNAME, read_password
 from .prometheus.api import Http
 

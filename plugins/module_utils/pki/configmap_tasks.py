@@ -10,10 +10,9 @@ from dataclasses import asdict, dataclass
 from datetime import datetime, timezone
 from typing import Annotated, Any, Literal
 
+from ..base.door.marks import Flat, Seconds, on_host
+from ..base.door.tasks import KubernetesTask
 from ..base.errors import CaError
-from ..door.marks import FLAT, Flat, Seconds, on_host
-from ..door.tasks import HostTask
-from ..module import KUBERNETES_SPEC
 from ..net import kubernetes_api
 from ..report.model import Note
 from .roots import check_endpoint_scan, check_signatures, parse_roots
@@ -53,8 +52,7 @@ class ConfigMaps:
 
 @on_host
 def publish_roots(
-    task: HostTask,
-    connection: Annotated[dict[str, Any], {FLAT: True, "options": KUBERNETES_SPEC}],
+    task: KubernetesTask,
     configmaps: Flat[ConfigMaps],
     roots: Sequence[ListedRoot],
     *,
@@ -76,7 +74,7 @@ def publish_roots(
     listed = parse_roots([asdict(root) for root in roots], now)
     check_signatures(listed, task.run_program)
     try:
-        api = kubernetes_api.connect(connection)
+        api = kubernetes_api.connect(task.params)
     except ImportError as error:
         task.require_library("kubernetes", error)
     bundle = TrustBundle(api, destination, listed, keep_unlisted=keep_unlisted)

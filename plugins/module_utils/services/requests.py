@@ -12,10 +12,10 @@ import json
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from ..base.door.marks import EMPTY, FilePath, Private, Seconds, on_host
+from ..base.door.tasks import HostTask
 from ..base.errors import CustodesError, FileError
 from ..base.hiding.redaction import hide_url
-from ..door.marks import EMPTY, FilePath, Private, Seconds, on_host
-from ..door.tasks import HostTask
 from ..net import http_api
 from ..net.tls import create_tls_context
 from ..net.transport import HttpError

@@ -14,10 +14,10 @@ from typing import Any, Literal
 from ..base.disk import service_paths
 from ..base.disk.install import build_diff, validation_directory
 from ..base.disk.owned_files import Content, put
+from ..base.door.marks import FilePath, Private, on_host
+from ..base.door.tasks import HostTask
 from ..base.errors import FileError
 from ..base.text import shorten_output
-from ..door.marks import FilePath, Private, on_host
-from ..door.tasks import HostTask
 
 _MAX_BYTES = 16 * 1024 * 1024
 

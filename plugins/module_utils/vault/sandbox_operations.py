@@ -12,9 +12,9 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Annotated, Any, Literal
 
+from ..base.door.marks import FLAT, FilePath, Flat, Private, Seconds, Secret, on_host
+from ..base.door.tasks import HostTask, LoginTask
 from ..base.errors import StoreError
-from ..door.marks import FLAT, FilePath, Flat, Private, Seconds, Secret, on_host
-from ..door.tasks import HostTask, LoginTask
 from ..report.model import load_remark
 from ..report.outcome import REMARKS
 from ..vault_api.client import HVAC_IMPORT_ERROR

@@ -15,12 +15,12 @@ from typing import Any
 
 from ansible.utils.display import Display
 
+from ...module_utils.base.door.marks import as_lookup, on_controller
 from ...module_utils.base.host.user import user_name
 from ...module_utils.base.playbooks.patterns import protect_names
 from ...module_utils.detection.fleet import acceptance, answers, report, selection, view
 from ...module_utils.detection.fleet.settings import AssessmentSettings
 from ...module_utils.detection.state.accepted import parse_ids
-from ...module_utils.door.marks import as_lookup, on_controller
 from ...module_utils.report.commands import format_playbooks
 from ...module_utils.report.model import Report
 from ...module_utils.report.outcome import Outcome

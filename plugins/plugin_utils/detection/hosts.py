@@ -12,6 +12,7 @@ from typing import Any
 
 from ansible.errors import AnsibleConnectionFailure
 
+from ...module_utils.base.door.marks import Flat, Private, Secret, on_controller
 from ...module_utils.base.errors import ConfigError, DetectionError
 from ...module_utils.base.hiding.redaction import list_values, mask_values
 from ...module_utils.base.text import escape_result
@@ -20,7 +21,6 @@ from ...module_utils.detection import keyed
 from ...module_utils.detection.findings import one_line
 from ...module_utils.detection.fleet import answers, installation
 from ...module_utils.detection.fleet.rollout import CANNOT_NOTIFY, choose_time_limit
-from ...module_utils.door.marks import Flat, Private, Secret, on_controller
 from ...module_utils.notify.receivers import list_notes
 from ...module_utils.report.model import Note
 from ...module_utils.settings.parsers import to_bool

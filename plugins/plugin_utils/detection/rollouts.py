@@ -12,9 +12,9 @@ from typing import Any
 
 from ansible.utils.display import Display
 
+from ...module_utils.base.door.marks import FilePath, on_controller
 from ...module_utils.detection.fleet import rollout
 from ...module_utils.detection.fleet.rollout import Batch
-from ...module_utils.door.marks import FilePath, on_controller
 from .. import run_state
 from ..ansible_core import Result, to_plain
 from ..door.task import Task

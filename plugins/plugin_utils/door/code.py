@@ -119,7 +119,7 @@ def _list_files(module: str) -> list[str]:
 
 def find_files(module: str) -> list[str]:
     """Return the paths below module_utils that a host needs to call the functions of a Python module."""
-    roots = {tuple(module.split(".")), ("door", "host")}
+    roots = {tuple(module.split(".")), ("loader",)}
     return sorted(collect_files(_read_file, roots))
 
 

@@ -26,8 +26,8 @@ from typing import Any
 from ansible import constants
 
 from ...module_utils.base.code_bundle import PACKAGE, Cache
+from ...module_utils.base.door.marks import Place, get_marked
 from ...module_utils.base.errors import ConfigError
-from ...module_utils.door.marks import Place, get_marked
 
 PLUGINS = Path(__file__).parents[2]
 _PIPE_BYTES = 65536

@@ -13,9 +13,9 @@ from typing import Any
 from ansible.errors import AnsibleConnectionFailure
 from ansible.template import Templar
 
+from ...module_utils.base.door.marks import Place
 from ...module_utils.base.errors import CustodesError
 from ...module_utils.base.playbooks.file_names import unpack_names
-from ...module_utils.door.marks import Place
 from ...module_utils.report.commands import COLLECTION
 from ...module_utils.report.model import load_remark
 from ...module_utils.report.outcome import OPEN_POINTS, REMARKS

@@ -11,9 +11,9 @@ from pathlib import Path
 
 from ansible.errors import AnsibleError
 
+from ...module_utils.base.door.marks import Flat, Private, on_controller
 from ...module_utils.base.durations import parse_duration
 from ...module_utils.base.errors import CustodesError
-from ...module_utils.door.marks import Flat, Private, on_controller
 from ...module_utils.drill.backups import observe_backups
 from ...module_utils.drill.history.record import Drill
 from ...module_utils.drill.settings import Json, Settings

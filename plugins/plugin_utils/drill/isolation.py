@@ -12,8 +12,8 @@ from urllib.parse import urlsplit
 
 from ansible.errors import AnsibleFilterError
 
+from ...module_utils.base.door.marks import as_filter
 from ...module_utils.base.hiding.redaction import hide_url
-from ...module_utils.door.marks import as_filter
 from ...module_utils.net.addresses import normalize_address
 
 

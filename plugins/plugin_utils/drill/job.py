@@ -9,9 +9,9 @@ from dataclasses import replace
 from datetime import datetime, timezone
 from pathlib import Path
 
+from ...module_utils.base.door.marks import FilePath, Private, on_controller
 from ...module_utils.base.errors import CustodesError, DrillError
 from ...module_utils.base.text import escape_line
-from ...module_utils.door.marks import FilePath, Private, on_controller
 from ...module_utils.drill import conclusion, preflight
 from ...module_utils.drill.history import kit_key, signature
 from ...module_utils.drill.settings import Json, Settings

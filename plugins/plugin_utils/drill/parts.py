@@ -14,7 +14,7 @@ from typing import Any
 
 from ansible.errors import AnsibleError
 
-from ...module_utils.door.marks import EMPTY, FilePath, Private, on_controller
+from ...module_utils.base.door.marks import EMPTY, FilePath, Private, on_controller
 from ...module_utils.drill import steps, subjects
 from ...module_utils.drill.history.record import Drill
 from ...module_utils.drill.part import judge, list_obstacles, merge, result_from_failure

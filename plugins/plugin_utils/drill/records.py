@@ -12,11 +12,11 @@ from pathlib import Path
 from typing import Annotated, Any, Literal
 
 from ...module_utils.agent.version import VERSION
+from ...module_utils.base.door.marks import FilePath, Flat, on_controller
 from ...module_utils.base.durations import WHOLE_DAYS
 from ...module_utils.base.errors import DrillError, FileError
 from ...module_utils.base.host import textfile
 from ...module_utils.base.text import escape_line
-from ...module_utils.door.marks import FilePath, Flat, on_controller
 from ...module_utils.drill.history import chain, earlier
 from ...module_utils.drill.history.coverage import History
 from ...module_utils.drill.history.findings import Assignment

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
-from ...module_utils.door.marks import as_filter
+from ...module_utils.base.door.marks import as_filter
 from ...module_utils.drill.faults.fault_options import fault_options
 from ...module_utils.drill.plan.values import read_settings
 from ...module_utils.drill.settings import Settings

@@ -15,9 +15,9 @@ from typing import Any
 from ansible.errors import AnsibleError
 
 from ...module_utils.base.disk.service_paths import make_work_directory
+from ...module_utils.base.door.marks import Private, on_controller
 from ...module_utils.base.errors import CustodesError, FileError
 from ...module_utils.base.text import escape_line
-from ...module_utils.door.marks import Private, on_controller
 from ...module_utils.drill.estate import Estate
 from ...module_utils.drill.plan import ca_access, draft, file, report
 from ...module_utils.drill.plan.hosts import Json, Survey

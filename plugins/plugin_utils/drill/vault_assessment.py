@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from ...module_utils.door.marks import Private, on_controller
+from ...module_utils.base.door.marks import Private, on_controller
 from ...module_utils.drill.settings import Json, Settings
 from ...module_utils.vault.kit.location import MARKER, find_kit
 from ...module_utils.vault.proof.checks import FAILED

@@ -10,8 +10,8 @@ from __future__ import annotations
 
 from ansible.errors import AnsibleConnectionFailure
 
+from ...module_utils.base.door.marks import on_controller
 from ...module_utils.base.hiding.redaction import HIDDEN
-from ...module_utils.door.marks import on_controller
 from ..ansible_core import Result, without_verbosity
 from ..door.task import Task
 from ..inputs.secrets import hide_secrets

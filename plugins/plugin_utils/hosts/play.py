@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from ...module_utils.base.door.marks import as_lookup, on_controller
 from ...module_utils.base.errors import ConfigError
-from ...module_utils.door.marks import as_lookup, on_controller
 from .. import ansible_core
 from ..door.task import Task
 

@@ -16,9 +16,9 @@ from typing import Any
 from ansible.errors import AnsibleError
 from ansible.utils.display import Display
 
+from ...module_utils.base.door.marks import on_controller
 from ...module_utils.base.errors import ConfigError, CustodesError
 from ...module_utils.base.text import escape_line
-from ...module_utils.door.marks import on_controller
 from ...module_utils.estate import derived, node_exporter, scraping
 from ...module_utils.estate.derived import Derived, Unset
 from ...module_utils.estate.inventory import Inventory

@@ -11,8 +11,8 @@ from typing import Any
 
 from ansible import constants
 
+from ...module_utils.base.door.marks import as_filter
 from ...module_utils.base.playbooks.patterns import protect_names
-from ...module_utils.door.marks import as_filter
 
 LEFT_OUT = Path(constants.DEFAULT_LOCAL_TMP, "custodes-left-out")
 """Exists while --tags leaves out the running playbook. Its plays then have no hosts, because Ansible would otherwise

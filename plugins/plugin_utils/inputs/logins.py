@@ -9,7 +9,7 @@ import os
 from collections.abc import Mapping
 from typing import Any
 
-from ...module_utils.door.marks import as_filter, as_lookup
+from ...module_utils.base.door.marks import as_filter, as_lookup
 from ...module_utils.vault_api.environment import read_option
 from ...module_utils.vault_api.login.key_shares import parse_key_shares
 

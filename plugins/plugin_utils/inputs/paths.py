@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from ...filter.controller_path import controller_path
-from ...module_utils.door.marks import as_filter
+from ...module_utils.base.door.marks import as_filter
 from ...module_utils.vault_api.environment import CLIENT_PAIR, SOURCES, list_set, read_option
 
 _COLLECTION = Path(__file__).resolve().parents[3]

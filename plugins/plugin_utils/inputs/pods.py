@@ -9,7 +9,7 @@ import os
 from collections.abc import Mapping
 from typing import Any
 
-from ...module_utils.door.marks import as_filter, on_controller
+from ...module_utils.base.door.marks import as_filter, on_controller
 from ...module_utils.vault_api.environment import read_options
 from ...module_utils.vault_api.pods.selection import VARIABLES, select_pods
 from .paths import controller_connection, controller_kubeconfig

@@ -7,10 +7,10 @@ from __future__ import annotations
 
 from typing import Any
 
+from ...module_utils.base.door.marks import as_filter
 from ...module_utils.base.hiding.command_output import hide_in_output
 from ...module_utils.base.hiding.redaction import find_inline_secrets
 from ...module_utils.base.text import escape_message
-from ...module_utils.door.marks import as_filter
 
 
 @as_filter

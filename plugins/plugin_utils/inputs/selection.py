@@ -13,10 +13,10 @@ from typing import Any
 
 from ansible import context
 
+from ...module_utils.base.door.marks import Place, on_controller
 from ...module_utils.base.errors import ConfigError
 from ...module_utils.base.playbooks.inventory_files import find_problems
 from ...module_utils.base.playbooks.selection import Needs, Selection, find_refusal, has_no_host
-from ...module_utils.door.marks import Place, on_controller
 from ...module_utils.report.model import Note
 from ...module_utils.report.risks import Risk
 from ...module_utils.settings.cut_values import check_cut_values

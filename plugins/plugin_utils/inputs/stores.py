@@ -14,8 +14,8 @@ from ansible.errors import AnsibleError
 from ansible.template import Templar
 
 from ...filter.controller_path import controller_path
+from ...module_utils.base.door.marks import as_filter
 from ...module_utils.base.errors import CustodesError
-from ...module_utils.door.marks import as_filter
 from ...module_utils.report.model import Note
 from ...module_utils.vault.catalog.sources import find_source
 from ...module_utils.vault.snapshot.authentication import KEY_OPTION

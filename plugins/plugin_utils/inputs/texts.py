@@ -9,8 +9,8 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
+from ...module_utils.base.door.marks import as_filter
 from ...module_utils.base.durations import Duration, format_duration, parse_duration
-from ...module_utils.door.marks import as_filter
 from ...module_utils.net.addresses import normalize_address
 
 _DOCS_URL = "https://github.com/custodes/security_dr/blob/main/docs"

@@ -10,8 +10,8 @@ from typing import Any
 
 from ansible.errors import AnsibleError
 
+from ...module_utils.base.door.marks import on_controller
 from ...module_utils.base.errors import CustodesError
-from ...module_utils.door.marks import on_controller
 from ...module_utils.report.model import Note, OpenPoint
 from ...module_utils.vault.assessment.hosts import select_peers
 from ...module_utils.vault.catalog.kit_record import explain_missing_note

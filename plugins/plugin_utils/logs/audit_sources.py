@@ -12,8 +12,8 @@ from typing import Any
 from ansible.template import Templar
 
 from ...filter.controller_path import controller_path
+from ...module_utils.base.door.marks import as_lookup
 from ...module_utils.base.errors import FileError
-from ...module_utils.door.marks import as_lookup
 from ...module_utils.logs.backends import audit_sources
 from ...module_utils.logs.backends.audit_sources import KIT_VARIABLE
 from ...module_utils.report.commands import format_playbooks

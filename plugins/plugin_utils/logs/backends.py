@@ -14,8 +14,8 @@ from typing import Any
 
 from ansible.template import Templar
 
+from ...module_utils.base.door.marks import as_lookup
 from ...module_utils.base.errors import LogsError
-from ...module_utils.door.marks import as_lookup
 from ...module_utils.logs.backends.access import Access
 from ...module_utils.logs.host import ca_files
 from ..ansible_core import evaluate, is_controller, to_plain

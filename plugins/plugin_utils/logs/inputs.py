@@ -10,7 +10,7 @@ from typing import Any
 
 from ansible.template import Templar
 
-from ...module_utils.door.marks import as_lookup
+from ...module_utils.base.door.marks import as_lookup
 from ...module_utils.logs.host import default_inputs
 from ...module_utils.logs.host.default_inputs import Observation
 from ...module_utils.vault_api.sites.record import GROUPS

@@ -14,10 +14,10 @@ from typing import Any, Literal
 
 from ansible.utils.display import Display
 
+from ...module_utils.base.door.marks import Seconds, on_controller
 from ...module_utils.base.errors import CustodesError, KubectlError, LogsError
 from ...module_utils.base.text import escape_line
 from ...module_utils.base.untrusted import load_json
-from ...module_utils.door.marks import Seconds, on_controller
 from ...module_utils.logs.backends.options import BACKEND_SPEC
 from ...module_utils.logs.backends.search import Backend
 from ...module_utils.logs.config.formats import parse_sections

@@ -17,10 +17,10 @@ from ansible.utils.display import Display
 
 from ...filter.controller_path import controller_path
 from ...module_utils.base.disk.files import check_unused
+from ...module_utils.base.door.marks import on_controller
 from ...module_utils.base.durations import parse_start
 from ...module_utils.base.errors import ConfigError, LogsError
 from ...module_utils.base.text import escape_line
-from ...module_utils.door.marks import on_controller
 from ...module_utils.logs.account import collection
 from ...module_utils.logs.account.period import SECOND
 from ...module_utils.logs.proof import report

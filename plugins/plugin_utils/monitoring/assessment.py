@@ -11,8 +11,8 @@ from pathlib import Path
 from ansible.errors import AnsibleError
 
 from ...filter.controller_path import controller_path
+from ...module_utils.base.door.marks import on_controller
 from ...module_utils.base.errors import AlertingError, CustodesError
-from ...module_utils.door.marks import on_controller
 from ...module_utils.monitoring.assessment import report
 from ...module_utils.monitoring.assessment.settings import AssessmentSettings
 from ...module_utils.monitoring.login.files import USERNAME

@@ -12,9 +12,9 @@ from typing import Any
 
 from ansible.module_utils.basic import missing_required_lib
 
+from ...module_utils.base.door.marks import on_controller
 from ...module_utils.base.errors import CustodesError, VaultConfigError
 from ...module_utils.base.untrusted import load_json
-from ...module_utils.door.marks import on_controller
 from ...module_utils.monitoring.canary import login
 from ...module_utils.report.model import Fix, Note, OpenPoint
 from ...module_utils.services.desired_state import CONFIG_DIRECTORY

@@ -19,8 +19,8 @@ from ansible.errors import AnsibleError
 from ansible.template import Templar
 
 from ...module_utils.agent.version import VERSION
+from ...module_utils.base.door.marks import as_filter, as_lookup, on_controller
 from ...module_utils.base.errors import AlertingError
-from ...module_utils.door.marks import as_filter, as_lookup, on_controller
 from ...module_utils.estate.inventory import Inventory
 from ...module_utils.monitoring.login import files, order
 from ...module_utils.net.addresses import normalize_address

@@ -17,9 +17,9 @@ from ansible.utils.display import Display
 
 from ...filter.controller_path import controller_path
 from ...filter.monitoring_rules import monitoring_rules
+from ...module_utils.base.door.marks import Flat, on_controller
 from ...module_utils.base.errors import AlertingError, CustodesError
 from ...module_utils.base.text import wrap_line
-from ...module_utils.door.marks import Flat, on_controller
 from ...module_utils.monitoring.assessment.stack import Access
 from ...module_utils.monitoring.pods.choice import OWN_LABEL, Wishes
 from ...module_utils.monitoring.pods.deployment import Deployment, Outcome, Request

@@ -8,8 +8,8 @@ from __future__ import annotations
 import base64
 from collections.abc import Sequence
 
+from ...module_utils.base.door.marks import as_filter
 from ...module_utils.base.errors import AlertingError
-from ...module_utils.door.marks import as_filter
 from ...module_utils.monitoring.prometheus.rule_paths import add_entries
 
 

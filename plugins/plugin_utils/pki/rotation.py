@@ -12,8 +12,8 @@ from typing import Any
 
 from ansible.module_utils.basic import missing_required_lib
 
+from ...module_utils.base.door.marks import on_controller
 from ...module_utils.base.errors import CaError, CustodesError
-from ...module_utils.door.marks import on_controller
 from ...module_utils.pki.chain import IMPORT_ERROR
 from ...module_utils.pki.rotation.planning import check_settings
 from ...module_utils.pki.rotation.state import Host, Rotation

@@ -13,8 +13,8 @@ from typing import Any
 from ansible.utils.display import Display
 
 from ...filter.controller_path import controller_path
+from ...module_utils.base.door.marks import on_controller
 from ...module_utils.base.errors import ConfigError, CustodesError
-from ...module_utils.door.marks import on_controller
 from ...module_utils.net.addresses import normalize_address
 from ...module_utils.report.model import Note
 from ...module_utils.vault_api.client import VaultClient

@@ -20,10 +20,10 @@ from typing import Any, Literal, cast
 from ansible.errors import AnsibleError, AnsibleFilterError
 from ansible.module_utils.basic import missing_required_lib
 
+from ...module_utils.base.door import signature
+from ...module_utils.base.door.marks import on_controller
 from ...module_utils.base.errors import CustodesError, ProtectionError
 from ...module_utils.base.text import escape_line
-from ...module_utils.door import signature
-from ...module_utils.door.marks import on_controller
 from ...module_utils.report.model import Note
 from ...module_utils.settings.declaration import Basis
 from ...module_utils.vault.deployment.first_runs import make_escrow

@@ -14,8 +14,8 @@ from ansible.errors import AnsibleError
 from ansible.module_utils.basic import missing_required_lib
 
 from ...filter.controller_path import controller_path
+from ...module_utils.base.door.marks import on_controller
 from ...module_utils.base.errors import CustodesError
-from ...module_utils.door.marks import on_controller
 from ...module_utils.module import AUTH_SPEC, CONNECTION_SPEC
 from ...module_utils.net.addresses import normalize_address
 from ...module_utils.vault.assessment import report

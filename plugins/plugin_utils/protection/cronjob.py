@@ -16,8 +16,8 @@ from typing import Any
 from ansible.errors import AnsibleError
 from ansible.utils.display import Display
 
+from ...module_utils.base.door.marks import on_controller
 from ...module_utils.base.errors import CustodesError, StoreError
-from ...module_utils.door.marks import on_controller
 from ...module_utils.report.model import Note
 from ...module_utils.vault.catalog.fetch import fetch
 from ...module_utils.vault.catalog.request import Request

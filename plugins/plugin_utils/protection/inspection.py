@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from ...filter.controller_path import controller_path
-from ...module_utils.door.marks import on_controller
+from ...module_utils.base.door.marks import on_controller
 from ...module_utils.vault.protection.for_kit.saved_agent import SavedAgent
 from ..ansible_core import Result
 from ..door.task import Task

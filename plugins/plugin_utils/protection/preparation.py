@@ -12,8 +12,8 @@ from typing import Any
 from ansible.errors import AnsibleError
 from ansible.module_utils.basic import missing_required_lib
 
+from ...module_utils.base.door.marks import Flat, on_controller
 from ...module_utils.base.errors import CustodesError
-from ...module_utils.door.marks import Flat, on_controller
 from ...module_utils.report.risks import Consent
 from ...module_utils.vault.protection.preparation import Preparation
 from ...module_utils.vault.protection.questions import ask_for_token

@@ -15,8 +15,8 @@ from typing import Any
 from ansible.errors import AnsibleError
 
 from ...module_utils.base.disk.files import new_file
+from ...module_utils.base.door.marks import Private, on_controller
 from ...module_utils.base.errors import CustodesError, ProtectionError
-from ...module_utils.door.marks import Private, on_controller
 from ...module_utils.vault.catalog.history import History
 from ...module_utils.vault.protection.proving import pod_proof, proof
 from ..ansible_core import Result

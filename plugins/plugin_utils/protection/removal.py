@@ -12,8 +12,8 @@ from typing import Any
 from ansible.errors import AnsibleError
 from ansible.module_utils.basic import missing_required_lib
 
+from ...module_utils.base.door.marks import Flat, on_controller
 from ...module_utils.base.errors import CustodesError, ProtectionError
-from ...module_utils.door.marks import Flat, on_controller
 from ...module_utils.report.model import load_remark
 from ...module_utils.vault.protection.pods import job
 from ...module_utils.vault.protection.pods.target import open_for_cronjob

@@ -8,7 +8,7 @@ from __future__ import annotations
 from datetime import datetime, timezone
 from typing import Any
 
-from ...module_utils.door.marks import as_filter
+from ...module_utils.base.door.marks import as_filter
 from ...module_utils.vault.backup.objective import derive_plan
 
 

@@ -14,8 +14,8 @@ from typing import Any, Literal
 from ansible.errors import AnsibleError
 
 from ...filter.controller_path import controller_path
+from ...module_utils.base.door.marks import on_controller
 from ...module_utils.base.errors import CustodesError, StoreError
-from ...module_utils.door.marks import on_controller
 from ...module_utils.vault.kit.store_access import VARIABLE, StoreAccess
 from ...module_utils.vault.stores.options import is_url, parse_stores
 from .. import run_state

@@ -13,8 +13,8 @@ from pathlib import Path
 from typing import Any
 
 from ...filter.controller_path import controller_path
+from ...module_utils.base.door.marks import on_controller
 from ...module_utils.base.errors import CustodesError, FileError
-from ...module_utils.door.marks import on_controller
 from ...module_utils.report.model import Fix, Note, OpenPoint, Remark, Report
 from ...module_utils.report.terminal import Line, render_lines
 from ...module_utils.vault.assessment import report

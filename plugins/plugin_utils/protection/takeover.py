@@ -17,9 +17,9 @@ from typing import Any
 from ansible.errors import AnsibleError
 from ansible.utils.display import Display
 
+from ...module_utils.base.door.marks import on_controller
 from ...module_utils.base.errors import CustodesError, ProtectionError
 from ...module_utils.base.times import format_utc
-from ...module_utils.door.marks import on_controller
 from ...module_utils.report.model import OpenPoint
 from ...module_utils.vault.kit import namespace
 from ...module_utils.vault.kit.copies import Edition

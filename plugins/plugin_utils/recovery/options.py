@@ -16,10 +16,10 @@ from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible.template import Templar
 
 from ...filter.controller_path import controller_path
+from ...module_utils.base.door.marks import as_lookup
 from ...module_utils.base.durations import SECONDS
 from ...module_utils.base.errors import RecoveryError
 from ...module_utils.base.hiding.secret_values import clean_secrets
-from ...module_utils.door.marks import as_lookup
 from ...module_utils.module import PODS_SPEC
 from ...module_utils.net.addresses import normalize_address
 from ...module_utils.vault.catalog.sources import find_namesake, read_request

@@ -11,8 +11,8 @@ from typing import Any
 
 from ansible.errors import AnsibleError
 
+from ...module_utils.base.door import signature
 from ...module_utils.base.errors import CustodesError, RecoveryError
-from ...module_utils.door import signature
 from ...module_utils.pki.chain import get_alt_names
 from ...module_utils.pki.node_certificates import read_leaf
 from ...module_utils.vault.node.server_jobs import InstallJob, StartJob, SurveyJob

@@ -16,8 +16,8 @@ from typing import Any
 
 from ansible.errors import AnsibleConnectionFailure, AnsibleError
 
+from ...module_utils.base.door.marks import EMPTY, Private, Seconds, on_controller
 from ...module_utils.base.waiting import poll
-from ...module_utils.door.marks import EMPTY, Private, Seconds, on_controller
 from ...module_utils.report.model import Note
 from .. import run_state
 from ..ansible_core import Result

@@ -13,8 +13,8 @@ from typing import Any
 
 from ansible.errors import AnsibleConnectionFailure, AnsibleError
 
+from ...module_utils.base.door.marks import EMPTY, Private, on_controller
 from ...module_utils.base.errors import CustodesError
-from ...module_utils.door.marks import EMPTY, Private, on_controller
 from ...module_utils.report.model import Note
 from ...module_utils.vault.recovery.engine.context import hide_secrets, make_connection
 from ...module_utils.vault_api.client import VaultClient

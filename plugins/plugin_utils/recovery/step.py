@@ -18,9 +18,9 @@ from ansible.errors import AnsibleError
 from ansible.module_utils.basic import missing_required_lib
 
 from ...filter.controller_path import controller_path
+from ...module_utils.base.door.marks import Private, on_controller
 from ...module_utils.base.errors import CustodesError
 from ...module_utils.base.hiding.redaction import list_named_secrets
-from ...module_utils.door.marks import Private, on_controller
 from ...module_utils.module import register_secrets
 from ...module_utils.report.model import Note
 from ...module_utils.vault.backup.recovery_kit import drop_backup_options

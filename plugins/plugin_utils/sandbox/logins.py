@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from ...module_utils.base.door.marks import Private, on_controller
 from ...module_utils.base.errors import CustodesError
-from ...module_utils.door.marks import Private, on_controller
 from ...module_utils.vault.objects.expected_shares import ExpectedShares
 from ...module_utils.vault_api.connection import Connection
 from ...module_utils.vault_api.login.history import LoginHistory

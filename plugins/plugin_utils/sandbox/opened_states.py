@@ -15,9 +15,9 @@ from ansible.utils.display import Display
 
 from ...filter.controller_path import controller_path
 from ...module_utils.base.disk.paths import make_directory
+from ...module_utils.base.door.marks import Private, on_controller
 from ...module_utils.base.errors import ConfigError
 from ...module_utils.base.text import escape_result
-from ...module_utils.door.marks import Private, on_controller
 from ...module_utils.vault import sandbox_operations as operations
 from ...module_utils.vault.catalog.escrows import locate_escrow
 from ...module_utils.vault.catalog.fetch import FetchResult

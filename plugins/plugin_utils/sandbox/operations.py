@@ -25,10 +25,10 @@ from ansible.utils.display import Display
 
 from ...filter.controller_path import controller_path
 from ...module_utils.base.disk.paths import make_directory
+from ...module_utils.base.door import signature
+from ...module_utils.base.door.marks import Private, on_controller
 from ...module_utils.base.errors import ConfigError, CustodesError, EscrowError
 from ...module_utils.base.hiding.redaction import is_hidden
-from ...module_utils.door import signature
-from ...module_utils.door.marks import Private, on_controller
 from ...module_utils.module import AUTH_SPEC, CONNECTION_SPEC
 from ...module_utils.report.model import Note, load_remark
 from ...module_utils.report.outcome import REMARKS

@@ -16,10 +16,10 @@ from typing import Any
 from ansible.errors import AnsibleError
 from ansible.utils.display import Display
 
+from ...module_utils.base.door.marks import on_controller
 from ...module_utils.base.errors import CustodesError, FileError
 from ...module_utils.base.host.programs import find_installed
 from ...module_utils.base.text import escape_line
-from ...module_utils.door.marks import on_controller
 from ...module_utils.report.model import Note
 from ...module_utils.settings.parsers import to_bool
 from ...module_utils.vault.node.agent.environment import Python

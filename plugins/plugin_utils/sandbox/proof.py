@@ -17,9 +17,9 @@ from ansible.errors import AnsibleError
 from ansible.utils.display import Display
 
 from ...filter.controller_path import controller_path
+from ...module_utils.base.door.marks import EMPTY, on_controller
 from ...module_utils.base.errors import ConfigError, CustodesError
 from ...module_utils.base.hiding.redaction import list_values, mask_values
-from ...module_utils.door.marks import EMPTY, on_controller
 from ...module_utils.vault.catalog.request import NEWEST
 from ...module_utils.vault.catalog.trials.proven import SHARES
 from ...module_utils.vault.kit.location import find_kit

@@ -12,7 +12,7 @@ from typing import Any
 
 from ansible.utils.display import Display
 
-from ...module_utils.door.marks import as_filter, on_controller
+from ...module_utils.base.door.marks import as_filter, on_controller
 from ...module_utils.report.model import Report
 from ...module_utils.report.page import render_page
 from ...module_utils.vault.lost_window import summary

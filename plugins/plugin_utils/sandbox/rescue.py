@@ -16,9 +16,9 @@ from ansible.errors import AnsibleError
 from ansible.utils.display import Display
 
 from ...filter.controller_path import controller_path
+from ...module_utils.base.door.marks import on_controller
 from ...module_utils.base.errors import ConfigError, CustodesError, RestoredNodeError
 from ...module_utils.base.text import escape_result
-from ...module_utils.door.marks import on_controller
 from ...module_utils.settings.parsers import to_bool
 from ...module_utils.vault.catalog.request import LATEST
 from ...module_utils.vault.kit.location import find_kit

@@ -21,8 +21,8 @@ from ansible.utils.display import Display
 
 from ...filter.controller_path import controller_path
 from ...module_utils.base.disk.files import new_file
+from ...module_utils.base.door.marks import Secret, on_controller
 from ...module_utils.base.errors import Code, CustodesError, TlsError, VaultConfigError
-from ...module_utils.door.marks import Secret, on_controller
 from ...module_utils.net.addresses import normalize_address
 from ...module_utils.pki import own_pki
 from ...module_utils.pki.chain import get_alt_names, matches_host

@@ -12,8 +12,8 @@ from typing import Any
 from ...filter.controller_path import controller_path
 from ...module_utils.base.disk.files import explain, new_file, read_regular
 from ...module_utils.base.disk.paths import make_directory, remove_tree
+from ...module_utils.base.door.marks import on_controller
 from ...module_utils.base.untrusted import MAX_BYTES
-from ...module_utils.door.marks import on_controller
 from ...module_utils.report.model import OpenPoint
 from ...module_utils.vault.backup.servers.configuration_risks import find_risks
 from .. import run_state

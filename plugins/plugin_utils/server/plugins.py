@@ -9,7 +9,7 @@ import posixpath
 from collections.abc import Sequence
 from typing import Any
 
-from ...module_utils.door.marks import on_controller
+from ...module_utils.base.door.marks import on_controller
 from ...module_utils.vault.node.server.large_files import identify
 from ...module_utils.vault.node.server.saved import Entry
 from ...module_utils.vault.streams import open_large

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from typing import Any
 
+from ...module_utils.base.door.marks import as_filter
 from ...module_utils.base.errors import VaultConfigError
-from ...module_utils.door.marks import as_filter
 from ...module_utils.vault_api.configuration import Configuration, is_true
 
 

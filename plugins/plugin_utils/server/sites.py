@@ -10,7 +10,7 @@ from typing import Any, cast
 
 from ansible.module_utils.parsing.convert_bool import boolean
 
-from ...module_utils.door.marks import on_controller
+from ...module_utils.base.door.marks import on_controller
 from ...module_utils.vault_api.sites.active import Sites
 from ...module_utils.vault_api.sites.plan import Host, plan_deployment
 from ...module_utils.vault_api.sites.record import GROUPS

@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from ...module_utils.door.marks import on_controller
+from ...module_utils.base.door.marks import on_controller
 from ...module_utils.report.model import Note, OpenPoint
 from ...module_utils.report.outcome import Outcome
 from ...module_utils.report.risks import Risk, Setting

@@ -78,7 +78,7 @@ sys.modules["ansible_collections"] = types.ModuleType("ansible_collections")
 sys.modules["ansible_collections"].__path__ = ["{tmp_path}/ansible_collections"]
 code = runpy.run_path({code_bundle.__file__!r})
 sys.meta_path.insert(0, code["Importer"]([sys.stdin.buffer.read()], code["Cache"]("")))
-importlib.import_module("{PACKAGE}.module_utils.door.host")
+importlib.import_module("{PACKAGE}.module_utils.loader")
 sys.stdout.buffer.write(importlib.import_module("{zipapp.__name__}").build("/python", compiled=False))
 """
     agent = subprocess.check_output([sys.executable, "-I", "-c", script], input=archive)

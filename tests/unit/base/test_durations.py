@@ -10,9 +10,9 @@ import pytest
 import yaml
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import durations, settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.door import signature
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.door.marks import Place
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, RecoveryError
-from ansible_collections.custodes.security_dr.plugins.module_utils.door import signature
-from ansible_collections.custodes.security_dr.plugins.module_utils.door.marks import Place
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.door import functions
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.texts import duration

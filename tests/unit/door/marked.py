@@ -7,8 +7,8 @@ import importlib
 import re
 from functools import cache, partial
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.door import host
-from ansible_collections.custodes.security_dr.plugins.module_utils.door.marks import Place
+from ansible_collections.custodes.security_dr.plugins.module_utils import loader
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.door.marks import Place
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.door import functions
 from tools.checkout import get_import_name
 
@@ -34,5 +34,5 @@ def list_host_functions():
 def load_main(name):
     """Return the entry point of a module, or of a function with a dotted name."""
     if "." in name:
-        return partial(host.run, host.load(name))
+        return partial(loader.run, loader.load(name))
     return importlib.import_module(get_import_name(name)).main

@@ -11,16 +11,26 @@ import jinja2
 import pytest
 import yaml
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
-from ansible_collections.custodes.security_dr.plugins.module_utils.door import host, signature
-from ansible_collections.custodes.security_dr.plugins.module_utils.door.marks import Place
-from ansible_collections.custodes.security_dr.plugins.module_utils.module import AUTH_SPEC, CONNECTION_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils import loader
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.door import signature
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.door.marks import Place
+from ansible_collections.custodes.security_dr.plugins.module_utils.module import (
+    AUTH_SPEC,
+    CONNECTION_SPEC,
+    KUBERNETES_SPEC,
+)
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.door import functions
 from jinja2 import nodes
 from tools.checkout import ROOT
 from unit.door.marked import list_marked, read_plugins
 
 DOOR = "custodes.security_dr._call"
-SHARED = {"HostTask": {}, "NodeTask": CONNECTION_SPEC, "LoginTask": {**CONNECTION_SPEC, **AUTH_SPEC}}
+SHARED = {
+    "HostTask": {},
+    "KubernetesTask": KUBERNETES_SPEC,
+    "NodeTask": CONNECTION_SPEC,
+    "LoginTask": {**CONNECTION_SPEC, **AUTH_SPEC},
+}
 
 
 @cache
@@ -47,13 +57,13 @@ def check_task(options):
     given = dict(options)
     place = Place.HOST if Place.HOST.value in given else Place.CONTROLLER
     function = functions.load(given.pop(place.value), place)
-    spec = {**(SHARED[host.get_task_type(function)] if place is Place.HOST else {}), **signature.read_spec(function)}
+    spec = {**(SHARED[loader.get_task_type(function)] if place is Place.HOST else {}), **signature.read_spec(function)}
     if not given.pop("arguments", None):
         assert {name for name, rules in spec.items() if rules.get("required")} <= set(given), options
     assert set(given) <= set(spec), options
     if function.__module__.endswith(".sandbox.operations"):
         namesake = function.__name__.replace("ask_and_compare", "compare_with_cluster")
-        assert set(given["options"]) <= set(signature.read_spec(host.load(f"vault.sandbox_operations.{namesake}")))
+        assert set(given["options"]) <= set(signature.read_spec(loader.load(f"vault.sandbox_operations.{namesake}")))
     literals = {name: value for name, value in given.items() if "{{" not in str(value)}
     validation = ArgumentSpecValidator({name: spec[name] for name in literals}).validate(literals)
     assert validation.error_messages == [], options

@@ -7,7 +7,7 @@ from unittest.mock import Mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import snapshot_tasks
-from ansible_collections.custodes.security_dr.plugins.module_utils.door import signature
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.door import signature
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.deployment.job import Deployment
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import server_tasks
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent.jobs import FirstRuns, Job

@@ -11,9 +11,15 @@ from typing import Any, Literal
 
 import pytest
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.door import signature
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.door.marks import (
+    EMPTY,
+    Flat,
+    Place,
+    Seconds,
+    Secret,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
-from ansible_collections.custodes.security_dr.plugins.module_utils.door import signature
-from ansible_collections.custodes.security_dr.plugins.module_utils.door.marks import EMPTY, Flat, Place, Seconds, Secret
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.door import functions
 from unit.door.controller import build_task, run_task
 

@@ -10,8 +10,9 @@ from pathlib import Path
 
 import yaml
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
+from ansible_collections.custodes.security_dr.plugins.module_utils import loader
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.door import signature
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks.module_options import empty_options
-from ansible_collections.custodes.security_dr.plugins.module_utils.door import host, signature
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedure import Progress
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.running_part import RunningPart
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import PARTS, Settings
@@ -75,7 +76,7 @@ class Calls(list):
         return self._answer(name, options)
 
     def call(self, function, arguments, check_mode):
-        spec = signature.read_spec(host.load(function))
+        spec = signature.read_spec(loader.load(function))
         given = {name: value for name, value in arguments.items() if value is not None}
         assert ArgumentSpecValidator(spec).validate(given).error_messages == []
         assert empty_options(spec, given) is None

@@ -16,7 +16,7 @@ import pytest
 import yaml
 from ansible.module_utils.testing import patch_module_args
 from ansible.plugins.action import ActionBase
-from ansible_collections.custodes.security_dr.plugins.module_utils.door import host
+from ansible_collections.custodes.security_dr.plugins.module_utils import loader
 from tools.checkout import get_import_name
 from unit.vault_api.fake import URL
 
@@ -41,8 +41,8 @@ class Runner:
 
     def __init__(self, capsys: pytest.CaptureFixture[str], name: str, **options: Any) -> None:
         if "." in name:
-            function = host.load(name)
-            self.module, self._main = inspect.getmodule(function), partial(host.run, function)
+            function = loader.load(name)
+            self.module, self._main = inspect.getmodule(function), partial(loader.run, function)
         else:
             self.module = importlib.import_module(get_import_name(name))
             self._main = self.module.main

@@ -19,8 +19,9 @@ import pytest
 import yaml
 from ansible.module_utils.basic import AnsibleModule
 from ansible.module_utils.testing import patch_module_args
+from ansible_collections.custodes.security_dr.plugins.module_utils import loader
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.door import signature
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks.module_options import empty_options
-from ansible_collections.custodes.security_dr.plugins.module_utils.door import host, signature
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import STORES_SPEC
 from tools.checkout import find_plugins, get_import_name
@@ -36,7 +37,7 @@ class StoppedError(Exception):
 def get_argument_spec(name: str) -> Mapping[str, Mapping[str, Any]]:
     """Return the argument spec of a module or of a function on a host. That of an action is empty."""
     if "." in name:
-        return signature.read_spec(host.load(name))
+        return signature.read_spec(loader.load(name))
     module = importlib.import_module(get_import_name(name))
     if not hasattr(module, "main") or name == "_call":
         return {}

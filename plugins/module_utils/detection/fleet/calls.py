@@ -9,8 +9,8 @@ import os
 import time
 from functools import partial
 
+from ...base.door.tasks import HostTask
 from ...base.errors import DetectionError
-from ...door.tasks import HostTask
 from ..health import Scanner
 
 

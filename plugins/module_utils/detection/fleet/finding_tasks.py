@@ -10,9 +10,9 @@ import os
 from collections.abc import Sequence
 from typing import Any
 
+from ...base.door.marks import Seconds, on_host
+from ...base.door.tasks import HostTask
 from ...base.errors import DetectionError
-from ...door.marks import Seconds, on_host
-from ...door.tasks import HostTask
 from ...report.model import Note
 from ..health import CONFIG
 from . import host

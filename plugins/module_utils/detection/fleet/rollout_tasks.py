@@ -12,8 +12,8 @@ import json
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from ...door.marks import Private, Secret, on_host
-from ...door.tasks import HostTask
+from ...base.door.marks import Private, Secret, on_host
+from ...base.door.tasks import HostTask
 from ..health import SERVICE, Scanner
 from . import fitness, installation
 from .calls import open_scanner

@@ -10,10 +10,10 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Annotated, Any, Literal
 
+from ...base.door.marks import FilePath, Flat, Seconds, on_host
+from ...base.door.tasks import HostTask
 from ...base.errors import DrillError
 from ...base.hiding.redaction import Redactor, describe_command
-from ...door.marks import FilePath, Flat, Seconds, on_host
-from ...door.tasks import HostTask
 from .fault import DIRECTORY, FaultInjector
 from .fault_commands import FAULT_TYPES, Fault, systemd_fault
 from .kubernetes_fault import kubernetes_fault

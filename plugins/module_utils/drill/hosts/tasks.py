@@ -10,9 +10,9 @@ from collections.abc import Sequence
 from functools import partial
 from typing import Any
 
+from ...base.door.marks import Seconds, WholeSeconds, on_host
+from ...base.door.tasks import HostTask
 from ...detection.health import Scanner
-from ...door.marks import Seconds, WholeSeconds, on_host
-from ...door.tasks import HostTask
 from . import miner, scanner, survey
 
 Json = dict[str, Any]

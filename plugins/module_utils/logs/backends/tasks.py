@@ -9,8 +9,8 @@ from collections.abc import Sequence
 from functools import partial
 from typing import Annotated, Any
 
-from ...door.marks import FilePath, Seconds, Secret, on_host
-from ...door.tasks import HostTask
+from ...base.door.marks import FilePath, Seconds, Secret, on_host
+from ...base.door.tasks import HostTask
 from . import search
 from .index import Wanted, ensure
 from .retention import PRESETS

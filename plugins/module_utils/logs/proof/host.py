@@ -15,9 +15,9 @@ from collections.abc import Mapping, Sequence
 from typing import IO, Any, Optional
 
 from ...base.disk.files import explain
+from ...base.door.marks import Private, on_host
+from ...base.door.tasks import HostTask
 from ...base.errors import LogsError
-from ...door.marks import Private, on_host
-from ...door.tasks import HostTask
 from ..account.backlog import Backlog
 from ..account.host import HostAccount
 from ..account.period import CLOCK_TOLERANCE, SECOND, Period

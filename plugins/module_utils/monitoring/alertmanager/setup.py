@@ -14,9 +14,9 @@ from typing import Any, Literal, NamedTuple
 
 from ...base.disk.install import build_diff
 from ...base.disk.owned_files import Change
+from ...base.door.marks import FilePath, Flat, Secret, on_host
+from ...base.door.tasks import HostTask
 from ...base.errors import AlertingError
-from ...door.marks import FilePath, Flat, Secret, on_host
-from ...door.tasks import HostTask
 from ...report.model import Fix, Note, Remark
 from ...report.risks import Risk, Setting
 from .config import (

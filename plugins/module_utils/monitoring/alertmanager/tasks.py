@@ -10,11 +10,11 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass
 from typing import Annotated, Any
 
+from ...base.door.marks import FilePath, Flat, Seconds, Secret, on_host
+from ...base.door.tasks import HostTask
 from ...base.durations import WHOLE_SECONDS
 from ...base.errors import AlertingError
 from ...base.hiding.redaction import hide_url
-from ...door.marks import FilePath, Flat, Seconds, Secret, on_host
-from ...door.tasks import HostTask
 from ...report.model import Note
 from ..endpoint import Endpoint
 from ..pods.servers import Servers

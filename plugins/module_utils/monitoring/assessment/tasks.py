@@ -15,9 +15,9 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
+from ...base.door.marks import EMPTY, Flat, Secret, on_host
 from ...base.errors import AlertingError
 from ...base.host.programs import find_installed
-from ...door.marks import EMPTY, Flat, Secret, on_host
 from ...net.tls import collect_certificates, create_tls_context
 from ..alertmanager.routing import HAS_YAML, parse_config
 from ..login import files

@@ -11,11 +11,11 @@ from dataclasses import asdict, dataclass
 from functools import partial
 from typing import Any, Literal
 
+from ...base.door.marks import EMPTY, FilePath, Flat, Secret, on_host
+from ...base.door.tasks import HostTask
 from ...base.errors import AlertingError, CustodesError
 from ...base.untrusted import DataError, load_json
 from ...base.waiting import attempts
-from ...door.marks import EMPTY, FilePath, Flat, Secret, on_host
-from ...door.tasks import HostTask
 from ...report.model import Fix, Note, OpenPoint
 from ..endpoint import Endpoint
 from ..prometheus.api import Http, Prometheus

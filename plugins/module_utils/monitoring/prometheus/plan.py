@@ -14,10 +14,10 @@ from pathlib import Path
 from typing import Any, Literal
 
 from ...base.disk.service_paths import resolve
+from ...base.door.marks import FilePath, Secret
 from ...base.errors import AlertingError
 from ...base.untrusted import load_json
 from ...base.waiting import poll
-from ...door.marks import FilePath, Secret
 from ...report.model import Note, Remark
 from ..alertmanager.routing import select_routing
 from ..alerts.rules import DEFAULT_COMPONENT, check_job_names, get_names

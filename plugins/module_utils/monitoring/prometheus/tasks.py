@@ -13,9 +13,9 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Literal
 
+from ...base.door.marks import EMPTY, FilePath, Flat, on_host
+from ...base.door.tasks import HostTask
 from ...base.errors import AlertingError
-from ...door.marks import EMPTY, FilePath, Flat, on_host
-from ...door.tasks import HostTask
 from ...report.model import Note
 from ..endpoint import Endpoint
 from .api import Prometheus, format_lifecycle_error

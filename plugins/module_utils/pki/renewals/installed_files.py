@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any
 
-from ...door.marks import on_host
+from ...base.door.marks import on_host
 from ..users import files as certificate_files
 from ..users.found import to_der
 

@@ -14,7 +14,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Optional
 
-from ...door.marks import Seconds
+from ...base.door.marks import Seconds
 from ...proc.procfs import Proc
 from ..store_files import Run
 from ..system_store import SystemStore

@@ -8,11 +8,11 @@ from __future__ import annotations
 from typing import Any
 
 from ...base.disk.service_paths import read
+from ...base.door.marks import Flat, Seconds, on_host
+from ...base.door.tasks import HostTask
 from ...base.errors import TlsError
 from ...base.text import join_names
 from ...base.text_files import decode_text
-from ...door.marks import Flat, Seconds, on_host
-from ...door.tasks import HostTask
 from ...proc.procfs import Proc
 from ...report.model import Note, OpenPoint
 from ..store_files import MAX_STORE_BYTES

@@ -7,9 +7,9 @@ from __future__ import annotations
 
 from typing import Annotated, Any
 
+from ...base.door.marks import FLAT, on_host
+from ...base.door.tasks import LoginTask
 from ...base.durations import DAYS, SECONDS
-from ...door.marks import FLAT, on_host
-from ...door.tasks import LoginTask
 from ...logs.backends.options import BACKEND_SPEC
 from . import job
 from .sources import TYPES

@@ -8,9 +8,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Literal, cast
 
+from ...base.door.marks import Seconds, on_host
+from ...base.door.tasks import LoginTask
 from ...base.errors import VaultConfigError, VaultError
-from ...door.marks import Seconds, on_host
-from ...door.tasks import LoginTask
 from ...vault_api.client import VaultClient
 from ...vault_api.mounts import audit, guard
 from ...vault_api.nodes import operator

@@ -13,8 +13,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypedDict, cast
 
+from ...base.door.marks import FilePath
 from ...base.errors import RecoveryError, VaultConfigError
-from ...door.marks import FilePath
 from ...report.model import Remark
 from ...vault_api.configuration import is_true
 from ...vault_api.products import read_variable

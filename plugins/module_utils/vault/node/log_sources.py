@@ -13,8 +13,8 @@ from contextlib import suppress
 from typing import Any
 
 from ...base.disk.paths import open_for_reading
-from ...door.marks import FilePath, on_host
-from ...door.tasks import HostTask
+from ...base.door.marks import FilePath, on_host
+from ...base.door.tasks import HostTask
 from ...logs.host import default_inputs, marker_destination
 from ...logs.host.installed import read_config_text
 from ...logs.host.read_files import describe_tails

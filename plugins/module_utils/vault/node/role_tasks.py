@@ -10,8 +10,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from ...door.marks import FilePath, Flat, Private, Seconds, on_host
-from ...door.tasks import HostTask
+from ...base.door.marks import FilePath, Flat, Private, Seconds, on_host
+from ...base.door.tasks import HostTask
 from ...vault_api.sites.stored_votes import wait_for_votes
 from . import living_node
 from .server import audit_rotation, files

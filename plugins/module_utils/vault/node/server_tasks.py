@@ -12,9 +12,9 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, cast
 
+from ...base.door.marks import EMPTY, Private, on_host
+from ...base.door.tasks import HostTask
 from ...base.errors import CustodesError
-from ...door.marks import EMPTY, Private, on_host
-from ...door.tasks import HostTask
 from ...net.deadline import start_in_thread
 from .agent.environment import SYSTEM_PYTHON, describe_python
 from .lock import lock_node

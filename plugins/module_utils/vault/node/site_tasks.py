@@ -17,10 +17,10 @@ from ...base.disk import service_paths
 from ...base.disk.files import explain
 from ...base.disk.owned_files import Content
 from ...base.disk.paths import make_directory
+from ...base.door.marks import FilePath, Flat, Secret, on_host
+from ...base.door.tasks import HostTask
 from ...base.errors import FileError, RecoveryError, VaultConfigError
 from ...base.waiting import poll
-from ...door.marks import FilePath, Flat, Secret, on_host
-from ...door.tasks import HostTask
 from ...net.addresses import resolve_name
 from ...net.ports import probe_ports
 from ...report.model import Note, Remark

@@ -9,9 +9,9 @@ from collections.abc import Sequence
 from typing import Any
 from urllib.parse import urlsplit
 
+from ...base.door.marks import Secret, on_host
+from ...base.door.tasks import HostTask
 from ...base.errors import ConfigError
-from ...door.marks import Secret, on_host
-from ...door.tasks import HostTask
 from .server.process import find_server_unit
 from .tls import files, reload
 

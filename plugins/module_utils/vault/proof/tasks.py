@@ -5,8 +5,8 @@
 
 from __future__ import annotations
 
-from ...door.marks import on_host
-from ...door.tasks import HostTask
+from ...base.door.marks import on_host
+from ...base.door.tasks import HostTask
 from ..node.server.config import read_configuration
 from ..node.server.process import find_server_unit
 from ..node.server.public_config import PublicConfig, make_public

@@ -10,9 +10,9 @@ import time
 from collections.abc import Sequence
 from typing import Any
 
+from ...base.door.marks import on_host
+from ...base.door.tasks import HostTask
 from ...base.untrusted import DataError, load_json
-from ...door.marks import on_host
-from ...door.tasks import HostTask
 from ...report.model import OpenPoint, load_remark
 from ...report.outcome import REMARKS
 from ...services.program import AGENT

@@ -8,7 +8,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
-from ...door.marks import FilePath, Seconds, on_host
+from ...base.door.marks import FilePath, Seconds, on_host
 from ..node import raft_data, written_data
 from ..snapshot.database import Member
 from .node_tasks import Peer

@@ -11,9 +11,9 @@ from collections.abc import Sequence
 from typing import Any
 
 from ...base.disk.files import new_file
+from ...base.door.marks import FilePath, Secret, on_host
+from ...base.door.tasks import NodeTask
 from ...base.errors import FileError, VaultConfigError
-from ...door.marks import FilePath, Secret, on_host
-from ...door.tasks import NodeTask
 from ...vault_api.client import VaultClient
 from ...vault_api.login.generate_root import is_allowed
 from ...vault_api.login.key_shares import marking_refused_shares, parse_key_shares

@@ -11,9 +11,9 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any
 
+from ...base.door.marks import FilePath, Flat, Seconds, on_host
+from ...base.door.tasks import HostTask
 from ...base.errors import QuorumError, RecoveryError
-from ...door.marks import FilePath, Flat, Seconds, on_host
-from ...door.tasks import HostTask
 from ...vault_api.server_log import search_log
 from ..node import peers_json, raft_data
 from ..node.checks import check_node

@@ -11,9 +11,9 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Annotated, Any
 
+from ....base.door.marks import FilePath, on_host
+from ....base.door.tasks import HostTask
 from ....base.errors import CustodesError
-from ....door.marks import FilePath, on_host
-from ....door.tasks import HostTask
 from ....services.config import read_config
 from ...stores import STORES_SPEC
 from ...stores.options import lend_key, parse_stores

@@ -18,9 +18,9 @@ from pathlib import Path
 
 from ....base.disk.files import new_file
 from ....base.disk.paths import make_directory, open_for_reading
+from ....base.door import signature
 from ....base.errors import CustodesError, RestoredNodeError
 from ....base.untrusted import load_json
-from ....door import signature
 from ....settings.declaration import Options
 from ....vault_api.client import VaultClient
 from ....vault_api.connection import Connection

@@ -10,10 +10,10 @@ from contextlib import AbstractContextManager
 from typing import TYPE_CHECKING, Any, Protocol
 
 if TYPE_CHECKING:
-    from ..report.model import Remark
-    from ..report.risks import Consent
-    from ..vault_api.client import VaultClient
-    from ..vault_api.connection import Connection
+    from ...report.model import Remark
+    from ...report.risks import Consent
+    from ...vault_api.client import VaultClient
+    from ...vault_api.connection import Connection
 
 
 class HostTask(Protocol):
@@ -52,6 +52,14 @@ class HostTask(Protocol):
         self, command: Sequence[str], environment: Mapping[str, str], stdin: str | None = None
     ) -> tuple[int, str, str]:
         """Run a program with further variables. Return its exit code (127 if it cannot start), stdout and stderr."""
+
+
+class KubernetesTask(HostTask, Protocol):
+    """A task that also takes the modules' options for Kubernetes, such as ``kubeconfig`` and ``context``."""
+
+    @property
+    def params(self) -> dict[str, Any]:
+        """All arguments, for a core that reads the connection options itself."""
 
 
 class NodeTask(HostTask, Protocol):

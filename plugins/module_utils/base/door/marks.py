@@ -4,7 +4,6 @@
 """Mark the functions that YAML may call, and type their parameters. See docs/development/code.md.
 
 A parameter's annotation becomes its rule in the argument spec. ``Annotated[TYPE, RULES]`` adds any rule of Ansible.
-The agent has a size limit, so no file that it imports may import this one.
 """
 
 from __future__ import annotations
@@ -14,9 +13,9 @@ from enum import Enum
 from types import MappingProxyType
 from typing import Annotated, Any, TypeVar
 
-from ..base.durations import SECONDS, WHOLE_SECONDS
-from ..base.errors import ConfigError
-from ..base.hiding.redaction import PRIVATE
+from ..durations import SECONDS, WHOLE_SECONDS
+from ..errors import ConfigError
+from ..hiding.redaction import PRIVATE
 
 _Value = TypeVar("_Value")
 _Function = TypeVar("_Function", bound=Callable[..., Any])

@@ -10,19 +10,19 @@ import inspect
 from collections.abc import Callable
 from typing import Any
 
-from ..module import SecurityDrModule
-from . import signature
-from .marks import Place, get_marked
+from .base.door import signature
+from .base.door.marks import Place, get_marked
+from .module import KUBERNETES_SPEC, SecurityDrModule
 
 
 def load(name: str) -> Callable[..., Any]:
     """Import a function by its dotted name below module_utils. Raises ConfigError."""
-    module = importlib.import_module(f"..{name.rpartition('.')[0]}", __package__)
+    module = importlib.import_module(f".{name.rpartition('.')[0]}", __package__)
     return get_marked(module, name, Place.HOST)
 
 
 def get_task_type(function: Callable[..., Any]) -> str:
-    """Return the name of a class in tasks.py, which decides about the connection and login options."""
+    """Return the name of a class in base/door/tasks.py, which decides about the connection and login options."""
     task = inspect.signature(function).parameters.get(signature.TASK)
     return task.annotation if task else "HostTask"
 
@@ -30,7 +30,8 @@ def get_task_type(function: Callable[..., Any]) -> str:
 def run(function: Callable[..., Any]) -> None:
     """Validate the options of the task, call the function, and exit with its result."""
     task_type = get_task_type(function)
-    module = SecurityDrModule(
-        signature.read_spec(function), vault=task_type != "HostTask", login=task_type == "LoginTask"
-    )
+    spec = signature.read_spec(function)
+    if task_type == "KubernetesTask":
+        spec.update(KUBERNETES_SPEC)
+    module = SecurityDrModule(spec, vault=task_type in ("NodeTask", "LoginTask"), login=task_type == "LoginTask")
     module.run(lambda: signature.call(function, module.params, module))
