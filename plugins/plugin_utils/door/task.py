@@ -14,6 +14,7 @@ from ansible.errors import AnsibleConnectionFailure
 from ansible.template import Templar
 
 from ...module_utils.base.door.marks import Place
+from ...module_utils.base.door.signature import unwrap
 from ...module_utils.base.errors import CustodesError
 from ...module_utils.base.playbooks.file_names import unpack_names
 from ...module_utils.report.commands import COLLECTION
@@ -97,7 +98,7 @@ class Task(PipingAction):
 
     def execute_plainly(self, name: str | None, options: Mapping[str, Any], **keywords: Any) -> Result:
         """Run a module once, as Ansible's own action does."""
-        result = super()._execute_module(name, dict(options), task_vars=self.variables, **keywords)
+        result = super()._execute_module(name, unwrap(options), task_vars=self.variables, **keywords)
         return dict(unpack_names(result))
 
     def run_with_consent(self, execute: Callable[[Mapping[str, Any]], Result], options: Mapping[str, Any]) -> Result:

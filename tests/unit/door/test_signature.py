@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal
@@ -20,6 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.door.mar
     Secret,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import Stores, StoreSpec
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.door import functions
 from unit.door.controller import build_task, run_task
 
@@ -44,7 +46,7 @@ def connect(
     mode: Literal["fast", "safe"] = "safe",
     labels: Mapping[str, Any] = EMPTY,
 ):
-    return {"seen": (task, peers, limits, leader, mode, labels)}
+    return {"seen": [task, peers, limits, leader, mode, labels]}
 
 
 def validate(**given):
@@ -53,7 +55,7 @@ def validate(**given):
 
 def test_the_function_gets_typed_values():
     options = validate(peers=[{"name": "a", "ports": ["80"]}], timeout="2m").validated_parameters
-    seen = ("the task", [Peer("a", None, [80])], Limits(120), None, "safe", {})
+    seen = ["the task", [Peer("a", None, [80])], Limits(120), None, "safe", {}]
     assert signature.call(connect, options, "the task") == {"changed": False, "seen": seen}
 
 
@@ -88,3 +90,16 @@ def test_a_role_stops_at_a_removed_variable():
     result = run_task(build_task({**variables, "watchdog_patience": 5}), "inputs.selection.check_role")
     assert result["failed"]
     assert "Did you mean watchdog_grace_period?" in result["msg"]
+
+
+def move(stores: Stores, target: StoreSpec | None = None):
+    return {"labels": [store.label for store in [*stores, target]], "targets": [target], "shown": repr(stores)}
+
+
+def test_a_store_passes_the_door_as_its_type_and_shows_no_key():
+    bucket = {"type": "s3", "bucket": "b", "access_key": "the-id", "secret_key": "the-secret"}
+    target = {"type": "filesystem", "path": "/backups"}
+    options = ArgumentSpecValidator(signature.read_spec(move)).validate({"stores": [bucket], "target": target})
+    result = json.loads(json.dumps(signature.call(move, options.validated_parameters, None)))
+    assert (result["labels"], result["targets"]) == (["s3://b", "/backups"], [target])
+    assert "the-" not in result["shown"]

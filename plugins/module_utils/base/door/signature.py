@@ -37,7 +37,7 @@ class _Parameter(NamedTuple):
     """A parameter of a function, or a field of a dataclass.
 
     Attributes:
-        kind: the dataclass that the value, or each item of a list, becomes.
+        kind: the class that the value, or each item of a list, becomes.
     """
 
     rules: Rules
@@ -58,11 +58,20 @@ def call(function: Callable[..., Any], options: Mapping[str, Any], task: object)
     if TASK in inspect.signature(function).parameters:
         arguments[TASK] = task
     result: Any = function(**arguments) or {}
-    return {"changed": False, **(result if isinstance(result, Mapping) else dataclasses.asdict(result))}
+    return {"changed": False, **unwrap(result if isinstance(result, Mapping) else dataclasses.asdict(result))}
+
+
+def unwrap(value: Any) -> Any:
+    """Return a value for Ansible, with a dictionary in place of each other mapping, such as a StoreSpec."""
+    if isinstance(value, Mapping):
+        return {name: unwrap(item) for name, item in value.items()}
+    return [unwrap(item) for item in value] if isinstance(value, (list, tuple)) else value
 
 
 def load(kind: type[_Dataclass], options: Mapping[str, Any]) -> _Dataclass:
     """Return a dataclass from options that are validated with its spec. Further options are ignored."""
+    if issubclass(kind, Mapping):
+        return kind(options)  # type: ignore[call-arg]
     return kind(**_bind(kind, options))
 
 
@@ -122,6 +131,8 @@ def _read_type(hint: Any) -> _Parameter:
     if isinstance(origin, type) and issubclass(origin, dict):
         # This includes a TypedDict, whose keys only mypy checks.
         return _Parameter({"type": "dict"}, None)
+    if origin not in _TYPES and issubclass(origin, Mapping):
+        return _Parameter({"type": "dict"}, origin)
     if _TYPES[origin] == "list":
         rules, kind = _read_type(arguments[0])
         return _Parameter({**rules, "type": "list", "elements": rules["type"]}, kind)

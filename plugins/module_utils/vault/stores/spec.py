@@ -1,21 +1,31 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A store as a value: its parsed options and its identity. `open_store` turns it into a connection."""
+"""A store as a value. The input layer makes it with `read_stores`, every job takes it, and `open_store` connects."""
 
 from __future__ import annotations
 
+import os
 from collections.abc import Container, Iterable, Iterator, Mapping
-from typing import Any
+from typing import Annotated, Any
 
+from . import STORES_SPEC
 from .base import get_type
 from .credentials import CREDENTIALS, has_credentials
 from .identity import identify, is_same_store
-from .options import parse_stores
+from .options import Resolve, parse_stores
+
+AGE_OPTIONS = ("age_recipients", "age_identity")
 
 
 class StoreSpec(Mapping[str, Any]):
-    """The options of one store, which cannot change.
+    """The parsed options of one store, which cannot change. doc_fragments/store.py documents each of them.
+
+    The options may have credentials. Only the place appears in a repr, and neither JSON nor YAML can serialize the
+    value: code that means to store the options says so with ``dict(store)``.
+
+    Args:
+        options: a result of the parser, such as validated options of a module. None counts as not set.
 
     Attributes:
         identity: equal for all spellings of one place.
@@ -27,6 +37,11 @@ class StoreSpec(Mapping[str, Any]):
         self.identity = identify(options)
         self.label = self.identity.label
 
+    @classmethod
+    def of_directory(cls, path: str | os.PathLike[str]) -> StoreSpec:
+        """Return the store in a directory."""
+        return cls({"type": "filesystem", "path": os.fspath(path)})
+
     def __getitem__(self, name: str) -> Any:
         return self._options[name]
 
@@ -35,6 +50,12 @@ class StoreSpec(Mapping[str, Any]):
 
     def __len__(self) -> int:
         return len(self._options)
+
+    def __repr__(self) -> str:
+        return f"<StoreSpec {self.label}>"
+
+    def __or__(self, options: Mapping[str, Any]) -> StoreSpec:
+        return StoreSpec({**self, **options})
 
     @property
     def is_directory(self) -> bool:
@@ -54,8 +75,7 @@ class StoreSpec(Mapping[str, Any]):
     @property
     def needs_optional_packages(self) -> bool:
         """Whether the store needs compiled packages, for its SDK or for age."""
-        uses_age = any(name.startswith("age_") for name in self)
-        return uses_age or get_type(self["type"]).needs_optional_packages
+        return any(map(self.get, AGE_OPTIONS)) or get_type(self["type"]).needs_optional_packages
 
     def find_in(self, others: Iterable[StoreSpec]) -> StoreSpec | None:
         """Return the first of the others that this store names. It may omit their endpoint_url."""
@@ -66,11 +86,21 @@ class StoreSpec(Mapping[str, Any]):
         return StoreSpec({name: value for name, value in self.items() if name not in names})
 
     def merge(self, given: Mapping[str, Any]) -> StoreSpec:
-        """Return the store with the given options. New credentials replace all of its credentials."""
+        """Return the store with the given options. Unlike with ``|``, new credentials replace all of its own."""
         kept = self.without(CREDENTIALS) if has_credentials(given) else self
-        return StoreSpec(dict(kept) | dict(given))
+        return kept | given
+
+    def in_folder(self, folder: str) -> StoreSpec:
+        """Return the store in a folder of this one."""
+        if self.is_directory:
+            return self | {"path": os.path.join(self["path"], folder)}
+        return self | {"prefix": f"{self.identity.prefix}/{folder}".lstrip("/")}
 
 
-def read_stores(value: object, name: str = "the store") -> list[StoreSpec]:
-    """Return the stores of a variable, in any form that `parse_stores` accepts. Raises StoreError."""
-    return [StoreSpec(options) for options in parse_stores(value, name)]
+Stores = Annotated[list[StoreSpec], STORES_SPEC["stores"]]
+"""The annotation of stores behind the door. Ansible checks their options, and masks their secrets."""
+
+
+def read_stores(value: object, name: str = "the store", resolve: Resolve = None) -> list[StoreSpec]:
+    """Return the stores of a variable or of a stored file. See `parse_store`. Raises StoreError."""
+    return [StoreSpec(options) for options in parse_stores(value, name, resolve)]
