@@ -10,6 +10,7 @@ import io
 import json
 import shutil
 import zipfile
+import zlib
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -18,7 +19,6 @@ from typing import Any
 import hvac
 import pytest
 import yaml
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites import record as sites
 from lab.binaries import vault_binary
@@ -355,26 +355,23 @@ def test_cronjob_has_the_same_agent_and_configuration(site: Site, tmp_path: Path
         vault_snapshot_vault=site.config()["vault"],
     )
     assert finished.rc == 0, finished.output
-    account, config, job = yaml.safe_load_all(manifest.read_text())
+    account, config, launcher, *parts, job = yaml.safe_load_all(manifest.read_text())
     assert [resource["kind"] for resource in (account, config, job)] == ["ServiceAccount", "ConfigMap", "CronJob"]
+    assert list(launcher["data"]) == ["custodes"]
     pod_config = json.loads(config["data"]["snapshot.json"])
     host_config = site.config()
     # The CronJob does not mount the server's disk.
     del host_config["data_directory"], host_config["program"]
     assert pod_config == {**host_config, "metrics_file": None, "only_on_leader": False}
-    agent = base64.b64decode(config["binaryData"]["custodes"])
+    agent = zlib.decompress(b"".join(base64.b64decode(*part["binaryData"].values()) for part in parts))
     host_agent = base64.b64decode(site.run("base64", "/usr/local/bin/custodes"))
-    # The agent on the host also has bytecode and the other commands.
-    fields = members(agent)["sources"].split(b"\0")
-    sources = dict(zip(map(bytes.decode, fields[::2]), fields[1::2], strict=True))
-    on_host = {name: zipapp._minify(code) for name, code in members(host_agent).items() if name.endswith(".py")}
-    differing = {name for name, _code in sources.items() - on_host.items()}
-    assert differing == {"custodes/agent/pod.py", "custodes/vault/catalog/edition.py"}
+    # The agent on the host also has bytecode, and the code of the playbooks for a fleet.
+    assert members(agent).items() < members(host_agent).items()
     pod = job["spec"]["jobTemplate"]["spec"]["template"]["spec"]
     (container,) = pod["containers"]
     assert container["resources"] == {"limits": {"cpu": 2}, "requests": {"cpu": 0.5}}
     assert {mount["name"] for mount in container["volumeMounts"]} == {volume["name"] for volume in pod["volumes"]}
-    assert len(json.dumps(config)) < 2**18, "larger than the annotation that kubectl apply creates"
+    assert max(len(json.dumps(part)) for part in parts) < 2**18, "larger than the annotation that kubectl apply creates"
 
 
 def test_objective_sets_the_timer_and_keeps_the_installed_retention(site: Site, packages: dict[str, str]) -> None:

@@ -183,11 +183,7 @@ def _check_lock(settings: Settings, config: Mapping[str, Any], out: TextIO) -> i
     """Print the weaknesses, unless one store has none. Return the exit code. Raises ConfigError."""
     from ..base.hiding.redaction import Redactor  # noqa: PLC0415
     from ..report.outcome import Outcome  # noqa: PLC0415
-    from ..vault.catalog import edition  # noqa: PLC0415
-
-    if not edition.READS_VERSIONS:
-        raise ConfigError("The agent for pods cannot test a lock.")
-    from ..vault.backup.weakness import find_own_exposure  # noqa: PLC0415 - that agent lacks this file
+    from ..vault.backup.weakness import find_own_exposure  # noqa: PLC0415
 
     switch_to_directory_owner(config.get("state_directory"))
     exposure = find_own_exposure(settings.destinations)
@@ -198,11 +194,7 @@ def _check_lock(settings: Settings, config: Mapping[str, Any], out: TextIO) -> i
 def _write_recovery_kit(directory: str, vault: Mapping[str, Any], destinations: list[Mapping[str, Any]]) -> str:
     """Write the recovery kit, and return the next steps for the operator. Raises ConfigError."""
     from ..report.journal import format_remarks  # noqa: PLC0415
-    from ..vault.catalog import edition  # noqa: PLC0415
-
-    if not edition.WRITES_KIT:
-        raise ConfigError("The agent for pods cannot write a recovery kit. Run protect_vault on the controller.")
-    from ..vault.backup.recovery_kit import write_kit  # noqa: PLC0415 - that agent lacks this file
+    from ..vault.backup.recovery_kit import write_kit  # noqa: PLC0415
 
     try:
         notes = write_kit(directory, vault, destinations)

@@ -21,7 +21,8 @@ from ..report.journal import format_remarks
 from ..report.model import Note
 from ..report.outcome import REMARKS, Outcome
 from ..services.config import read_config
-from ..vault.catalog import diff, edition
+from ..vault.backup.bucket_check import list_bucket_warnings
+from ..vault.catalog import diff
 from ..vault.catalog.choice import CANDIDATES
 from ..vault.catalog.fetch import FetchResult, describe_foreign, fetch
 from ..vault.catalog.listing import summarize_stores
@@ -52,16 +53,8 @@ def _make_work_directory(parent: Optional[str]) -> Iterator[Path]:
         discard_tree(directory)
 
 
-def _check_bucket(store: Store) -> list[str]:
-    if not edition.READS_LIFECYCLE:
-        return []
-    from ..vault.backup.bucket_check import list_bucket_warnings  # noqa: PLC0415 - the agent for pods lacks this file
-
-    return list_bucket_warnings(store)
-
-
 def _list(stores: Sequence[Store], options: Any) -> Result:
-    result = summarize_stores(stores, options.limit, datetime.now(timezone.utc), options.events, _check_bucket)
+    result = summarize_stores(stores, options.limit, datetime.now(timezone.utc), options.events, list_bucket_warnings)
     lines = result.pop("table")
     if len(stores) > 1 and max(map(len, lines)) > (os.get_terminal_size().columns if os.isatty(1) else 80):
         for number, store in enumerate(stores, 1):

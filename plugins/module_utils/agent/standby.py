@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The commands that read the site record of a host. The agent for pods does not contain them."""
+"""The commands that read the site record of a host."""
 
 from __future__ import annotations
 

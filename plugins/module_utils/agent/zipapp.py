@@ -10,18 +10,15 @@ source.
 
 from __future__ import annotations
 
-import ast
 import base64
 import io
 import json
 import os
 import subprocess
-import tokenize
 import zipfile
 import zlib
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from functools import partial
-from importlib.util import find_spec
 from types import ModuleType
 
 from ..base.code_bundle import remember
@@ -30,31 +27,27 @@ from ..base.untrusted import load_json
 
 # This import makes Ansible send the CLI and all its dependencies to the host with every module that imports
 # this file.
-from . import cli, pod
+from . import cli
 from .sources import FileReader, collect_files
 
 PACKAGE = "custodes"
 EPOCH = (1980, 1, 1, 0, 0, 0)
 """Earliest time that a zip file can store. The fixed time makes the build reproducible."""
 MAIN = f"from {PACKAGE}.agent.client import delegate\n\ndelegate()\n\nfrom {PACKAGE}.agent.cli import run\n\nrun()\n"
-# zipimport cannot read the joined sources, and botocore cannot load its data from any archive.
-_POD_MAIN = f"""import io, os, pathlib, sys, tempfile, zipfile, zlib
+# botocore cannot load its data from an archive.
+POD_LAUNCHER = f"""import io, os, pathlib, sys, tempfile, zipfile, zlib
 
 with tempfile.TemporaryDirectory(prefix="{PACKAGE}-") as directory:
-    if os.environ.get("CUSTODES_LIBRARIES"):
-        parts = sorted(pathlib.Path(os.environ["CUSTODES_LIBRARIES"]).glob("part-*"))
-        libraries = zlib.decompress(b"".join(part.read_bytes() for part in parts))
-        zipfile.ZipFile(io.BytesIO(libraries)).extractall(directory)
-    fields = zipfile.ZipFile(__loader__.archive).read("sources").split(b"\\0")
-    for name, code in zip(fields[::2], fields[1::2]):
-        path = pathlib.Path(directory, name.decode())
-        path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_bytes(code)
+    for source in filter(None, [os.path.dirname(__file__), os.environ.get("CUSTODES_LIBRARIES")]):
+        parts = sorted(pathlib.Path(source).glob("part-*"))
+        archive = zlib.decompress(b"".join(part.read_bytes() for part in parts))
+        zipfile.ZipFile(io.BytesIO(archive)).extractall(directory)
     sys.path.insert(0, directory)
-    from {PACKAGE}.agent.pod import main
+    from {PACKAGE}.agent.cli import main
 
-    sys.exit(main(sys.argv[1:]))
+    sys.exit(main())
 """
+"""The agent's command in a pod. The parts of the agent are beside it, and those of the libraries in a directory."""
 
 # Compile to unchecked hash-based byte code (PEP 552), so that Python does not compare file modification times.
 _COMPILE = """
@@ -119,99 +112,25 @@ def _list_fleet_sources(read: FileReader) -> dict[str, bytes]:
     return {path: code for entry in entries for path, code in _package_sources(read, entry).items()}
 
 
-def build_for_pod(interpreter: str, read: FileReader = read_package_file) -> bytes:
-    """Build a compressed executable file that has only the snapshot command. Raises FileError, like build().
+def build_for_pod(read: FileReader = read_package_file) -> dict[str, bytes]:
+    """Return the files that belong beside POD_LAUNCHER."""
+    return pack_in_parts(_package_sources(read, cli))
 
-    `kubectl apply` copies a ConfigMap into an annotation, which is limited to 256 KiB. Compressing the sources as one
-    text saves a quarter of the size, compared to compressing each file.
+
+def pack_in_parts(files: Mapping[str, bytes]) -> dict[str, bytes]:
+    """Return an archive for POD_LAUNCHER in parts, each of which fits a ConfigMap.
+
+    `kubectl apply` copies a ConfigMap into an annotation, which is limited to 256 KiB. Compressing the archive as a
+    whole saves a quarter of the size, compared to compressing each file.
     """
-    sources = {path: _minify(code) for path, code in _package_sources(partial(_read_for_pod, read), pod).items()}
-    # zipimport cannot read LZMA, so the launcher stays uncompressed.
-    launcher = _pack({"__main__.py": _POD_MAIN.encode()}, _make_shebang(interpreter))
-    # A Python that was built from source may lack LZMA. The agent then leaves less room for its configuration.
-    compression = zipfile.ZIP_LZMA if find_spec("_lzma") else zipfile.ZIP_DEFLATED
-    joined = b"\0".join(field for path in sorted(sources) for field in (path.encode(), sources[path]))
-    return _pack({"sources": joined}, launcher, compression)
-
-
-def pack_pod_libraries(files: Mapping[str, bytes]) -> dict[str, bytes]:
-    """Return the files of the directory $CUSTODES_LIBRARIES. Each fits a ConfigMap, like the agent for pods."""
     packed = zlib.compress(_pack(files), 9)
     starts = range(0, len(packed), _PART_BYTES)
     return {f"part-{number:02}": packed[start : start + _PART_BYTES] for number, start in enumerate(starts)}
 
 
-def _read_for_pod(read: FileReader, path: str) -> bytes:
-    """A pod archives no Raft log, exports no metrics, writes no kit and restores nothing. It has no room for that."""
-    if path.startswith(("vault/raft_log/", "vault/backup/log_", "vault/catalog/log_", "vault/catalog/roll_forward.py")):
-        raise FileNotFoundError(path)
-    if path in ("pki/vault_deadlines.py", "vault/backup/recovery_kit.py"):
-        raise FileNotFoundError(path)
-    if path in ("vault/catalog/tampering.py", "base/disk/owned_files.py"):
-        raise FileNotFoundError(path)
-    if path in ("vault/backup/bucket_check.py", "vault/backup/weakness.py", "vault/stores/s3_lifecycle.py"):
-        raise FileNotFoundError(path)
-    # A pod has no kubectl.
-    if path in ("net/kubectl.py", "vault_api/pods/statefulset.py"):
-        raise FileNotFoundError(path)
-    if path == "vault/catalog/edition.py":
-        return read(path).replace(b"= True", b"= False")
-    return read(path)
-
-
 def build_library(read: FileReader, entry: ModuleType) -> bytes:
     """Build a file from which Python can import `entry`."""
     return _pack(_package_sources(read, entry), compression=zipfile.ZIP_DEFLATED)
-
-
-def _is_docstring(node: ast.AST) -> bool:
-    return isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant) and isinstance(node.value.value, str)
-
-
-def _minify(code: bytes) -> bytes:
-    """Drop the text that only a reader needs. The line numbers of a traceback stay right."""
-    lines = code.split(b"\n")
-    for node in _walk_statements(ast.parse(code)):
-        body = getattr(node, "body", ())
-        for child in body:
-            if _is_docstring(child):
-                first, last = child.lineno, child.end_lineno or child.lineno
-                # A block needs at least one statement.
-                rest = b" " * child.col_offset + b"pass" if len(body) == 1 else b""
-                lines[first - 1 : last] = [rest, *[b""] * (last - first)]
-        if isinstance(node, ast.FunctionDef):
-            _drop_types(node, lines)
-    # From the end, so that the remaining positions stay valid.
-    for token in reversed(list(tokenize.tokenize(io.BytesIO(b"\n".join(lines)).readline))):
-        number, column = token.start
-        if token.type == tokenize.COMMENT:
-            lines[number - 1] = lines[number - 1].removesuffix(token.string.encode()).rstrip()
-        elif token.exact_type in (tokenize.COMMA, tokenize.EQUAL):
-            line = lines[number - 1].decode()
-            lines[number - 1] = (line[:column].rstrip() + token.string + line[column + 1 :].lstrip()).encode()
-        elif token.type in (tokenize.NEWLINE, tokenize.NL) and number < len(lines):
-            # The next line is not inside a string. One space for each level of indentation is enough.
-            text = lines[number].lstrip(b" ")
-            level = (len(lines[number]) - len(text)) // 4
-            lines[number] = b" " * level + text
-    return b"\n".join(lines)
-
-
-def _drop_types(function: ast.FunctionDef, lines: list[bytes]) -> None:
-    types = [(b": ", argument.annotation) for argument in (*function.args.args, *function.args.kwonlyargs)]
-    # From right to left, so that the remaining positions stay valid.
-    for separator, node in reversed([*types, (b" -> ", function.returns)]):
-        if node and node.lineno == node.end_lineno:
-            line = lines[node.lineno - 1]
-            lines[node.lineno - 1] = line[: node.col_offset].removesuffix(separator) + line[node.end_col_offset :]
-
-
-def _walk_statements(node: ast.AST) -> Iterator[ast.AST]:
-    """Yield the node and all nested statements. Unlike ast.walk, skip the expressions, which cannot hold an import."""
-    yield node
-    for field in ("body", "orelse", "finalbody", "handlers", "cases"):
-        for child in getattr(node, field, ()):
-            yield from _walk_statements(child)
 
 
 def _make_shebang(interpreter: str) -> bytes:

@@ -126,7 +126,7 @@ class Route:
         """Return the addresses of all nodes that the options make reachable. Raises VaultError."""
         if not self._kubernetes:
             return [f"{self._url.scheme}://{format_host_port(host, port)}" for host, port in self._resolve]
-        from .pods.statefulset import make_kubectl, read_statefulset  # noqa: PLC0415 - the agent for pods lacks this file
+        from .pods.statefulset import make_kubectl, read_statefulset  # noqa: PLC0415 - only pods need it
 
         try:
             return list(read_statefulset(make_kubectl(self._kubernetes), self._kubernetes["statefulset"]).urls.values())
@@ -145,7 +145,7 @@ class Route:
             return self._custom_connect(timeout)
         if not self._kubernetes:
             return socket.create_connection(self._resolve[self._address], timeout)
-        from ..net.kubectl import PortForward  # noqa: PLC0415 - the agent for pods lacks these files
+        from ..net.kubectl import PortForward  # noqa: PLC0415 - only pods need it
         from .pods.statefulset import make_kubectl  # noqa: PLC0415
 
         try:

@@ -45,9 +45,9 @@ _Dumper.add_representer(str, _Dumper.represent_str)
 def build_objects(settings: PodSettings) -> list[dict[str, Any]]:
     """Return the objects, with the agent and its libraries. Raises FileError."""
     root = Path(__file__).parents[2] / "module_utils"
-    agent = zipapp.build_for_pod("/usr/bin/python3", lambda path: (root / path).read_bytes())
-    libraries = {} if settings.image else zipapp.pack_pod_libraries(dict(_iter_libraries(settings.wheels)))
-    return Manifest(settings, agent, libraries).build_objects()
+    agent = zipapp.build_for_pod(lambda path: (root / path).read_bytes())
+    libraries = {} if settings.image else zipapp.pack_in_parts(dict(_iter_libraries(settings.wheels)))
+    return Manifest(settings, zipapp.POD_LAUNCHER, agent, libraries).build_objects()
 
 
 def _iter_libraries(directory: str) -> Iterator[tuple[str, bytes]]:

@@ -6,18 +6,15 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from ...base.disk.files import read_regular
 from ...base.errors import VaultPermissionError
 from ...base.host.textfile import Family, render_gauges
+from ...pki.vault_deadlines import Deadlines, read_deadlines
 from ...report.model import Note, Remark
 from ...vault_api.client import VaultClient
 from ...vault_api.survey import StrictSurvey
-from ..catalog import edition
-
-if TYPE_CHECKING:
-    from ...pki.vault_deadlines import Deadlines
 
 PREFIX = "vault_pki_"
 TIME_LIMIT = 5.0
@@ -36,10 +33,6 @@ class Reading(NamedTuple):
 
 def read(leader: VaultClient, now: float, vault: str, *, has_namespaces: bool) -> Reading:
     """Read the deadlines. Errors are not raised, but exported. `vault` is the value of that label, or empty."""
-    if not edition.READS_PKI:
-        return Reading("", [Note("The agent for pods exports no PKI metrics. Run assess_vault on a schedule.")])
-    from ...pki.vault_deadlines import read_deadlines  # noqa: PLC0415 - the agent for pods lacks this file
-
     deadlines = read_deadlines(StrictSurvey(leader, TIME_LIMIT), now, has_namespaces=has_namespaces)
     unread = {**deadlines.unread_crls, **deadlines.unread_issuers}
     # A policy that allows only the snapshot is valid. The metric reports it, but not a note in every run.

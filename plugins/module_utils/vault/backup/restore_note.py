@@ -17,6 +17,7 @@ import os
 from dataclasses import asdict, dataclass
 
 from ...base.disk.files import damaged_file_error, explain, read_json
+from ...base.disk.owned_files import Content, put
 from ...base.disk.paths import set_up_directory
 from ...base.errors import FileError
 from ...base.formats import check_format
@@ -84,8 +85,6 @@ def read_note(cluster_id: object) -> RestoreNote | None:
 
 def write_note(note: RestoreNote) -> None:
     """Replace the note of this host, which may have no agent yet. Raises FileError."""
-    from ...base.disk.owned_files import Content, put  # noqa: PLC0415 - the agent for pods lacks this file
-
     directory = os.path.dirname(NOTE_FILE)
     try:
         if not os.path.isdir(directory):

@@ -343,7 +343,7 @@ class Upload:
     def _spare_bases(self, expired: list[StoredSnapshot], now: datetime) -> list[StoredSnapshot]:
         if not expired or not self.destination.log_days:
             return expired
-        from .log_retention import list_needed_snapshots  # noqa: PLC0415 - the agent for pods lacks this file
+        from .log_retention import list_needed_snapshots  # noqa: PLC0415 - only a host with a log archive needs it
 
         since = now - timedelta(days=self._confirm_days(now, self.destination.log_days))
         stored = {entry.name for entry in self.entries if entry.has_manifest}

@@ -14,11 +14,11 @@ from functools import partial
 from ...base.errors import CustodesError, FileError
 from ...net.deadline import run_within
 from ...report.model import Note, OpenPoint, Remark
-from ..catalog import edition
 from ..catalog.kit_record import KitRecord, check_kit, find_newest, read_kit_record, write_kit_record
 from ..catalog.lineage import Line
 from ..snapshot.manifest import Manifest
 from . import locks
+from .bucket_check import check_stores
 from .escrow_check import check_escrow
 from .holdings import Holdings, copy_escrow, restore_escrow
 from .lock_times import find_fixed_days
@@ -92,12 +92,8 @@ class Upkeep:
         self.remarks += notes
         return self.has_lost_file or is_outdated
 
-    def check_buckets(self, newest: Manifest) -> bool | None:
-        """Return whether a forecast has a problem or is unknown, or a store has refused a lock. None in a pod."""
-        if not edition.READS_LIFECYCLE:
-            return None
-        from .bucket_check import check_stores  # noqa: PLC0415 - the agent for pods lacks this file
-
+    def check_buckets(self, newest: Manifest) -> bool:
+        """Return whether a forecast has a problem or is unknown, or a store has refused a lock."""
         warnings = check_stores([one.store for one in self._list_reachable()], newest, _CHECK_SECONDS)
         self.remarks += map(Note, warnings)
         # `check_protection` has reported such a refusal.

@@ -28,7 +28,8 @@ from ..snapshot.manifest import known_dependencies
 from ..stores.base import Store
 from .fetch import fetch
 from .request import Request
-from .retrieval import add_log, describe_compared
+from .retrieval import describe_compared
+from .roll_forward import Goal, roll_forward
 
 MAX_DIFFERENCES = 10_000
 """Further differences are only counted."""
@@ -125,7 +126,7 @@ def compare(sources: Sequence[tuple[Sequence[Store], Request]], directory: Path)
     """
     now = datetime.now(timezone.utc)
     old, new = (
-        add_log(fetch(stores, request, directory / f"{number}.snap", 1, now), stores)
+        roll_forward(fetch(stores, request, directory / f"{number}.snap", 1, now), stores, Goal())
         for number, (stores, request) in enumerate(sources)
     )
     mounts = {

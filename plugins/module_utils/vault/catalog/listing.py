@@ -16,7 +16,6 @@ from ..snapshot.authentication import Keyring
 from ..snapshot.manifest import Manifest
 from ..snapshot.names import UNKNOWN_TIME, format_taken_at
 from ..stores.base import Store
-from . import edition
 from .choice import CANDIDATES
 from .copies import (
     MAX_COMPARED,
@@ -30,6 +29,7 @@ from .copies import (
 )
 from .fetch import preview
 from .inventory import Inventory, take_inventory
+from .log_listing import LogListing, parse_span
 from .trials.restore_tests import read_restore_test
 
 Check = Callable[[Store], list[str]]
@@ -205,10 +205,6 @@ def _list_logs(
     stores: Sequence[Store], inventory: Inventory, events: str | None, now: datetime
 ) -> tuple[list[Any], list[Any], list[str]]:
     """Return the periods, the events, and the lines for the table."""
-    if not edition.READS_LOG:
-        return [], [], [f"This agent cannot list the archived log in {label}." for label in inventory.with_log]
-    from .log_listing import LogListing, parse_span  # noqa: PLC0415 - the agent for pods lacks this file
-
     log = LogListing(parse_span(events) if events else None)
     for store in (store for store in stores if store.label in inventory.with_log):
         try:

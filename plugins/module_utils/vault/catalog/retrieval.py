@@ -9,29 +9,22 @@ from collections.abc import Sequence
 from contextlib import suppress
 from datetime import datetime, timezone
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from ...base.errors import CustodesError, MixedClustersError, SnapshotError
 from ...base.times import format_time
 from ..snapshot.manifest import read_manifest, verify
 from ..stores.base import Store
-from . import edition
-from .choice import Reason, State
 from .clusters import Neighbors, Seen, add_passport, advise, describe_rivals, is_same_line, read_sample
 from .fetch import FetchResult, fetch
+from .log_offers import check_rival_log
 from .passed_over import omit_described
 from .request import Request
-
-if TYPE_CHECKING:
-    from .tampering import Fetch
+from .roll_forward import Goal, roll_forward
+from .tampering import Fetch, fetch_despite_tampering
 
 
 def choose_in_stores(stores: Sequence[Store], candidates: int, fetch_from: Fetch) -> FetchResult:
     """Return the chosen snapshot. Raises the errors of `fetch_from` and of `require_one_cluster`."""
-    if not edition.READS_VERSIONS:
-        return require_one_cluster(fetch_from(stores), candidates)
-    from .tampering import fetch_despite_tampering  # noqa: PLC0415 - the agent for pods lacks this file
-
     return require_one_cluster(fetch_despite_tampering(stores, fetch_from), candidates)
 
 
@@ -53,24 +46,10 @@ def fetch_state(
         return fetch(sources, request, dest, candidates, datetime.now(timezone.utc), check, seal_type)
 
     found = choose_in_stores(stores, candidates, fetch_from)
-    found = add_log(found, stores, None if found.path == dest else dest, check)
+    found = roll_forward(found, stores, Goal(None if found.path == dest else dest, check))
     if found.replay and found.replay["sha256"] == before:
         found.changed = False
     return found
-
-
-def add_log(
-    found: FetchResult, stores: Sequence[Store], directory: Path | None = None, check: bool = False
-) -> FetchResult:
-    """Return the result of `roll_forward`, or only the snapshot in the agent for pods."""
-    if not edition.READS_LOG:
-        for label in found.stores_with_log:
-            log = State(found.title, label, is_log=True)
-            found.pass_over(log.reject(Reason.LOG_UNUSABLE, "the agent for pods cannot replay it. Use the playbooks"))
-        return found
-    from .roll_forward import Goal, roll_forward  # noqa: PLC0415 - that agent lacks this file
-
-    return roll_forward(found, stores, Goal(directory, check))
 
 
 def describe_compared(*snapshots: FetchResult) -> list[str]:
@@ -102,10 +81,7 @@ def require_one_cluster(found: FetchResult, candidates: int) -> FetchResult:
         raise found.refuse(error)
     _refuse_abandoned(found)
     found.possible_copy = neighbors.describe_possible_copy()
-    if edition.READS_LOG:
-        from .log_offers import check_rival_log  # noqa: PLC0415 - the agent for pods lacks this file
-
-        check_rival_log(found)
+    check_rival_log(found)
     if found.possible_copy:
         found.doubts.append(f"{found.possible_copy} If it is a copy, request the right snapshot by name.")
     found.alternatives = [copy for copy in found.alternatives if not neighbors.line.is_named_like_copy(copy.entry.name)]

@@ -17,11 +17,11 @@ from ..snapshot.authentication import Keyring
 from ..snapshot.chosen import RestoreTest
 from ..snapshot.manifest import Manifest, known_dependencies
 from ..stores.base import is_valid_name
-from . import edition
 from .choice import Reason, Stage, State, choose
 from .clusters import is_same_line
 from .copies import MAX_CLOCK_SKEW, Authenticity, Copy, affects_one_item, date_by_header, isolate_store
 from .inventory import get_likely_time
+from .log_chains import has_entry_before
 from .request import Kind, Request
 from .trials.restore_tests import describe_damage, read_restore_test
 
@@ -243,11 +243,8 @@ def describe_later_writes(copy: Copy, manifest: Manifest | None, request: Reques
     is_meant = request.time == copy.entry.taken_at and written_at - request.until <= CLOCK_TOLERANCE
     if is_meant or _bound_last_entry(manifest, written_at) <= request.until:
         return ""
-    if edition.READS_LOG:
-        from .log_chains import has_entry_before  # noqa: PLC0415 - the agent for pods lacks this file
-
-        if has_entry_before(copy.store, manifest.get("sha256") or "", request.until):
-            return ""
+    if has_entry_before(copy.store, manifest.get("sha256") or "", request.until):
+        return ""
     return f"the server wrote it at {format_time(written_at)}, so it may have writes from after the requested time"
 
 

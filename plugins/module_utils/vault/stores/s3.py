@@ -26,6 +26,7 @@ from .objects import get_content_type
 from .options import BUCKET, CONNECTION_OPTIONS, KEY_ID, LOCK_OPTIONS, PREFIX, SECRET, TEXT
 from .s3_client import Bucket, quote_safely
 from .s3_encryption import DEFAULT, KEY_ADVICE, find_substitute, get_attributes, is_chosen, is_refusal, open_for_tests
+from .s3_lifecycle import read_lifecycle
 from .s3_lock import MODE, PROBE, DefaultLock
 from .s3_settings import list_weaknesses
 from .s3_upload import Upload, UploadedObject, is_stored, put_object
@@ -328,8 +329,6 @@ class S3Store(VersionedStore):
         return list_weaknesses(self, self._bucket)
 
     def read_lifecycle(self) -> Lifecycle:
-        from .s3_lifecycle import read_lifecycle  # noqa: PLC0415 - the agent for pods lacks this file
-
         return read_lifecycle(self._bucket)
 
     def _read_lock(self, name: str, head: Mapping[str, Any]) -> Mapping[str, Any]:

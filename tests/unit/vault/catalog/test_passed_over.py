@@ -4,7 +4,6 @@
 """A choice names every newer state, and the request of such a state restores it. The server is simulated."""
 
 import shutil
-import sys
 from datetime import datetime, timezone
 from unittest import mock
 
@@ -12,11 +11,6 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import SnapshotError, StoreError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import format_exact_time
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.log_status import observe_log
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog import (
-    edition,
-    log_offers,
-    roll_forward,
-)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.fetch import preview
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.listing import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
@@ -237,15 +231,6 @@ class TestTheSecondOfASnapshot:
         cluster.apply(cluster.put("logical/b/wanted"))
         cluster.ship()
         assert cluster.has(cluster.fetch(format_exact_time(WRITTEN_AT - 0.2)), 101)
-
-
-@pytest.mark.parametrize("module", [roll_forward, log_offers])
-def test_only_the_agent_for_pods_does_without_the_log_and_says_so(cluster, monkeypatch, module):
-    monkeypatch.setitem(sys.modules, module.__name__, None)
-    with pytest.raises(ImportError):
-        cluster.fetch()
-    monkeypatch.setattr(edition, "READS_LOG", False)
-    assert list_reasons(cluster.fetch()) == ["log_unusable"]
 
 
 def test_the_empty_file_of_a_failed_job_is_named_but_not_offered(tmp_path):

@@ -248,7 +248,7 @@ class Estate:
 
     def _write_manifest(self, cronjob):
         libraries = {} if cronjob.settings.image else {"part-00": b"one", "part-01": b"two"}
-        objects = manifest.Manifest(cronjob.settings, b"agent", libraries).build_objects()
+        objects = manifest.Manifest(cronjob.settings, "launcher", {"part-00": b"agent"}, libraries).build_objects()
         self.written = parse_manifest(format_manifest(objects))
         self.files["namespace"] = list(self.written)
 

@@ -56,32 +56,36 @@ class Manifest:
     """The CronJob and its objects, without its Secret.
 
     Attributes:
-        agent: the executable file.
+        launcher: the script that unpacks and starts the agent.
+        agent: the parts of the agent's code, by name.
         libraries: the parts of the agent's packages, by name. It is empty if the user's image has these.
     """
 
     settings: PodSettings
-    agent: bytes
+    launcher: str
+    agent: Mapping[str, bytes]
     libraries: Mapping[str, bytes]
 
     def build_objects(self) -> list[Options]:
         """Return the objects in the order in which they are applied."""
         config = json.dumps(build_config(self.settings), indent=4, sort_keys=True)
-        code = self._build_configmap("custodes", self.agent, config)
-        code["data"] = {CONFIG_FILE: f"{config}\n"}
-        libraries = [self._build_configmap(name, part) for name, part in self.libraries.items()]
-        pod = self._build_pod(code["metadata"]["name"], [one["metadata"]["name"] for one in libraries])
+        config_map = self._build_configmap("data", CONFIG_FILE, f"{config}\n")
+        agent = [self._build_configmap("data", "custodes", self.launcher), *self._build_parts(self.agent)]
+        libraries = self._build_parts(self.libraries)
+        pod = self._build_pod(config_map, agent, libraries)
         account = [] if self.settings.service_account else [self._build_object("ServiceAccount", NAME)]
-        return [*account, code, *libraries, self._build_cronjob(pod)]
+        return [*account, config_map, *agent, *libraries, self._build_cronjob(pod)]
 
     def _build_object(self, kind: str, name: str) -> Options:
         metadata = {"name": name, "labels": LABELS, "namespace": self.settings.namespace}
         return {"apiVersion": "v1", "kind": kind, "metadata": metadata}
 
-    def _build_configmap(self, file: str, content: bytes, config: str = "") -> Options:
-        encoded = base64.b64encode(content).decode()
-        configmap = self._build_object("ConfigMap", name_revision(config + encoded))
-        return configmap | {"immutable": True, "binaryData": {file: encoded}}
+    def _build_configmap(self, field: str, file: str, content: str) -> Options:
+        return self._build_object("ConfigMap", name_revision(content)) | {"immutable": True, field: {file: content}}
+
+    def _build_parts(self, parts: Mapping[str, bytes]) -> list[Options]:
+        encoded = {file: base64.b64encode(part).decode() for file, part in parts.items()}
+        return [self._build_configmap("binaryData", file, content) for file, content in encoded.items()]
 
     def _build_cronjob(self, pod: Options) -> Options:
         settings = self.settings
@@ -105,9 +109,9 @@ class Manifest:
         metadata = {"name": NAME, "namespace": settings.namespace} | metadata
         return {"apiVersion": "batch/v1", "kind": "CronJob", "metadata": metadata, "spec": spec}
 
-    def _build_pod(self, code: str, libraries: Sequence[str]) -> Options:
+    def _build_pod(self, config: Object, agent: Sequence[Object], libraries: Sequence[Object]) -> Options:
         settings, mounts, volumes = self.settings, [], []
-        for name, path, source in self._list_volumes(code, libraries):
+        for name, path, source in self._list_volumes(config, agent, libraries):
             is_writable = name in ("state", "tmp")
             mounts.append(_drop_empty(name=name, mountPath=path, readOnly=not is_writable))
             volumes.append({"name": name} | source)
@@ -133,19 +137,20 @@ class Manifest:
             volumes=volumes,
         )
 
-    def _list_volumes(self, code: str, libraries: Sequence[str]) -> list[tuple[str, str, Options]]:
+    def _list_volumes(
+        self, config: Object, agent: Sequence[Object], libraries: Sequence[Object]
+    ) -> list[tuple[str, str, Options]]:
         """Return the name, the mount path and the source of each volume."""
         settings = self.settings
         state = {"persistentVolumeClaim": {"claimName": settings.claim}} if settings.claim else {"emptyDir": {}}
         volumes: list[tuple[str, str, Options]] = [
-            ("agent", "/opt/custodes", _select_file(code, "custodes")),
-            ("config", "/etc/custodes", _select_file(code, CONFIG_FILE)),
+            ("agent", "/opt/custodes", _join_configmaps(agent)),
+            ("config", "/etc/custodes", _select_file(config["metadata"]["name"], CONFIG_FILE)),
             ("state", settings.state_directory, state),
             ("tmp", "/tmp", {"emptyDir": {}}),  # noqa: S108 - the pod's own
         ]
         if libraries:
-            sources = [{"configMap": {"name": name}} for name in libraries]
-            volumes.append(("libraries", _LIBRARIES, {"projected": {"sources": sources}}))
+            volumes.append(("libraries", _LIBRARIES, _join_configmaps(libraries)))
         if settings.secret:
             secret = {"secretName": settings.secret, "defaultMode": 0o440}
             volumes.append(("credentials", CREDENTIALS_DIRECTORY, {"secret": secret}))
@@ -156,6 +161,10 @@ class Manifest:
 
 def _drop_empty(**fields: Any) -> Options:
     return {name: value for name, value in fields.items() if value}
+
+
+def _join_configmaps(configmaps: Sequence[Object]) -> Options:
+    return {"projected": {"sources": [{"configMap": {"name": one["metadata"]["name"]}} for one in configmaps]}}
 
 
 def _select_file(configmap: str, file: str) -> Options:
