@@ -21,10 +21,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.intrusion import job
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.intrusion.rows import Period
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects import single_secrets
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.opened_states import KeyHolders
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.secrets_compare import Selection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.workspace import workspace
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state.opening import KeyHolders
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from integration.intruder import PRIZE, Intruder, Victim
 from integration.test_mount_recovery import SEED

@@ -20,10 +20,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects
     FileSource,
     NodeSource,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.rescue_state import find_root_key
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot import rewrite
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.keys import Keys
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.reader.storage import Storage
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state.opening import require_root_key
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from integration.test_prove import spoil
@@ -119,7 +119,7 @@ def world(lab, tmp_path_factory):
     path = take_snapshot(origin.cluster, tmp_path_factory.mktemp("store"))
     server = NodeSource(SimpleNamespace(snapshot=None, client=root))
     wait_for("the short-lived versions expire", lambda: not Finds(server, ["secret/last"]).values)
-    root_key = find_root_key(Keys.read_file(path), origin.keys, path.name)
+    root_key = require_root_key(Keys.read_file(path), origin.keys, path.name)
     yield SimpleNamespace(origin=origin, path=path, root_key=root_key, namespaces=namespaces)
     origin.cluster.stop()
 
@@ -145,9 +145,9 @@ def test_the_reader_agrees_with_the_server(world):
 def test_wrong_and_missing_shares_are_told_apart(world):
     keys, (first, second, _third) = Keys.read_file(world.path), world.origin.keys
     with pytest.raises(SecretsError, match="it needs 2 unseal key shares, and key_shares has 1"):
-        find_root_key(keys, [first, first], "a.snap")
+        require_root_key(keys, [first, first], "a.snap")
     with pytest.raises(SecretsError, match="do not decrypt its root key"):
-        find_root_key(keys, [first, spoil(second)], "a.snap")
+        require_root_key(keys, [first, spoil(second)], "a.snap")
 
 
 def test_an_entry_that_the_keyring_does_not_open_is_named(world, tmp_path):

@@ -25,9 +25,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import escrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import access
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node import download, restored_node
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node import restored_node
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.workspace import workspace
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state.download import download
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api import own_objects
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient

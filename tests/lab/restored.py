@@ -15,9 +15,10 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node import download, restored_node
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node import restored_node
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.workspace import workspace
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state.download import download
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 

@@ -54,5 +54,13 @@ def test_a_room_imports_only_from_lower_floors(imports, heading, house):
     assert {(source, target) for source, target in between_rooms if floors[source] <= floors[target]} == set()
 
 
+def test_reading_an_object_needs_no_recovery(imports):
+    needed = {path for path in imports if get_room(path, UTILS / "vault") in ("objects", "state")}
+    while more := set().union(*map(imports.get, needed)) - needed:
+        needed |= more
+    assert UTILS / "vault/state/opening.py" in needed
+    assert [path for path in needed if get_room(path, UTILS / "vault") == "recovery"] == []
+
+
 def test_the_files_have_no_cycle(imports):
     graphlib.TopologicalSorter(imports).prepare()

@@ -10,7 +10,7 @@ from typing import Any
 
 from ...module_utils.base.door.marks import Private, on_controller
 from ...module_utils.base.errors import CustodesError
-from ...module_utils.vault.objects.expected_shares import ExpectedShares
+from ...module_utils.vault.state.expected_shares import ExpectedShares
 from ...module_utils.vault_api.connection import Connection
 from ...module_utils.vault_api.login.history import LoginHistory
 from ..ansible_core import Result

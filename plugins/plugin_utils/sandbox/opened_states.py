@@ -26,12 +26,12 @@ from ...module_utils.vault.intrusion import job
 from ...module_utils.vault.intrusion.rows import Period
 from ...module_utils.vault.lost_window.sources import build_sources
 from ...module_utils.vault.objects import opened_diff
-from ...module_utils.vault.objects.expected_shares import ExpectedShares, find_expected_shares
-from ...module_utils.vault.objects.opened_states import KeyHolders
 from ...module_utils.vault.objects.secrets_compare import Selection
 from ...module_utils.vault.objects.single_secrets import describe_diff
-from ...module_utils.vault.sandbox.node import download
 from ...module_utils.vault.sandbox.workspace import get_default_directory, workspace
+from ...module_utils.vault.state.download import download
+from ...module_utils.vault.state.expected_shares import ExpectedShares, find_expected_shares
+from ...module_utils.vault.state.opening import KeyHolders
 from ...module_utils.vault.stores import open_store
 from ...module_utils.vault_api.environment import read_option
 from ...module_utils.vault_api.login.key_shares import parse_key_shares

@@ -37,12 +37,12 @@ from ...module_utils.vault import sandbox_operations as operations
 from ...module_utils.vault.catalog.escrows import locate_escrow
 from ...module_utils.vault.catalog.request import LATEST, PREVIOUS, Request
 from ...module_utils.vault.catalog.sources import find_namesake, read_request, settle_namesake
-from ...module_utils.vault.objects.expected_shares import ExpectedShares, find_expected_shares
 from ...module_utils.vault.objects.secrets_compare import Selection
 from ...module_utils.vault.objects.single_secrets import Job, compare_snapshots
 from ...module_utils.vault.proof import escrow
 from ...module_utils.vault.protection.proving.sandbox_jobs import identify_live
 from ...module_utils.vault.sandbox.node_options import NodeOptions
+from ...module_utils.vault.state.expected_shares import ExpectedShares, find_expected_shares
 from ...module_utils.vault.stores.base import MANIFEST_SUFFIX
 from ...module_utils.vault.stores.options import is_url
 from ...module_utils.vault_api.client import VaultClient

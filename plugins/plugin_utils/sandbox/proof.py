@@ -24,7 +24,6 @@ from ...module_utils.vault.catalog.request import NEWEST
 from ...module_utils.vault.catalog.trials.proven import SHARES
 from ...module_utils.vault.kit.location import find_kit
 from ...module_utils.vault.kit.servers import SavedServers, recall_servers
-from ...module_utils.vault.objects.expected_shares import find_expected_shares
 from ...module_utils.vault.proof import whole_kit
 from ...module_utils.vault.proof.bench import Request
 from ...module_utils.vault.proof.checks import FAILED
@@ -35,6 +34,7 @@ from ...module_utils.vault.recovery.engine.settings import (
     Settings,
 )
 from ...module_utils.vault.sandbox.node_options import NodeOptions
+from ...module_utils.vault.state.expected_shares import find_expected_shares
 from ...module_utils.vault_api.login.key_shares import find_key_shares
 from ..ansible_core import Result
 from ..door.task import Task

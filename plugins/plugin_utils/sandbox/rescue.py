@@ -19,23 +19,26 @@ from ...filter.controller_path import controller_path
 from ...module_utils.base.door.marks import on_controller
 from ...module_utils.base.errors import ConfigError, CustodesError, RestoredNodeError
 from ...module_utils.base.text import escape_result
+from ...module_utils.report.model import Note
 from ...module_utils.settings.parsers import to_bool
 from ...module_utils.vault.catalog.request import LATEST
 from ...module_utils.vault.kit.location import find_kit
 from ...module_utils.vault.kit.servers import SavedServers, recall_servers
-from ...module_utils.vault.objects.confirmation import refuse_forged
 from ...module_utils.vault.objects.path_lists import split_paths
 from ...module_utils.vault.objects.rescue import check_destination, rescue
 from ...module_utils.vault.objects.rescue_program import provide_program
-from ...module_utils.vault.objects.rescue_state import Opener, download_state, expect_shares
+from ...module_utils.vault.objects.rescue_state import Opener
 from ...module_utils.vault.objects.single_secrets import RECORD
-from ...module_utils.vault.recovery.engine.context import Terminal
 from ...module_utils.vault.recovery.engine.procedure_options import RestoreOptions
 from ...module_utils.vault.recovery.engine.settings import Settings
+from ...module_utils.vault.recovery.restore.snapshot_choice import describe_downloads
 from ...module_utils.vault.sandbox.bubblewrap import find_obstacle
 from ...module_utils.vault.sandbox.node import find_program
 from ...module_utils.vault.sandbox.node_options import NodeOptions
 from ...module_utils.vault.sandbox.workspace import workspace
+from ...module_utils.vault.state.download import refuse_forged
+from ...module_utils.vault.state.expected_shares import ExpectedShares
+from ...module_utils.vault.stores import open_store
 from ...module_utils.vault_api.environment import read_option
 from ...module_utils.vault_api.login import auth
 from ...module_utils.vault_api.login.key_shares import parse_key_shares
@@ -79,8 +82,6 @@ def _rescue(task: Task, stack: ExitStack, variables: Options, secrets: list[Any]
     paths, dest = _read_wish(variables)
     node, settings = _read_node(task.variables, variables), _read_settings(variables)
     work = stack.enter_context(workspace(node.directory))
-    context, wanted = download_state(settings, work, Terminal(Display().display, run_state.report))
-    refuse_forged(wanted)
 
     def equip(options: NodeOptions) -> NodeOptions:
         _require_sandbox()
@@ -88,28 +89,51 @@ def _rescue(task: Task, stack: ExitStack, variables: Options, secrets: list[Any]
             return replace(options, vault_binary=find_program(options.vault_binary))
         kit = find_kit(task.variables.get("ansible_inventory_sources", ()))
         saved = recall_servers(kit) if kit else SavedServers()
-        program = provide_program(saved, wanted.manifest or {}, settings.stores, work, context.note)
+        program = provide_program(saved, opener.wanted.manifest or {}, settings.stores, work, _note)
         return replace(options, vault_binary=program)
+
+    def add_seal_secret(options: NodeOptions) -> NodeOptions:
+        # A further attempt does not ask again.
+        nonlocal node
+        node = restore_input.ask_seal_secret(node)
+        secrets.append(node.seal_credentials)
+        return replace(options, seal_credentials=node.seal_credentials)
 
     # Only the open state shows whether a comma separates two paths or belongs to a name.
     readings = [*paths, *split_paths(paths)]
-    opener = Opener(stack, context, readings, node, {}, os.environ, equip, restore_input.ask_seal_secret)
+    downloads = describe_downloads(settings, [*map(open_store, settings.stores)], work / "state")
+    opener = Opener(
+        stack,
+        replace(downloads, note=_note),
+        stores=settings.stores,
+        escrow_stores=settings.list_escrow_stores(settings.stores),
+        request=settings.request,
+        patterns=readings,
+        is_seal_lost=bool(settings.restore.seal_lost),
+        equip=equip,
+        add_seal_secret=add_seal_secret,
+        say=Display().display,
+    )
+    refuse_forged(opener.wanted)
     directory = controller_path(variables.get("vault_secrets_directory") or "~/vault-secrets-recovery")
-    downloaded = [wanted]
 
     def attempt(shares: Sequence[str]) -> Result:
-        opener.node = replace(opener.node, key_shares=shares)
-        opener.login = _ask_login(opener.node, variables)
-        secrets.extend([shares, node.seal_credentials, node.restored_secret_id, *list_login_secrets(opener.login)])
+        options = replace(node, key_shares=shares)
+        login = _ask_login(options, variables)
+        secrets.extend([shares, node.seal_credentials, node.restored_secret_id, *list_login_secrets(login)])
         try:
-            source = opener.open(downloaded.pop() if downloaded else opener.download_again())
+            source = opener.open(options, login, os.environ)
         except CustodesError as error:
             return {**error.fields, "failed": True, "msg": hide(str(error), variables, secrets)}
         return rescue(source, paths, dest, Path(directory, RECORD), check_mode=task.check_mode)
 
     if node.key_shares:
         return attempt(node.key_shares)
-    return dict(run_with_key_shares(expect_shares(context, wanted), attempt))
+    return dict(run_with_key_shares(ExpectedShares.find(opener.wanted.to_dict(), opener.escrow_stores), attempt))
+
+
+def _note(text: str) -> None:
+    run_state.report(Note(text))
 
 
 def _read_wish(variables: Options) -> tuple[list[str], Path]:

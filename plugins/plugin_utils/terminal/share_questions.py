@@ -10,7 +10,7 @@ from functools import partial
 from itertools import combinations
 from typing import Any
 
-from ...module_utils.vault.objects.expected_shares import ExpectedShares
+from ...module_utils.vault.state.expected_shares import ExpectedShares
 from ...module_utils.vault_api.login.key_shares import SHARES_REFUSED, collect_shares, drop_repeated
 from .prompts import ask
 

@@ -23,8 +23,8 @@ from ..catalog.timeline import Role
 from ..raft_log.archive import name_owner, open_archive
 from ..raft_log.chain import Chain
 from ..raft_log.shipper import IDLE_SECONDS
-from ..recovery.restore.escrow_choice import Opens
 from ..snapshot.names import cluster_in_name
+from ..state.escrow_choice import Opens
 from ..stores.base import Store
 from .facts import Log, Unknown
 

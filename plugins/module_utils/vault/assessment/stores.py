@@ -27,8 +27,8 @@ from ..catalog.request import NEWEST, Request
 from ..catalog.retrieval import choose_in_stores
 from ..catalog.trials.evidence import read_trials, summarize_cluster
 from ..catalog.trials.proven import Trial, find_escrow_proofs
-from ..recovery.restore.escrow_choice import find_newest_opened, find_obstacle, find_source, predict_by_marks
 from ..snapshot.passport import get_passport
+from ..state.escrow_choice import find_newest_opened, find_obstacle, find_source, predict_by_marks
 from ..stores import open_store
 from ..stores.base import Store
 from ..stores.credentials import has_credentials, is_refusal

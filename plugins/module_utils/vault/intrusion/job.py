@@ -20,10 +20,10 @@ from ..catalog.fetch import FetchResult
 from ..catalog.inventory import take_inventory
 from ..catalog.request import Request
 from ..lost_window.sources import Source
-from ..objects.opened_states import KeyHolders
-from ..sandbox.node import download
 from ..snapshot.manifest import known_product
 from ..snapshot.reader.places import AUDIT
+from ..state.download import download
+from ..state.opening import KeyHolders
 from ..stores.base import Store
 from . import invisible, report
 from .access import Access

@@ -8,11 +8,9 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
-from ...base.errors import SecretsError
 from ...base.text import escape_line
 from ...report.model import Fix
 from ...report.risks import Consent, Risk, Setting, confirm
-from ..catalog.fetch import FetchResult
 from .engines.described import describe_effect
 from .engines.identities import IDENTITY
 from .engines.plan import KEY_KINDS
@@ -31,15 +29,6 @@ class Confirmation(NamedTuple):
 
     confirm: str
     confirm_grants: list[str]
-
-
-def refuse_forged(snapshot: FetchResult) -> None:
-    """Raise SecretsError if the source of the secrets may be forged. A snapshot that the operator has named passes."""
-    if snapshot.unauthentic:
-        raise SecretsError(
-            f"{snapshot.unauthentic} Nothing was changed. If the key has changed, use the newest kit. If you trust "
-            f"{snapshot.copy.entry.name} in {snapshot.copy.store.label}, name it in vault_secrets_snapshot."
-        )
 
 
 def obtain_confirmation(comparison: Mapping[str, Any], consent: Consent) -> Confirmation:

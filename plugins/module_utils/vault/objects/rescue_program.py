@@ -17,8 +17,8 @@ from ...base.errors import RecoveryError, RestoredNodeError, StoreError
 from ...base.host.programs import find_installed
 from ..backup.servers import server_files
 from ..kit.servers import SavedServers
+from ..node.server.program import find_program_problem, read_binary
 from ..node.server.saved import get_program_entry
-from ..recovery.rebuild.program import find_program_problem, read_binary
 from ..sandbox.node import choose_binary
 from ..sandbox.node_options import NodeOptions
 from ..snapshot.manifest import Manifest

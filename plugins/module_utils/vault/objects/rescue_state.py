@@ -7,48 +7,28 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack
-from dataclasses import dataclass, replace
-from pathlib import Path
+from dataclasses import dataclass, field, replace
+from functools import cached_property
 from typing import Any
 
-from ...base.errors import RecoveryError, RestoredNodeError, SecretsError, UnknownFormatError
+from ...base.disk.paths import make_directory
+from ...base.errors import RecoveryError, RestoredNodeError, UnknownFormatError
 from ...vault_api.configuration import Configuration
 from ...vault_api.login import auth
-from ...vault_api.login.key_shares import check_key_shares, drop_repeated, marking_refused_shares
+from ...vault_api.login.key_shares import marking_refused_shares
 from ..catalog.fetch import FetchResult
-from ..recovery.engine.context import Context, Terminal
-from ..recovery.engine.journal import Journal
-from ..recovery.engine.run import Run
-from ..recovery.engine.settings import Settings
-from ..recovery.restore import escrow_steps
-from ..recovery.restore.escrow_choice import Candidate
-from ..recovery.restore.snapshot_choice import find_snapshot, make_downloads
-from ..sandbox.node import restored_node
+from ..catalog.request import Request
+from ..sandbox.node import Restored, restored_node
 from ..sandbox.node_options import NodeOptions
 from ..sandbox.workspace import remove_directory
 from ..snapshot.keys import Keys
-from ..snapshot.passport import get_passport
-from .confirmation import refuse_forged
-from .expected_shares import ExpectedShares
+from ..state.download import Downloads, pass_over_escrows, refuse_forged
+from ..state.escrow_choice import Candidate, find_obstacle, list_candidates
+from ..state.expected_shares import Stores
+from ..state.opening import require_root_key
+from ..state.without_seal import choose_opened, give_seal, list_usable, require_usable
+from ..stores import open_store
 from .rescue_sources import FileSource, NodeSource, Source
-
-
-def download_state(settings: Settings, work: Path, terminal: Terminal) -> tuple[Context, FetchResult]:
-    """Return a recovery without nodes and without a stored journal, and its choice. Raises CustodesError."""
-    journal = Journal(work, {}, writes=False)
-    journal.put(Run(nodes=[], hosts={}, holder={}))
-    context = Context(settings, journal, terminal)
-    context.say([f"Downloading the snapshot {settings.snapshot}."])
-    wanted = find_snapshot(context)
-    context.state["chosen"] = wanted.to_dict()
-    for text in filter(None, (*map(str, wanted.list_remarks()), wanted.rekey)):
-        context.note(text)
-    return context, wanted
-
-
-def expect_shares(context: Context, wanted: FetchResult) -> ExpectedShares:
-    """Return the knowledge about the shares of a downloaded state. Its log can contain a rekey."""
-    return ExpectedShares.find(wanted.to_dict(), escrow_steps.list_escrow_stores(context))
 
 
 @dataclass(repr=False)
@@ -57,102 +37,122 @@ class Opener:
 
     Attributes:
         stack: ends the node.
-        node: the options of a node, with the key shares.
-        login: replaces the key shares.
+        downloads: the way to a directory that this object creates, and empties before a further attempt.
+        stores, escrow_stores: the options of the stores in `downloads`, and of those with escrow snapshots.
+        is_seal_lost: do not try the KMS.
         equip: returns the options with the server's program. Raises CustodesError if this machine cannot run a node.
+        add_seal_secret: returns the options with the secret of the seal.
+        say: shows the progress.
     """
 
     stack: ExitStack
-    context: Context
+    downloads: Downloads
+    stores: Stores
+    escrow_stores: Stores
+    request: Request
     patterns: Sequence[str]
-    node: NodeOptions
-    login: Mapping[str, Any]
-    environ: Mapping[str, str]
+    is_seal_lost: bool
     equip: Callable[[NodeOptions], NodeOptions]
-    add_seal_secret: Callable[[NodeOptions], NodeOptions]
+    add_seal_secret: Callable[[NodeOptions], NodeOptions] = replace
+    say: Callable[[str], None] = lambda _text: None
+    _is_used: bool = field(default=False, init=False)
+
+    @cached_property
+    def wanted(self) -> FetchResult:
+        """The state that the request selects. Raises CustodesError."""
+        self.say(f"Downloading the snapshot {self.request.text}.")
+        make_directory(self.downloads.dest)
+        found = self.downloads.get_state(self.request)
+        pass_over_escrows(found, self.stores)
+        for text in filter(None, (*map(str, found.list_remarks()), found.rekey)):
+            self.downloads.note(text)
+        return found
 
     @marking_refused_shares()
-    def open(self, wanted: FetchResult) -> Source:
-        """Raises CustodesError. The escrow comes before the KMS, whose credentials may be among the lost secrets."""
-        context, shares = self.context, self.node.key_shares
-        context.settings = replace(context.settings, key_shares=list(shares))
-        seal_type = get_passport(wanted.to_dict())["seal_type"]
+    def open(self, node: NodeOptions, login: Mapping[str, Any], environ: Mapping[str, str]) -> Source:
+        """Raises CustodesError. The escrow comes before the KMS, whose credentials may be among the lost secrets.
+
+        Args:
+            node: the options of a node, with the key shares.
+            login: replaces the key shares.
+        """
+        self._renew_used_state()
+        keys = Keys.read_file(self.wanted.path)
+        seal_type = keys.passport["seal_type"]
         if seal_type == "shamir":
-            return self._open_with_shares(wanted, None)
-        has_escrow = bool(shares) and escrow_steps.is_opened(context, wanted)
-        if has_escrow or context.settings.restore.seal_lost:
-            return self._open_with_shares(*escrow_steps.choose_opened(context, wanted))
-        context.say([f"Using the {seal_type} seal. If its key is lost, add -e vault_recovery_seal_lost=true."])
+            return self._open_with_shares(node, self.wanted, None)
+        if self.is_seal_lost or self._has_escrow(keys, node.key_shares):
+            return self._open_with_escrow(node)
+        self.say(f"Using the {seal_type} seal. If its key is lost, add -e vault_recovery_seal_lost=true.")
         try:
-            # A further attempt does not ask for the seal's secret again.
-            self.node = self.add_seal_secret(self.equip(self.node))
-            return self._start(self.node, wanted, self.environ)
-        except RestoredNodeError as error:
-            if not shares:
+            source = self._start(self.add_seal_secret(self.equip(node)), self.wanted, environ)
+        except RestoredNodeError as failure:
+            if not node.key_shares:
                 raise
-            return self._open_after_failure(error)
+            return self._open_after_failure(node, failure)
+        if not source.client.token:
+            auth.authenticate(source.client, login, environ)
+        return NodeSource(source)
 
-    def download_again(self) -> FetchResult:
-        """Return the state for a further attempt. A node leaves its data there, and may have consumed the file."""
-        remove_directory(make_downloads(self.context))
-        return find_snapshot(self.context)
+    def _renew_used_state(self) -> None:
+        """A node leaves its data next to the state, and may have consumed the file."""
+        if self._is_used:
+            remove_directory(self.downloads.dest)
+            del self.wanted
+            self._is_used = False
 
-    def _open_after_failure(self, failure: RestoredNodeError) -> Source:
+    @cached_property
+    def _escrows(self) -> list[Candidate]:
+        return list_candidates([*map(open_store, self.escrow_stores)], self.wanted.to_dict(), self.downloads.note)
+
+    def _has_escrow(self, keys: Keys, shares: Sequence[str]) -> bool:
+        """Return whether the key shares open this very state. Raises RecoveryError if they are known to be wrong."""
+        if not shares:
+            return False
+        # After a rekey, the right shares unseal no earlier escrow snapshot.
+        marks = [one.keys.passport["recovery_key_mark"] for one in self._escrows]
+        unseal = require_usable if keys.passport["recovery_key_mark"] in marks else list_usable
+        fitting = [one.candidate.keys.passport for one in unseal(self._escrows, shares) if one.opens(keys)]
+        return bool(fitting) and not find_obstacle(self.wanted.manifest or {}, keys.passport, fitting[0])
+
+    def _open_after_failure(self, node: NodeOptions, failure: RestoredNodeError) -> Source:
+        self._renew_used_state()
         try:
-            found, escrow = escrow_steps.choose_opened(self.context, self.download_again())
+            source = self._open_with_escrow(node)
         except RecoveryError as error:
             # The cause shows whether the node has refused the key shares.
             raise RecoveryError(f"{failure} {error}") from failure
-        self.context.note(str(failure))
-        return self._open_with_shares(found, escrow)
+        self.downloads.note(str(failure))
+        return source
 
-    def _open_with_shares(self, found: FetchResult, escrow: Candidate | None) -> Source:
+    def _open_with_escrow(self, node: NodeOptions) -> Source:
+        usable = require_usable(self._escrows, node.key_shares)
+        return self._open_with_shares(node, *choose_opened(self.downloads, self.wanted, usable))
+
+    def _open_with_shares(self, node: NodeOptions, found: FetchResult, escrow: Candidate | None) -> Source:
         refuse_forged(found)
         keys = escrow.keys if escrow else Keys.read_file(found.path)
         source = None
         try:
-            root_key = find_root_key(keys, self.node.key_shares, found.copy.entry.name)
-            source = FileSource(found, root_key, self.node.namespace, self.patterns)
+            root_key = require_root_key(keys, node.key_shares, found.copy.entry.name)
+            source = FileSource(found, root_key, node.namespace, self.patterns)
             if not source.for_node:
                 return source
         except UnknownFormatError as error:
-            self.context.note(f"Only a server can read {found.title}: {error}.")
+            self.downloads.note(f"Only a server can read {found.title}: {error}.")
         try:
-            node = _without_kms(self.equip(self.node))
+            node = _without_kms(self.equip(node))
         except RestoredNodeError as error:
             if source is None:
                 raise
             source.no_node = str(error)
             return source
-        return self._start(node, escrow_steps.give_seal(self.context, found, escrow) if escrow else found, {})
+        return NodeSource(self._start(node, give_seal(found, escrow, self.downloads.dest) if escrow else found, {}))
 
-    def _start(self, node: NodeOptions, snapshot: FetchResult, environ: Mapping[str, str]) -> Source:
-        self.context.say(["Restoring the snapshot on an isolated node."])
-        restored = self.stack.enter_context(restored_node(node, snapshot, environ))
-        if not restored.client.token:
-            auth.authenticate(restored.client, self.login, self.environ)
-        return NodeSource(restored)
-
-
-def find_root_key(keys: Keys, shares: Sequence[str], name: str) -> bytes:
-    """Return the root key under a Shamir seal. Raises SecretsError for wrong shares, and UnknownFormatError."""
-    check_key_shares(shares)
-    threshold = keys.passport["threshold"]
-    distinct = drop_repeated(shares)
-    if len(distinct) < threshold:
-        raise SecretsError(
-            f"Cannot unseal {name}: it needs {threshold} unseal key shares, and key_shares has {len(distinct)}. "
-            "Nothing was started."
-        )
-    if not keys.passport["key_check"]:
-        raise UnknownFormatError("its root key has an unknown format")
-    # A server stops reading shares when it has enough.
-    if root_key := keys.find_root_key(distinct[:threshold]):
-        return root_key
-    raise SecretsError(
-        f"Cannot unseal {name}: the first {threshold} key shares do not decrypt its root key. Nothing was written. "
-        "Enter the shares that were valid when it was taken."
-    )
+    def _start(self, node: NodeOptions, snapshot: FetchResult, environ: Mapping[str, str]) -> Restored:
+        self.say("Restoring the snapshot on an isolated node.")
+        self._is_used = True
+        return self.stack.enter_context(restored_node(node, snapshot, environ))
 
 
 def _without_kms(node: NodeOptions) -> NodeOptions:

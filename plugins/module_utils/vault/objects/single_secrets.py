@@ -42,11 +42,12 @@ from ..catalog.fetch import FetchResult
 from ..catalog.lineage import Relation, identify, identify_cluster, relate
 from ..catalog.request import Request
 from ..catalog.retrieval import describe_compared
-from ..sandbox.node import download, restored_node
+from ..sandbox.node import restored_node
 from ..sandbox.node_options import NODE_SPEC, NodeOptions
 from ..sandbox.workspace import workspace
 from ..snapshot.chosen import Replay, get_moment
 from ..snapshot.manifest import taken_by
+from ..state.download import download, refuse_forged
 from ..stores import STORES_SPEC, open_store
 from ..stores.base import Store
 from . import secrets_compare
@@ -56,7 +57,6 @@ from .confirmation import (
     format_question,
     has_unknown_secret,
     is_unrestorable,
-    refuse_forged,
 )
 from .engines.described import DECIDE
 from .engines.entries import States, Stored

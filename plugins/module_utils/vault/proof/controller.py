@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import replace
 from pathlib import Path
@@ -13,17 +13,15 @@ from typing import Any
 
 from ...base.disk.paths import make_directory
 from ...base.errors import CustodesError, RestoredNodeError
-from ...report.model import Remark
 from ...vault_api.own_objects import CANARY
-from ..catalog.fetch import FetchResult
-from ..catalog.request import LATEST
+from ..catalog.request import NEWEST
 from ..catalog.trials.proven import ESCROW, SHARES
-from ..objects.rescue_sources import FileSource
-from ..objects.rescue_state import Opener, download_state
-from ..recovery.engine.context import Context, Terminal
-from ..recovery.engine.procedure_options import RestoreOptions
+from ..objects.rescue_sources import FileSource, Source
+from ..objects.rescue_state import Opener
+from ..recovery.restore.snapshot_choice import describe_downloads
 from ..sandbox.node_options import NodeOptions
 from ..sandbox.workspace import temporary_directory
+from ..stores import open_store
 from .bench import Request
 from .checks import FAILED, NOT_TESTED, PROVEN, Check
 
@@ -36,37 +34,34 @@ def check_controller(request: Request, record: Mapping[str, Any]) -> dict[str, s
     has_keys = results[SHARES] == results.get(ESCROW, PROVEN) == PROVEN
     try:
         make_directory(request.node.directory)
-        with temporary_directory(request.node.directory) as work:
-            check = _read(request, work, has_keys=has_keys)
+        with temporary_directory(request.node.directory) as work, ExitStack() as stack:
+            check = _read(stack, request, work / "state", has_keys=has_keys)
     except (CustodesError, OSError) as error:
         check = Check(FAILED, f"A recovery from this machine would fail. {error}")
     return {"id": _ID, "title": _TITLE, **check._asdict()}
 
 
-def _read(request: Request, work: Path, *, has_keys: bool) -> Check:
-    remarks: list[Remark] = []
-    settings = replace(request.recovery, snapshot=LATEST, procedure=RestoreOptions(seal_lost=True))
-    context, wanted = download_state(settings, work, Terminal(lambda _line: None, remarks.append))
-    downloaded = f"It has downloaded the snapshot from {wanted.copy.store.label}."
+def _read(stack: ExitStack, request: Request, directory: Path, *, has_keys: bool) -> Check:
+    recovery, notes = request.recovery, list[str]()
+    paths = [*(path.strip("/") for path in recovery.canaries), CANARY]
+    downloads = replace(describe_downloads(recovery, [*map(open_store, recovery.stores)], directory), note=notes.append)
+    escrow_stores = recovery.list_escrow_stores(recovery.stores)
+    opener = Opener(stack, downloads, recovery.stores, escrow_stores, NEWEST, paths, True, _refuse_node)
+    downloaded = f"It has downloaded the snapshot from {opener.wanted.copy.store.label}."
     if not has_keys:
         return Check(NOT_TESTED, f"{downloaded} A secret needs the right key shares, and with auto-unseal an escrow.")
-    remarks.clear()
+    notes.clear()
     try:
-        path = _find_canary(request, context, wanted)
+        source = opener.open(NodeOptions(request.key_shares, namespace=recovery.canary_namespace), {}, {})
     except RestoredNodeError:
-        return Check(NOT_TESTED, " ".join([downloaded, *map(str, remarks)]))
-    if not path:
-        return Check(NOT_TESTED, f"{downloaded} The key shares open it, but no KV mount has a secret.")
-    return Check(PROVEN, f"{downloaded} The key shares have opened {path} without a server.")
+        return Check(NOT_TESTED, " ".join([downloaded, *notes]))
+    if path := _find_canary(source, paths):
+        return Check(PROVEN, f"{downloaded} The key shares have opened {path} without a server.")
+    return Check(NOT_TESTED, f"{downloaded} The key shares open it, but no KV mount has a secret.")
 
 
-def _find_canary(request: Request, context: Context, wanted: FetchResult) -> str:
+def _find_canary(source: Source, paths: Sequence[str]) -> str:
     """Return the first canary that has a value, or else words for another secret, or ""."""
-    recovery = request.recovery
-    paths = [*(path.strip("/") for path in recovery.canaries), CANARY]
-    node = replace(request.node, key_shares=request.key_shares, namespace=recovery.canary_namespace or "")
-    with ExitStack() as stack:
-        source = Opener(stack, context, paths, node, {}, {}, _refuse_node, _refuse_node).open(wanted)
     if canaries := [found.path for path in paths for found in source.find(path) if found.value is not None]:
         return canaries[0]
     mount = source.find_any() if isinstance(source, FileSource) else ""

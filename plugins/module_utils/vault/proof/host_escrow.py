@@ -13,9 +13,10 @@ from ...base.errors import EscrowError
 from ...vault_api.login.key_shares import parse_key_shares
 from ..catalog.escrows import locate_escrow
 from ..catalog.request import NEWEST
-from ..sandbox.node import choose_binary, download_stored
+from ..sandbox.node import choose_binary
 from ..sandbox.workspace import check_resources, workspace
 from ..snapshot.passport import get_passport
+from ..state.download import Downloads
 from ..stores import open_store
 from . import escrow
 from .restore_test import Settings
@@ -37,7 +38,7 @@ def make_escrow(
         raise EscrowError(f"Cannot make the escrow snapshot here: {obstacle}. Nothing was started.")
     node = settings.get_node()
     with workspace(node.directory) as directory:
-        snapshot = download_stored(settings.stores[:1], NEWEST, directory)
+        snapshot = Downloads(settings.stores[:1], directory).get_snapshot(NEWEST)
         source = snapshot.to_dict()
         check_resources(directory, source["state_size"])
         seal = node.get_seal(get_passport(source), environ)

@@ -17,12 +17,12 @@ from ...vault_api.mounts.secrets import check_secret
 from ..catalog.escrows import Escrow
 from ..catalog.fetch import FetchResult
 from ..catalog.trials.proven import ESCROW, LOGIN, RESTORE, SECRET, SHARES
-from ..recovery.restore.escrow_choice import find_obstacle, list_candidates
 from ..sandbox.node import Restored
 from ..sandbox.node_options import SEAL_TYPES
 from ..snapshot.combination import combine
 from ..snapshot.key_check import shares_match
 from ..snapshot.keys import Keys
+from ..state.escrow_choice import find_obstacle, list_candidates
 from ..stores import open_store
 from .bench import Bench, Request, Subject
 from .checks import FAILED, NOT_TESTED, PROVEN, Check

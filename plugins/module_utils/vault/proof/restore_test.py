@@ -54,12 +54,13 @@ from ..catalog.trials.proven import COUNTS, RESTORE, RESTORE_TEST, Trial, find_l
 from ..catalog.trials.restore_tests import DAMAGED, FAILED, PASSED, RESULTS
 from ..node.agent import units as agent_units
 from ..objects import secrets_compare, secrets_objects
-from ..sandbox.node import Restored, download, restored_node
+from ..sandbox.node import Restored, restored_node
 from ..sandbox.node_options import NODE_SPEC, NodeOptions
 from ..sandbox.workspace import workspace
 from ..snapshot import manifest as manifests
 from ..snapshot.authentication import Keyring, Record
 from ..snapshot.manifest import Manifest, known_dependencies
+from ..state.download import download
 from ..stores import open_store
 from ..stores.base import Store, get_restore_test_name
 from ..stores.options import parse_stores

@@ -22,11 +22,12 @@ from ..catalog.trials.proven import ESCROW, PROOF, RESTORE, SECRET, SHARES, Tria
 from ..objects.rescue_program import fetch_saved_program
 from ..recovery.engine import manifest_defaults
 from ..sandbox.bubblewrap import find_obstacle
-from ..sandbox.node import choose_binary, download, find_program
+from ..sandbox.node import choose_binary, find_program
 from ..sandbox.node_options import NodeOptions
 from ..sandbox.workspace import workspace
 from ..snapshot.authentication import Keyring
 from ..snapshot.manifest import Manifest
+from ..state.download import download
 from ..stores import open_store
 from ..stores.base import Store
 from .bench import Bench, Request, Subject

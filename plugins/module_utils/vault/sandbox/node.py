@@ -19,7 +19,6 @@ import subprocess
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, suppress
-from datetime import datetime, timezone
 from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple, Optional
@@ -50,17 +49,11 @@ from ...vault_api.products import OPENBAO
 from ...vault_api.seal import Seal
 from ...vault_api.server_log import hide_in_server_error
 from ..backup.download import SNAPSHOT_API
-from ..catalog.choice import CANDIDATES
-from ..catalog.fetch import FetchResult, fetch
-from ..catalog.request import Request
-from ..catalog.retrieval import choose_in_stores
-from ..catalog.roll_forward import Goal, roll_forward
+from ..catalog.fetch import FetchResult
 from ..snapshot.archive import SnapshotInfo
-from ..snapshot.chosen import Replay
 from ..snapshot.database import Member
 from ..snapshot.manifest import Manifest, known_dependencies, known_product
 from ..snapshot.passport import Passport
-from ..stores.base import Store
 from .audit_targets import find_failed_targets
 from .bubblewrap import Sandbox, list_needed_paths
 from .node_options import SEAL_TYPES, NodeOptions
@@ -231,35 +224,11 @@ def _fails_requests(client: VaultClient) -> bool:
     return False
 
 
-def download(
-    stores: Sequence[Store],
-    request: Request,
-    directory: Path,
-    candidates: int = CANDIDATES,
-    seal: str = "",
-    repeats: Replay | None = None,
-) -> FetchResult:
-    """Write the state that a recovery would choose, or that of an earlier replay. Raises as `download_stored` does."""
-    return roll_forward(download_stored(stores, request, directory, candidates, seal), stores, Goal(repeats=repeats))
-
-
-def download_stored(
-    stores: Sequence[Store], request: Request, directory: Path, candidates: int = CANDIDATES, seal: str = ""
-) -> FetchResult:
-    """Download and verify the recovery's snapshot, without its log. Raises SnapshotError and FileError."""
-
-    def fetch_from(sources: Sequence[Store]) -> FetchResult:
-        now = datetime.now(timezone.utc)
-        return fetch(sources, request, directory / "restore.snap", candidates, now, seal_type=seal or None)
-
-    return choose_in_stores(stores, candidates, fetch_from)
-
-
 @contextmanager
 def restored_node(
     options: NodeOptions, snapshot: FetchResult, environ: Mapping[str, str], directory: Path | None = None
 ) -> Iterator[Restored]:
-    """Run a node during the block. `snapshot` comes from `download` into a `workspace`.
+    """Run a node during the block. `snapshot` was downloaded into a `workspace`.
 
     Args:
         directory: an existing directory for the node's files. The default is that of the snapshot.

@@ -5,12 +5,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
 from ...formats.protobuf import encode_field, read_field
+from ...vault_api.login.key_shares import iter_choices
 from .archive import READ_SIZE, SnapshotReader
 from .key_check import decrypt_root_key, opens_entry
 from .passport import KEYRING, STORED_KEYS, Passport, PassportCollector
@@ -43,14 +44,10 @@ class Keys:
         return Keys(collector.finish(), collector.entries)
 
     def find_root_key(self, key_shares: Sequence[str]) -> bytes | None:
-        """Return the root key of a snapshot with a Shamir seal, or None if these are not its key shares."""
-        return decrypt_root_key(key_shares, self._read(STORED_KEYS, 1))
-
-    def iter_root_keys(self, key_shares: Sequence[str]) -> Iterator[bytes]:
-        """Yield the result of `find_root_key` if a run of the shares has one. The others may be from another rekey."""
-        count = self.passport["threshold"] or 1
-        runs = (key_shares[start : start + count] for start in range(len(key_shares) - count + 1))
-        return filter(None, map(self.find_root_key, runs))
+        """Return the root key under a Shamir seal, or None. Shares from before or after a rekey may be among these."""
+        ciphertext = self._read(STORED_KEYS, 1)
+        choices = iter_choices(key_shares, self.passport["threshold"] or 1)
+        return next(filter(None, (decrypt_root_key(choice, ciphertext) for choice in choices)), None)
 
     def is_opened_by(self, root_key: bytes) -> bool:
         """Return whether the root key decrypts the keyring, which has the keys of all other entries."""

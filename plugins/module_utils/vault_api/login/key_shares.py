@@ -85,6 +85,13 @@ def parse_key_shares(value: object, source: str = "key_shares") -> list[str]:
     return drop_repeated(shares)
 
 
+def iter_choices(shares: Sequence[str], threshold: int) -> Iterator[Sequence[str]]:
+    """Yield each way to take `threshold` of the shares. Neighbors come first, because people list them key by key."""
+    neighbors = [tuple(shares[start : start + threshold]) for start in range(len(shares) - threshold + 1)]
+    yield from neighbors
+    yield from (one for one in islice(combinations(shares, threshold), _MAX_COMBINATIONS) if one not in neighbors)
+
+
 def collect_shares(
     ask: Callable[[str], Optional[str]],
     purpose: str,

@@ -24,9 +24,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.c
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.rehearsal import Rehearsal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.run import _make_trial
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Settings
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import escrow_choice
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.manifest import Origin, write_manifest
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state import escrow_choice
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from lab.archives import write_archive
 from lab.sealed import SHARE, list_escrow_entries, list_kms_entries

@@ -15,10 +15,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
     locate_escrow,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import (
-    escrow_steps,
     snapshot_choice,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.escrow_choice import Candidate
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.keys import Keys
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.manifest import (
     Origin,
@@ -26,15 +24,17 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapsho
     manifest_path,
     verify,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state import download, without_seal
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state.escrow_choice import Candidate
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
-from unit.vault.catalog.test_roll_forward import cluster, make_context  # noqa: F401
+from unit.vault.catalog.test_roll_forward import cluster, make_context, make_downloads  # noqa: F401
 
 # ruff: noqa: F811
 
 
 @pytest.fixture(autouse=True)
 def _auto_unseal(monkeypatch):
-    monkeypatch.setattr(snapshot_choice, "get_passport", lambda _snapshot: {"seal_type": "transit"})
+    monkeypatch.setattr(download, "get_passport", lambda _snapshot: {"seal_type": "transit"})
 
 
 def add_escrow(cluster, seconds, source_index, source="prod"):
@@ -88,11 +88,11 @@ def test_a_recovery_without_the_seal_key_restores_the_newer_one(cluster, seconds
     backup = cluster.back_up()
     name = add_escrow(cluster, seconds, cluster.index + entries)
     [escrow] = list_escrows(open_store(locate_escrow(cluster.options)), datetime.now(timezone.utc))
-    usable = escrow_steps._Usable(Candidate(escrow, Keys.read_file(cluster.path / backup)), lambda _keys: True)
-    context = mock.Mock(**vars(make_context(cluster)))
+    usable = without_seal.Usable(Candidate(escrow, Keys.read_file(cluster.path / backup)), lambda _keys: True)
+    downloads = make_downloads(cluster)
     wanted = snapshot_choice.find_snapshot(make_context(cluster))
 
-    found, _used = escrow_steps._choose_with_log(context, wanted, [usable])
-    found = escrow_steps._take_place(context, found, wanted)
+    found, _used = without_seal._choose_with_log(downloads, wanted, [usable])
+    found = without_seal._take_place(downloads, found, wanted)
 
     assert (found.copy.entry.name, list_passed_over(found)) == (name if is_newer else backup, [])

@@ -47,6 +47,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapsho
     manifest_path,
     verify,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state.download import Downloads
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from unit.vault.raft_log.simulated_server import Server, delete
 
@@ -106,7 +107,13 @@ def cluster(tmp_path):
 def make_context(cluster, **options):
     directory = cluster.path.with_name("recovery")
     settings = Settings(**{"directory": str(directory), "snapshot": "latest", "store": cluster.options, **options})
-    return SimpleNamespace(settings=settings, directory=directory, state={}, run=SimpleNamespace(check_mode=False))
+    run = SimpleNamespace(check_mode=False)
+    return SimpleNamespace(settings=settings, directory=directory, state={}, run=run, note=lambda _text: None)
+
+
+def make_downloads(cluster, **options):
+    (directory := cluster.path.with_name("downloads")).mkdir(exist_ok=True)
+    return Downloads([open_store(cluster.options)], directory, **options)
 
 
 def test_only_latest_and_a_time_use_the_log(cluster):

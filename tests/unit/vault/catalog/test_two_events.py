@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from datetime import datetime, timezone
 from types import SimpleNamespace
-from unittest import mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import write_json
@@ -17,9 +16,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessm
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.take import Upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.escrows import Escrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.listing import summarize_stores
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import escrow_steps
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state import without_seal
 from lab.archives import WRITTEN_AT
-from unit.vault.catalog.test_roll_forward import Cluster, cluster, make_context  # noqa: F401
+from unit.vault.catalog.test_roll_forward import Cluster, cluster, make_context, make_downloads  # noqa: F401
 
 # ruff: noqa: F811
 
@@ -137,12 +136,11 @@ def test_an_escrow_opens_the_log_up_to_a_new_root_key(cluster, check, has_later_
         cluster.back_up()
     cluster.ship()
     candidate = SimpleNamespace(escrow=Escrow(escrow.copy, escrow.manifest), taken_at=escrow.moment, keys=escrow.info)
-    usable = escrow_steps._Usable(candidate, lambda keys: keys.entries[b"core/keyring"].endswith(keyring))
-    context = mock.Mock(**vars(make_context(cluster)))
-    context.run.check_mode = check
+    usable = without_seal.Usable(candidate, lambda keys: keys.entries[b"core/keyring"].endswith(keyring))
+    downloads = make_downloads(cluster, check_mode=check)
     wanted = cluster.fetch(check=check)
 
-    found, used = escrow_steps._choose_with_log(context, wanted, [usable])
+    found, used = without_seal._choose_with_log(downloads, wanted, [usable])
 
     assert (found.info.state_sha256, used) == (cluster.sha256(103), usable)
     assert format_exact_time(found.moment) == cluster.times[2]

@@ -46,17 +46,17 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import restore_test
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import store_key
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import (
-    escrow_steps,
     newer_state,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.escrow_choice import Candidate
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.authentication import Keyring
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.keys import Keys
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.passport import get_passport
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state import without_seal
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state.escrow_choice import Candidate
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from unit.vault.assessment.test_assessment import CLUSTER
 from unit.vault.catalog.test_newer_escrow import add_escrow
-from unit.vault.catalog.test_roll_forward import KEY, make_context
+from unit.vault.catalog.test_roll_forward import KEY, make_context, make_downloads
 from unit.vault.recovery.test_authentic_snapshots import KEYRING, OTHER_KEY, estate  # noqa: F401
 
 # ruff: noqa: F811
@@ -216,9 +216,9 @@ def test_an_agent_notices_edited_marks_in_an_encrypted_store(estate, tmp_path):
 def choose_without_seal(estate, *, opens):
     """Return the choice among the snapshots and the escrow snapshots, and the names of its risks."""
     wanted, context = estate.fetch(), mock.Mock(**vars(make_context(estate)))
-    keys = Keys.read_file(wanted.path)
-    usable = [escrow_steps._Usable(Candidate(escrow, keys), lambda _keys: opens) for escrow in list_stored(estate)]
-    found = escrow_steps._take_place(context, escrow_steps._choose(context, wanted, usable)[0], wanted)
+    keys, downloads = Keys.read_file(wanted.path), make_downloads(estate)
+    usable = [without_seal.Usable(Candidate(escrow, keys), lambda _keys: opens) for escrow in list_stored(estate)]
+    found = without_seal._take_place(downloads, without_seal._choose(downloads, wanted, usable)[0], wanted)
     context.state = {"chosen": found.to_dict()}
     risks = newer_state._find_forgery(found.to_dict()) + newer_state._find_unauthentic(context)
     return found.title, [risk.name for risk in risks]

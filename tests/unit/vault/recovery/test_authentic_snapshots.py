@@ -37,13 +37,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     build_record,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import (
-    escrow_steps,
     preflight_steps,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.decide import RESTORE
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.planning import plan_summary
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.authentication import Keyring
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.manifest import read_manifest
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state import without_seal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.options import locate_snapshot
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery import step
@@ -51,7 +51,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery.opti
 from lab import archives
 from lab.recovery_settings import make_terminal
 from unit.door.controller import build_task
-from unit.vault.catalog.test_roll_forward import KEY, Cluster, make_context
+from unit.vault.catalog.test_roll_forward import KEY, Cluster, make_downloads
 
 KEYRING = Keyring((KEY,))
 OTHER_KEY = "77" * 32
@@ -266,12 +266,12 @@ def test_a_recovery_without_the_seal_key_falls_back_to_no_forged_snapshot(estate
     authentic = estate.add()
     estate.add(None)
     estate.add()
-    monkeypatch.setattr(escrow_steps, "find_newest_opened", lambda _escrow, copies, _opens: copies[0])
+    monkeypatch.setattr(without_seal, "find_newest_opened", lambda _escrow, copies, _opens: copies[0])
     wanted, usable = estate.fetch(), mock.Mock(opens=lambda _keys: False)
     usable.candidate.escrow.manifest = wanted.manifest
     usable.candidate.escrow.state.is_newer_than.return_value = False
     usable.candidate.taken_at = wanted.moment
-    found, _used = escrow_steps._choose(mock.Mock(**vars(make_context(estate))), wanted, [usable])
+    found, _used = without_seal._choose(make_downloads(estate), wanted, [usable])
     assert found.title == authentic
 
 

@@ -46,6 +46,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     RestoreRun,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.names import UNKNOWN_TIME
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state import download
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.base import StoredSnapshot
 from unit.vault_api.fake import URL, errors, node
 
@@ -114,7 +115,7 @@ def test_a_failed_restore_test_is_in_the_plan(start, monkeypatch):
 
 
 def test_downloads_are_separate_from_records_and_safety_snapshots(start, tmp_path, monkeypatch):
-    monkeypatch.setattr(snapshot_choice, "fetch", fetch := Mock(return_value=found()))
+    monkeypatch.setattr(download, "fetch", fetch := Mock(return_value=found()))
     prepare.choose(start(snapshot="latest", store={"type": "filesystem", "path": str(tmp_path)}))
     assert fetch.call_args.args[2].parent == tmp_path
 

@@ -12,12 +12,12 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import SnapshotError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.escrow_check import check_escrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.copies import list_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import escrow_choice
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.combination import combine
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.keys import Keys
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.manifest import Origin, write_manifest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.passport import get_passport
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state import escrow_choice
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from lab.archives import SEALED, WRITTEN_AT, encode_entry, write_archive
 from lab.sealed import ROOT_KEY, SHARE, list_escrow_entries, list_kms_entries

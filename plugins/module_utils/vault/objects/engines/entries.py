@@ -96,7 +96,7 @@ class States:
             download.verify(file.write)
         stack.callback(remove_file, path)
         keys = Keys.read_file(path)
-        live_key = next(filter(keys.is_opened_by, [root_key, *keys.iter_root_keys(self.key_shares)]), None)
+        live_key = root_key if keys.is_opened_by(root_key) else keys.find_root_key(self.key_shares)
         if live_key is None:
             raise SecretsError("It has another root key. After a rekey, add the new shares to vault_key_shares.")
         return stack.enter_context(open_state(path, live_key, self._namespace))

@@ -15,6 +15,7 @@ from ...backup.servers.server_files import download
 from ...node.check_results import FAILED
 from ...node.new_host.blank_host import NEW_STATES
 from ...node.origin_query import query_nodes
+from ...node.server.program import find_program_problem, read_binary
 from ...node.server.saved import Entry, select
 from ...snapshot.passport import get_passport
 from ..common import one_plan
@@ -28,7 +29,7 @@ from ..restore.planning.risks import check_key_shares, find_risks
 from ..restore.progress import RestoreRun
 from ..restore.snapshot_choice import make_downloads
 from . import questions
-from .program import choose_programs, find_program_problem, read_binary
+from .program import choose_programs
 from .progress import NamespaceRun, RebuildRun
 from .rewrite import HostPlan, describe_plan, list_notes, list_old_urls
 from .survey import PROBE_SECONDS, plan_servers

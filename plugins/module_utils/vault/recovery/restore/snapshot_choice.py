@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime, timezone
 from pathlib import Path
@@ -17,23 +16,22 @@ from ....base.errors import ConfigError, FileError, RecoveryError
 from ....base.playbooks.module_options import empty_options
 from ....vault_api.nodes.cluster import read_cluster
 from ...catalog import passed_over
-from ...catalog.choice import BY_REQUEST, NEEDS_DECISION, Reason
-from ...catalog.clusters import is_same_line
-from ...catalog.escrows import list_escrows, locate_escrow
-from ...catalog.fetch import FetchResult, fetch, find
+from ...catalog.choice import BY_REQUEST, NEEDS_DECISION
+from ...catalog.fetch import FetchResult, find
 from ...catalog.request import Kind, Request
-from ...catalog.retrieval import choose_in_stores, require_one_cluster
-from ...catalog.roll_forward import ACCEPT_VARIABLE, Goal, roll_forward
+from ...catalog.retrieval import require_one_cluster
+from ...catalog.roll_forward import ACCEPT_VARIABLE
 from ...catalog.wrong_dates import find_earlier_upload
 from ...snapshot.authentication import Keyring, Voucher
 from ...snapshot.chosen import ChosenSnapshot
 from ...snapshot.passport import get_passport
+from ...state.download import Downloads, pass_over_escrows
 from ...stores import STORES_SPEC, open_store
 from ...stores.base import Store
 from ...stores.options import lend_authentication
 from ..engine.context import Context
 from ..engine.journal import DOWNLOADS
-from .escrow_choice import Opens
+from ..engine.settings import Settings
 
 
 def find_snapshot(context: Context) -> FetchResult:
@@ -50,8 +48,8 @@ def find_snapshot(context: Context) -> FetchResult:
         found.timeline = [*passed_over.read(first), found.state]
     elif picked:
         _keep_obstacles(context.state["chosen"], found)
-    elif context.settings.from_store and get_passport(found.to_dict())["seal_type"] not in ("", "shamir"):
-        _pass_over_escrows(context, found)
+    elif context.settings.from_store:
+        pass_over_escrows(found, context.settings.stores)
     return found
 
 
@@ -63,19 +61,6 @@ def _keep_obstacles(earlier: ChosenSnapshot, found: FetchResult) -> None:
     later = [state for state in unusable if not state.time or state.is_newer_than(found.state)]
     if kept := [state for state in later if (state.store, state.reason) not in known]:
         found.timeline = [*kept, *(state for state in own if state.reason not in BY_REQUEST), found.state]
-
-
-def _pass_over_escrows(context: Context, found: FetchResult) -> None:
-    """An escrow snapshot can be made from a file that no store has."""
-    unreachable = [one["store"] for one in found.unreachable]
-    reachable = [options for options in context.settings.stores if open_store(options).label not in unreachable]
-    for options in reachable:
-        with suppress(FileError):
-            escrows = list_escrows(open_store(locate_escrow(options)), datetime.now(timezone.utc), found.keyring)
-            trusted = [escrow for escrow in escrows if not escrow.is_doubted]
-            own = [escrow.state for escrow in trusted if is_same_line(found.manifest or {}, escrow.manifest)]
-            if own and own[0].is_newer_than(found.state):
-                found.pass_over(own[0].reject(Reason.OTHER_SEAL, "it is an escrow snapshot, for nodes without a seal"))
 
 
 def describe_found(context: Context, found: FetchResult) -> ChosenSnapshot:
@@ -150,17 +135,11 @@ def make_downloads(context: Context) -> Path:
 
 
 def _fetch(context: Context, request: Request, first: ChosenSnapshot) -> FetchResult:
-    settings, check_mode = context.settings, context.run.check_mode
+    settings = context.settings
     if settings.from_store and (empty := empty_options(STORES_SPEC, {"stores": settings.stores})):
         raise ConfigError(f"{empty} The first store is vault_recovery_store.")
-    downloads = make_downloads(context)
-    stores, now = open_stores(context), datetime.now(timezone.utc)
-    candidates = settings.snapshot_candidates
-
-    def fetch_from(sources: Sequence[Store]) -> FetchResult:
-        return fetch(sources, request, downloads, candidates, now, check_mode, settings.seal or None)
-
-    return roll_forward(choose_in_stores(stores, candidates, fetch_from), stores, _make_goal(context, first))
+    make_downloads(context)
+    return open_downloads(context, open_stores(context)).get_state(request, first.get("replay"))
 
 
 def _find(context: Context, first: ChosenSnapshot) -> FetchResult:
@@ -172,7 +151,7 @@ def _find(context: Context, first: ChosenSnapshot) -> FetchResult:
     _refuse_unchecked_replay(context, found)
     if settings.request.kind is Kind.FILE:
         return found
-    return roll_forward(found, [directory], _make_goal(context, first))
+    return open_downloads(context, [directory]).add_log(found, first.get("replay"))
 
 
 def _open_directory(context: Context) -> Store:
@@ -182,17 +161,10 @@ def _open_directory(context: Context) -> Store:
     return open_store({**directory, **lend_authentication([*settings.stores, *settings.key_stores], directory)})
 
 
-def replay_while_opened(context: Context, found: FetchResult, request: Request, opens: Opens) -> FetchResult:
-    """Return this very snapshot with its log, up to the requested time or to a root key that the operator lacks."""
-    alone = replace(found, request=request, timeline=[found.state], alternatives=[], rejected=[], rejected_copies=[])
-    return roll_forward(alone, open_stores(context), replace(_make_goal(context, {}), opens=opens))
-
-
 def repeat_replay(context: Context, found: FetchResult, directory: Path) -> FetchResult:
     """Return the chosen snapshot with as much log as was chosen. Even check mode writes it to the directory."""
-    chosen = context.state["chosen"]
-    goal = replace(_make_goal(context, chosen), directory=directory, check=False)
-    return roll_forward(found, open_stores(context), goal)
+    downloads = describe_downloads(context.settings, open_stores(context), directory)
+    return downloads.add_log(found, context.state["chosen"].get("replay"))
 
 
 def open_stores(context: Context) -> list[Store]:
@@ -202,12 +174,17 @@ def open_stores(context: Context) -> list[Store]:
     return [open_store(store) for store in context.settings.stores]
 
 
-def _make_goal(context: Context, first: ChosenSnapshot) -> Goal:
-    return Goal(
-        directory=context.directory / DOWNLOADS,
-        check=context.run.check_mode,
-        accepts_unauthenticated=context.settings.accept_unauthenticated_log,
-        repeats=first.get("replay"),
+def open_downloads(context: Context, stores: Sequence[Store]) -> Downloads:
+    """Return the way from these stores to the directory of `make_downloads`."""
+    downloads = describe_downloads(context.settings, stores, context.directory / DOWNLOADS)
+    return replace(downloads, check_mode=context.run.check_mode, note=context.note)
+
+
+def describe_downloads(settings: Settings, stores: Sequence[Store], directory: Path) -> Downloads:
+    """Return the way from these stores to a directory, with the rules by which a recovery chooses."""
+    accepts = settings.accept_unauthenticated_log
+    return Downloads(
+        stores, directory, settings.snapshot_candidates, settings.seal, accepts_unauthenticated_log=accepts
     )
 
 

@@ -35,6 +35,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.se
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.capture import Capture
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.install import Installer
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.process import ServerProcess
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.program import (
+    find_program_problem,
+    read_binary,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.saved import (
     describe_footprint,
     get_program_entry,
@@ -201,10 +205,10 @@ def test_secrets_are_quoted_for_their_file(saved):
 def test_the_program_must_fit_the_snapshot_and_the_host(saved, root):
     get_program_entry(saved)["machine"] = "x86_64"
     stored = [get_program_entry(saved)["sha256"]]
-    assert not program.find_program_problem(saved, "x86_64", "1.21.4+ent", stored)
+    assert not find_program_problem(saved, "x86_64", "1.21.4+ent", stored)
     for case in (("x86_64", "1.21.10", stored), ("aarch64", "", stored), ("x86_64", "", [])):
-        assert program.find_program_problem(saved, *case)
-    binary = program.read_binary(sys.executable)
+        assert find_program_problem(saved, *case)
+    binary = read_binary(sys.executable)
     chosen = program.choose_programs(make_plan(saved), platform.machine(), [], binary)["server"]
     assert [(one["path"], one["sha256"]) for one in select(chosen["entries"], "large")] == [
         (saved["program"], binary["sha256"])
@@ -212,7 +216,7 @@ def test_the_program_must_fit_the_snapshot_and_the_host(saved, root):
     with pytest.raises(RecoveryError, match="sparc"):
         program.choose_programs(make_plan(saved), "sparc", [], binary)
     with pytest.raises(RecoveryError):
-        program.read_binary(f"{root}/license")
+        read_binary(f"{root}/license")
 
 
 def test_the_kit_reads_only_valid_servers(saved, root):

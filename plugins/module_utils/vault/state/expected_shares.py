@@ -15,11 +15,11 @@ from ..catalog.choice import CANDIDATES
 from ..catalog.clusters import read_keys
 from ..catalog.fetch import preview
 from ..catalog.request import Request
-from ..recovery.restore.escrow_choice import list_candidates
 from ..snapshot.chosen import ChosenSnapshot
 from ..snapshot.key_check import shares_match
 from ..snapshot.passport import get_passport
 from ..stores import open_store
+from .escrow_choice import list_candidates
 
 Stores = Sequence[Mapping[str, Any]]
 

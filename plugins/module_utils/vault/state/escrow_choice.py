@@ -10,21 +10,21 @@ from contextlib import suppress
 from datetime import datetime, timezone
 from typing import NamedTuple
 
-from ....base.errors import FileError, SnapshotError
-from ....base.times import format_time
-from ....vault_api.products import is_enterprise
-from ...catalog.clusters import read_keys
-from ...catalog.copies import Copy, may_affect_one_item
-from ...catalog.escrows import Escrow, list_escrows, list_opened_marks
-from ...catalog.tampering import open_earlier
-from ...catalog.trials.proven import Trial
-from ...snapshot.authentication import Keyring
-from ...snapshot.chosen import ChosenSnapshot
-from ...snapshot.keys import Keys
-from ...snapshot.manifest import Manifest
-from ...snapshot.names import UNKNOWN_TIME
-from ...snapshot.passport import Passport, get_passport
-from ...stores.base import Store
+from ...base.errors import FileError, SnapshotError
+from ...base.times import format_time
+from ...vault_api.products import is_enterprise
+from ..catalog.clusters import read_keys
+from ..catalog.copies import Copy, may_affect_one_item
+from ..catalog.escrows import Escrow, list_escrows, list_opened_marks
+from ..catalog.tampering import open_earlier
+from ..catalog.trials.proven import Trial
+from ..snapshot.authentication import Keyring
+from ..snapshot.chosen import ChosenSnapshot
+from ..snapshot.keys import Keys
+from ..snapshot.manifest import Manifest
+from ..snapshot.names import UNKNOWN_TIME
+from ..snapshot.passport import Passport, get_passport
+from ..stores.base import Store
 
 Opens = Callable[[Keys], bool]
 """Returns whether one escrow snapshot opens a snapshot."""

@@ -1,21 +1,22 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Open downloaded states with key shares, and without a server."""
+"""Open downloaded states with whatever key shares are given, and without a server."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, field
 
-from ...base.errors import SecretsError
+from ...base.errors import SecretsError, UnknownFormatError
+from ...vault_api.login.key_shares import check_key_shares, drop_repeated
 from ..catalog.fetch import FetchResult
-from ..recovery.restore.escrow_choice import list_candidates
 from ..snapshot.keys import Keys
 from ..snapshot.reader.changes import OpenState, open_state
 from ..stores import open_store
-from .confirmation import refuse_forged
+from .download import refuse_forged
+from .escrow_choice import list_candidates
 from .expected_shares import ExpectedShares, Stores
 
 
@@ -24,7 +25,7 @@ class KeyHolders:
     """Opens states, also on both sides of a rekey.
 
     Attributes:
-        shares: the shares of one key, followed by those of any other key.
+        shares: the shares of any number of keys.
         ask: returns further shares, or none.
     """
 
@@ -44,10 +45,10 @@ class KeyHolders:
         if known := next(filter(keys.is_opened_by, self._root_keys), None):
             return known
         sealed = self._list_sealed_root_keys(snapshot, keys)
-        found = next(filter(keys.is_opened_by, _iter_root_keys(sealed, self.shares)), None)
+        found = _find_opening_key(keys, sealed, self.shares)
         if found is None:
             expected = ExpectedShares.find(snapshot.to_dict(), self.escrow_stores)
-            found = next(filter(keys.is_opened_by, _iter_root_keys(sealed, self.ask(snapshot, expected))), None)
+            found = _find_opening_key(keys, sealed, self.ask(snapshot, expected))
         if found is None:
             raise SecretsError(
                 f"Cannot open {snapshot.title}: no key shares were given that were valid when it was taken. Nothing "
@@ -69,5 +70,25 @@ class KeyHolders:
         return [escrow.keys for escrow in escrows]
 
 
-def _iter_root_keys(sealed: Sequence[Keys], shares: Sequence[str]) -> Iterator[bytes]:
-    return (root_key for keys in sealed for root_key in keys.iter_root_keys(shares))
+def _find_opening_key(keys: Keys, sealed: Sequence[Keys], shares: Sequence[str]) -> bytes | None:
+    root_keys = filter(None, (one.find_root_key(shares) for one in sealed))
+    return next(filter(keys.is_opened_by, root_keys), None)
+
+
+def require_root_key(keys: Keys, shares: Sequence[str], name: str) -> bytes:
+    """Return the root key under a Shamir seal. Raises SecretsError for wrong shares, and UnknownFormatError."""
+    check_key_shares(shares)
+    threshold, distinct = keys.passport["threshold"], drop_repeated(shares)
+    if len(distinct) < threshold:
+        raise SecretsError(
+            f"Cannot unseal {name}: it needs {threshold} unseal key shares, and key_shares has {len(distinct)}. "
+            "Nothing was started."
+        )
+    if not keys.passport["key_check"]:
+        raise UnknownFormatError("its root key has an unknown format")
+    if root_key := keys.find_root_key(distinct):
+        return root_key
+    raise SecretsError(
+        f"Cannot unseal {name}: no {threshold} of the key shares decrypt its root key. Nothing was written. Enter the "
+        "shares that were valid when it was taken."
+    )
