@@ -12,7 +12,6 @@ Source of paths and fields: Vault's API documentation, "PKI secrets engine" (sin
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, Optional
@@ -20,6 +19,7 @@ from typing import Any, Optional
 from ..base.durations import WHOLE_SECONDS, format_duration
 from ..base.errors import CaError, VaultApiError, VaultPermissionError
 from ..base.untrusted import DataError, check_types
+from ..vault_api.cli import format_command
 from ..vault_api.listing import list_entries
 from .authority import NewRoot
 from .certificates import describe_issuer, describe_missing, is_signed_by, parse_certificate, total_lifetime
@@ -196,11 +196,12 @@ class VaultPki:
         if lifetime < requested_seconds:
             # The first root of a mount becomes its default issuer.
             usage = "already" if self.default_issuer_id() == root_issuer.id else "not"
+            tuning = format_command(f"secrets tune -max-lease-ttl={ttl}", self.mount)
             raise CaError(
                 f"The root {root.name} of {self.mount} is valid for {lifetime / 86400:.0f} days, not for {root.ttl}: "
                 f"Vault silently caps the lifetime at the mount's max_lease_ttl. "
                 f"This root is {usage} the default issuer. "
-                f"Either raise the maximum (vault secrets tune -max-lease-ttl={ttl} {shlex.quote(self.mount)}) and "
+                f"Either raise the maximum ({tuning}) and "
                 "set the name option to a new name, or set the ttl option to a shorter lifetime."
             )
         return root_issuer.id, created
@@ -237,7 +238,7 @@ class VaultPki:
             raise CaError(
                 f"The root {root.name} would be valid for {maximum // 86400} days, not for {root.ttl}: Vault caps the "
                 "lifetime at the mount's max_lease_ttl. Nothing was changed. Request a shorter lifetime, or run: "
-                f"vault secrets tune -max-lease-ttl={format_duration(root.ttl, 'vault')} {shlex.quote(self.mount)}"
+                + format_command(f"secrets tune -max-lease-ttl={format_duration(root.ttl, 'vault')}", self.mount)
             )
 
     def keep_default(self) -> None:
@@ -321,7 +322,7 @@ class VaultPki:
         if not self.issuer(issuer.id).is_retired(issuers):
             raise CaError(
                 f"{self.mount} accepted the retirement of {reference}, but does not report the issuer as retired. "
-                f"Check the issuer: vault read {self.mount}/issuer/{issuer.id}"
+                "Check the issuer: " + format_command("read", f"{self.mount}/issuer/{issuer.id}")
             )
         return True
 
@@ -409,7 +410,7 @@ class VaultPki:
                 raise CaError(
                     f"{method} {self.mount}/{path} failed: Vault has no mount {self.mount}. Check the pki_mount "
                     "option and the namespace. To rebuild a lost mount, run: "
-                    f"vault secrets enable -path={shlex.quote(self.mount)} -max-lease-ttl=87600h pki"
+                    + format_command("secrets enable", "pki", flags={"path": self.mount, "max-lease-ttl": "87600h"})
                 ) from error
             raise
         data = response.get("data") if isinstance(response, Mapping) else None

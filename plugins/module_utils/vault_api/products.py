@@ -64,8 +64,8 @@ _OPENBAO_WORDS = {
     r"\b((?:[Ss]t(?:art|op)|[Rr]estart|install|If|log of) )Vault\b(?! \d)": r"\1OpenBao",
     r"\bVault(?= (?:is|serves|runs|needs|aborts|seals)\b|'s (?:data|configuration))": "OpenBao",
     r"'vault (?=operator|status|login|audit)": "'bao ",
-    r"^vault (?=write |kv |login )": "bao ",
 }
+_COMMAND = re.compile(r"vault (read|write|kv|login|token) ")
 
 
 def variable_names(suffix: str) -> list[str]:
@@ -86,6 +86,9 @@ def common_product(products: Iterable[Optional[str]]) -> Optional[str]:
 
 def name_product(message: str, product: Optional[str]) -> str:
     """Adapt a message that was written for Vault to the name and the commands of the given product."""
+    if product == OPENBAO and _COMMAND.match(message):
+        # The other words of a command can be the name of an object.
+        return "bao" + message.removeprefix("vault")
     for pattern, replacement in _OPENBAO_WORDS.items() if product == OPENBAO else ():
         message = re.sub(pattern, replacement, message)
     return message

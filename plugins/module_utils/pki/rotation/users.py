@@ -6,12 +6,12 @@
 from __future__ import annotations
 
 import re
-import shlex
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from enum import Enum
 
 from ...report.model import Fix
+from ...vault_api.cli import format_command
 from ..users.found import File, Service
 from . import clients, intermediates
 from .ca_files import CaFiles, Keeper
@@ -219,7 +219,7 @@ def _iter_signers(rotation: Rotation, cas: Sequence[Ca]) -> Iterator[User]:
     for root in (ca for ca in cas if ca.certificate in rotation.old_roots):
         for role in root.pinned_roles:
             user = User(Kind.ROLE, ROLE, f"{root.mount}/{role}", Handling.HANDLED, "your activation tasks")
-            command = shlex.join(["vault", "patch", f"{root.mount}/roles/{role}", "issuer_ref=default"])
+            command = format_command("patch", f"{root.mount}/roles/{role}", fields={"issuer_ref": "default"})
             fix = Fix(f"Let the role {user.subject} follow the default issuer:", command)
             yield user if by_tasks else replace(user, handling=Handling.OPEN, note="names the old root", fix=fix)
 

@@ -9,7 +9,6 @@ listener's certificate. A standby's Raft ID or host must match its inventory nam
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Iterator
 
 from ...base.times import format_time
@@ -127,8 +126,8 @@ def _report_vote(estate: Estate, elector: Elector, site: str) -> Finding:
     state = "votes" if elector.is_voter else "is not a permanent non-voter, and will be promoted"
     message = f"{elector.id} of the standby site {site} {state}. A voter counts for the quorum, and can lead."
     change = "demote" if estate.cluster.product == OPENBAO else "remove-peer"
-    command = f"operator raft {change} -address={estate.fixes.address} {shlex.quote(elector.id)}"
-    return Finding("standby_votes", message, estate.fixes.cli(command))
+    command = estate.fixes.cli(f"operator raft {change} -address={estate.fixes.address}", elector.id)
+    return Finding("standby_votes", message, command)
 
 
 def _check_audit_devices(estate: Estate) -> Iterator[Finding]:

@@ -15,6 +15,7 @@ from urllib.parse import quote
 
 from ...net.kubectl import Kubectl
 from ...report.commands import format_playbooks
+from ...vault_api.cli import format_command
 from ...vault_api.products import OPENBAO
 from ..catalog.escrows import locate_escrow
 from ..stores.base import TYPES
@@ -78,14 +79,15 @@ class Fixes:
         """The address of the cluster, quoted for a shell."""
         return shlex.quote(self.cluster.url)
 
-    def cli(self, arguments: str) -> str:
-        """Return a command of the product's own client."""
-        program, pods = "bao" if self.cluster.product == OPENBAO else "vault", self.cluster.pods
-        if not pods:
-            return f"{program} {arguments}"
+    def cli(self, action: str, *names: str, **fields: str) -> str:
+        """Return a command of the product's own client, or "". The arguments are those of `format_command`."""
+        command = format_command(action, *names, fields=fields, product=self.cluster.product)
+        if not (command and (pods := self.cluster.pods)):
+            return command
         # The pod's environment has its address and its CA, but no token.
-        script = f"{program} {arguments}".replace(f" -address={self.address}", "")
-        if not arguments.startswith("status"):
+        script = command.replace(f" -address={self.address}", "", 1)
+        if not action.startswith("status"):
+            program = command.partition(" ")[0]
             script = f"{program.upper()}_TOKEN=$({program} login -token-only) {script}"
         container = [f"--container={pods.container}"] if pods.container else []
         kubectl = Kubectl(pods.namespace, **pods.access)

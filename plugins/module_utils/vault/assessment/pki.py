@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Iterator, Mapping
 
 from ...base.errors import VaultError, VaultPermissionError
@@ -124,7 +123,7 @@ def _describe_issuer(issuer: IssuerDeadline, now: float) -> str:
 
 
 def _format_rotation(estate: Estate, crl: CrlDeadline) -> str:
-    return estate.fixes.cli(f"read -address={estate.fixes.address} {shlex.quote(crl.mount + 'crl/rotate')}")
+    return estate.fixes.cli(f"read -address={estate.fixes.address}", f"{crl.mount}crl/rotate")
 
 
 def _report_crl_defect(estate: Estate, crl: CrlDeadline) -> Finding:
@@ -151,12 +150,12 @@ def _report_crl(estate: Estate, crl: CrlDeadline) -> Finding:
     rotate = _format_rotation(estate, crl)
     if crl.is_automatic:
         return Finding(CRL, message, rotate)
-    settings = "auto_rebuild=true"
+    settings = {"auto_rebuild": "true"}
     # Vault refuses a grace period that is not shorter than the lifetime.
     if crl.expiry <= _DEFAULT_GRACE_PERIOD:
-        settings += f" auto_rebuild_grace_period={crl.expiry // 2:.0f}s"
-    enable = fixes.cli(f"write -address={fixes.address} {shlex.quote(crl.mount + 'config/crl')} {settings}")
-    return Finding(CRL, message, f"{enable} && {rotate}")
+        settings["auto_rebuild_grace_period"] = f"{crl.expiry // 2:.0f}s"
+    enable = fixes.cli(f"write -address={fixes.address}", f"{crl.mount}config/crl", **settings)
+    return Finding(CRL, message, enable and f"{enable} && {rotate}")
 
 
 def _describe_unread(unread: Mapping[str, VaultError]) -> str:

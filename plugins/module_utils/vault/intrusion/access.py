@@ -9,13 +9,14 @@ import re
 from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import Any, Optional
 
+from ...vault_api.cli import format_command
 from ..objects.engines.hidden import Leaf, is_bookkeeping, is_named_as_secret, iter_leaves, normalize
 from ..snapshot.reader.mounts import Mount
 from ..snapshot.reader.objects import ENTITY, ENTITY_ALIAS, GROUP, GROUP_ALIAS, Fields
 from ..snapshot.reader.places import AUDIT, Kind, Place
 from .history import Changed, States
 from .power import ADMINISTRATOR, ROOT, Power
-from .rows import Part, Row, format_command
+from .rows import Part, Row
 
 PutBack = Callable[[str, bool], str]
 """Function that takes a path and whether its old secret returns too, and returns the command that restores it."""
@@ -74,7 +75,7 @@ class Access:
                 continue
             old = before[mount.uuid]
             if old.path not in (end[mount.uuid].path, mount.path):
-                command = format_command("write", "sys/remount", f"from={mount.path}", f"to={old.path}")
+                command = format_command("write", "sys/remount", fields={"from": mount.path, "to": old.path})
                 yield Row(Part.ACCESS, mount.key, f"moved from {old.path}", (command,), power=power)
             if leaves := _list_open(old.tuning, end[mount.uuid].tuning, mount.tuning):
                 yield Row(Part.ACCESS, mount.key, f"tuned: {_join(leaves)}", (_format_tuning(mount, old, leaves),))
@@ -111,7 +112,7 @@ class Access:
     def _list_deletion(self, one: Changed) -> tuple[str, ...]:
         deletion = format_command("delete", one.path)
         if "latest_version" in (one.now or {}):
-            return format_command("write", f"{one.path}/config", "deletion_allowed=true"), deletion
+            return format_command("write", f"{one.path}/config", fields={"deletion_allowed": "true"}), deletion
         if _is_setting(one.place):
             return (deletion,) if one.place.kind is Kind.KEY else (self._put_back(one.path, False),)
         # Outside of a mount, the name of an entry is rarely its path in the API.
@@ -123,7 +124,7 @@ class Access:
         flags = [flag for flag in _TRANSIT_FLAGS if end.get(flag) and not before.get(flag)]
         if not flags or now["latest_version"] > end["latest_version"]:
             return None
-        return self._describe(one, f"set: {', '.join(flags)}", (format_command("write", "-f", f"{one.path}/rotate"),))
+        return self._describe(one, f"set: {', '.join(flags)}", (format_command("write -f", f"{one.path}/rotate"),))
 
     def _judge_change(self, one: Changed, before: Fields, end: Fields, now: Fields) -> Optional[Row]:
         if one.path.startswith(GROUP):
@@ -181,9 +182,9 @@ def _judge_audit_device(one: Changed) -> Optional[Row]:
         return None
     commands = [] if one.now is None else [format_command("delete", one.path)]
     if one.before is not None:
-        options = [f"{name}={one.before[name]}" for name in _PUBLIC_AUDIT_OPTIONS if name in one.before]
+        options = {name: str(one.before[name]) for name in _PUBLIC_AUDIT_OPTIONS if name in one.before}
         path = one.path.removeprefix(f"{AUDIT}/")
-        commands.append(format_command("audit", "enable", f"-path={path}", one.before["type"], *options))
+        commands.append(format_command("audit enable", one.before["type"], flags={"path": path}, fields=options))
     text = "audit device " + ("added" if one.before is None else "removed" if one.now is None else "replaced")
     return Row(Part.ACCESS, one.path, text, tuple(commands), power=ROOT)
 
@@ -215,10 +216,10 @@ def _join(leaves: list[Leaf]) -> str:
 
 
 def _format_tuning(mount: Mount, old: Mount, leaves: list[Leaf]) -> str:
-    options = []
+    options = {}
     for name in dict.fromkeys(leaf[0] for leaf in leaves):
         value = old.tuning.get(name)
         if name.endswith("_ttl"):
             value = f"{value // 10**9}s" if value else "system"
-        options.append(f"{name}={','.join(value) if isinstance(value, list) else value or ''}")
-    return format_command("write", f"{mount.key}/tune", *options)
+        options[name] = ",".join(value) if isinstance(value, list) else str(value or "")
+    return format_command("write", f"{mount.key}/tune", fields=options)

@@ -13,13 +13,14 @@ from functools import cached_property
 from typing import Any, Optional
 
 from ...base.times import parse_time
+from ...vault_api.cli import format_command
 from ...vault_api.own_objects import AUTH_MOUNT
 from ..snapshot.reader.places import Kind
 from ..snapshot.reader.storage import naming_format, parse_fields
 from .access import list_policies
 from .history import History, Issued
 from .power import ADMINISTRATOR, Power
-from .rows import Part, Period, Row, format_command
+from .rows import Part, Period, Row
 
 _TOKENS, _OWN = "auth/token/", f"auth/{AUTH_MOUNT}/"
 
@@ -87,7 +88,7 @@ class Credentials:
         is_orphan = path.startswith(_TOKENS) and not token.get("parent")
         role = (token.get("meta") or {}).get("role_name") or (token.get("meta") or {}).get("role")
         words = ["orphan" * is_orphan, "periodic" * bool(token.get("period")), "token", f"of {role}" if role else ""]
-        command = format_command("token", "revoke", "-accessor", token["accessor"])
+        command = format_command("token revoke -accessor", token["accessor"])
         power = self._power.rate(policies) + is_orphan
         return Row(
             Part.ACCESS, path, " ".join(filter(None, words)), (command,), token["creation_time"], policies, power=power
@@ -98,8 +99,8 @@ class Credentials:
         role = self._roles.get(one.place.name.split("/")[1])
         if role is None:
             return None
-        accessor = f"secret_id_accessor={fields['secret_id_accessor']}"
-        command = format_command("write", f"{role}/secret-id-accessor/destroy", accessor)
+        accessor = {"secret_id_accessor": fields["secret_id_accessor"]}
+        command = format_command("write", f"{role}/secret-id-accessor/destroy", fields=accessor)
         policies = list_policies(self._history.current[role][1])
         created = parse_time(fields["creation_time"])
         return Row(
@@ -133,7 +134,7 @@ class Credentials:
             return None
         is_ca = any(isinstance(part.value, x509.BasicConstraints) and part.value.ca for part in certificate.extensions)
         mount, _directory, serial = one.place.path.rpartition("cert/")
-        command = format_command("write", f"{mount}revoke", f"serial_number={serial}")
+        command = format_command("write", f"{mount}revoke", fields={"serial_number": serial})
         text = f"{'CA ' * is_ca}certificate {certificate.subject.rfc4514_string()}"
         start = certificate.not_valid_before_utc.timestamp()
         return Row(Part.ACCESS, f"{mount}cert", text, (command,), start, power=ADMINISTRATOR if is_ca else 0)
@@ -143,7 +144,7 @@ def _describe_lease(one: Issued, lease: dict[str, Any]) -> Optional[Row]:
     if lease.get("auth"):
         # This is the lease of a token.
         return None
-    command = format_command("write", "sys/leases/revoke", f"lease_id={lease['lease_id']}")
+    command = format_command("write", "sys/leases/revoke", fields={"lease_id": lease["lease_id"]})
     return Row(Part.ACCESS, one.place.path, "lease", (command,), parse_time(lease["issue_time"]))
 
 

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass
@@ -16,6 +17,7 @@ from ...base.errors import SecretsError
 from ...base.times import format_now, format_utc
 from ...report.commands import format_playbooks
 from ...report.model import Note, Remark, Report
+from ...vault_api.cli import is_exact_name
 from ..catalog.fetch import FetchResult
 from ..catalog.inventory import take_inventory
 from ..catalog.request import Request
@@ -33,6 +35,9 @@ from .power import Power
 from .reads import Reads
 from .record import Decisions, Record
 from .rows import Part, Period, Row
+
+_NOT_LITERAL = re.compile(r"[*,{]")
+"""In vault_secrets_paths, these are a wildcard, a separator, and the start of a template that Ansible would run."""
 
 
 @dataclass(frozen=True, repr=False)
@@ -89,6 +94,8 @@ def _list_rows(
     review: Review, history: History, before: FetchResult, now: FetchResult, record: Record, decisions: Decisions
 ) -> list[Row]:
     def put_back(path: str, with_secret: bool) -> str:
+        if not is_exact_name(path) or _NOT_LITERAL.search(path):
+            return ""
         variables = {"vault_secrets_paths": path, **({"vault_secrets_old_secrets": path} if with_secret else {})}
         state = format_utc(review.period.start) if before.replay else before.copy.entry.name
         return format_playbooks("recover_vault_secrets", **variables, vault_secrets_snapshot=state)

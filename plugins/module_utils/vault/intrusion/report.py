@@ -11,6 +11,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple, Optional
+from urllib.parse import quote
 
 from ...base.disk.files import new_file
 from ...base.text import count, escape_line, join_names
@@ -63,9 +64,8 @@ class Result(NamedTuple):
         """Return the commands of a row for this product and this namespace."""
         prefix = f"VAULT_NAMESPACE={shlex.quote(self.namespace)} " if self.namespace else ""
         program = "bao" if self.product == OPENBAO else "vault"
-        return [
-            prefix + (program + one.removeprefix("vault") if one.startswith("vault ") else one) for one in row.commands
-        ]
+        commands = filter(None, row.commands)
+        return [prefix + (program + one.removeprefix("vault") if one.startswith("vault ") else one) for one in commands]
 
 
 def build(
@@ -124,6 +124,7 @@ def _describe(row: Row) -> str:
     parts = [
         f"{row.path}: {', '.join(row.fields) or row.text}",
         row.fields and row.text,
+        "" in row.commands and f"NO COMMAND can name it exactly, so use the HTTP API. As a URL: {quote(row.path)}",
         row.policies and f"policies {', '.join(row.policies)}",
         row.time and format_utc(row.time),
         row.readers and f"READ by {', '.join(row.readers)}",

@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import shlex
 from enum import Enum
 from typing import NamedTuple
 
@@ -70,8 +69,3 @@ class Period(NamedTuple):
     def __str__(self) -> str:
         """Return the form that `parse` reads."""
         return f"{format_utc(self.start)}..{format_utc(self.end)}"
-
-
-def format_command(*words: str) -> str:
-    """Return a command of Vault's CLI. An intruder may have chosen the words."""
-    return shlex.join(["vault", *words])

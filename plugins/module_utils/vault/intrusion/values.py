@@ -15,11 +15,12 @@ from typing import Any, NamedTuple
 from urllib.parse import unquote
 
 from ...base.untrusted import load_object_at
+from ...vault_api.cli import format_command
 from ...vault_api.own_objects import CANARY
 from ..objects.engines.hidden import is_named_as_secret, iter_leaves
 from ..snapshot.reader.objects import Fields
 from ..snapshot.reader.places import AUDIT, Kind, Place
-from .rows import Part, Row, format_command
+from .rows import Part, Row
 
 _MAX_DEPTH = 32
 _IN_URL = r"://[^:/@\s]{0,200}:([^\s/]{1,500})@"
@@ -147,15 +148,16 @@ def _iter_values(place: Place, fields: Fields) -> Iterator[_Value]:
 
 def _list_commands(place: Place, fields: Fields) -> tuple[str, ...]:
     """Return the commands with which Vault itself changes a secret."""
-    mount, name = place.mount, place.name.rpartition("/")[2]
+    # The name of a static role for LDAP can have slashes.
+    mount, name = place.mount, place.name.partition("/")[2]
     if mount is None:
         return ()
     if "static_account" in fields:
-        return (format_command("write", "-f", f"{mount.path}rotate-role/{name}"),)
+        return (format_command("write -f", f"{mount.path}rotate-role/{name}"),)
     if "latest_version" in fields:
-        first_new = f"{_FIRST_VERSION}={fields['latest_version'] + 1}"
-        rotation = format_command("write", "-f", f"{place.path}/rotate")
-        return rotation, format_command("write", f"{place.path}/config", first_new)
+        first_new = {_FIRST_VERSION: str(fields["latest_version"] + 1)}
+        rotation = format_command("write -f", f"{place.path}/rotate")
+        return rotation, format_command("write", f"{place.path}/config", fields=first_new)
     if "signing_key" in fields:
-        return (format_command("write", f"{place.path}/rotate", "verification_ttl=1s"),) * 2
+        return (format_command("write", f"{place.path}/rotate", fields={"verification_ttl": "1s"}),) * 2
     return ()

@@ -10,11 +10,11 @@ VaultError. Source: Vault's API documentation.
 from __future__ import annotations
 
 import base64
-import shlex
 from collections.abc import Iterator
 from typing import Any, NamedTuple, Optional
 
 from ...base.errors import VaultApiError, VaultPermissionError
+from ...vault_api.cli import format_command
 from .cluster import RestoredCluster
 from .entries import get_object
 
@@ -39,11 +39,11 @@ class Target(NamedTuple):
         }
         return requests[self.type]
 
-    def format_command(self, program: str) -> str:
-        """Return the request as a shell command."""
+    def format_command(self, product: Optional[str]) -> str:
+        """Return the request as a shell command, or ""."""
         path, body = self.request
-        values = (f"{name}={'true' if value is True else value}" for name, value in body.items())
-        return shlex.join([program, "write", path, *values])
+        fields = {name: "true" if value is True else value for name, value in body.items()}
+        return format_command("write", path, fields=fields, product=product)
 
 
 def list_spellings(cluster: RestoredCluster, kind: str, scope: str) -> Iterator[tuple[str, str]]:

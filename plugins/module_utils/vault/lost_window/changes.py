@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import json
 import re
-import shlex
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
@@ -20,9 +19,10 @@ from typing import IO, Any, Optional
 from ...base.times import format_exact_time, parse_exact_time
 from ...base.untrusted import load_object_at
 from ...report.model import Note
+from ...vault_api.cli import format_command
 from . import kinds
 from .cluster import REFUSED
-from .entries import get_object
+from .entries import get_object, is_unaltered
 from .events import Event
 from .routine import Routine
 from .scan import Scan
@@ -233,19 +233,22 @@ def _list_rows(scan: Scan, timeline: Timeline, trust: Trust) -> Iterator[tuple[s
             "sources": scan.name_witnesses(witnesses),
             "confirmed": is_confirmed(witnesses),
             "note": "" if has_mount else note,
-            "command": _build_command(scan.cluster.program, event) if may_repeat else "",
+            "command": build_command(scan.cluster.product, event) if may_repeat else "",
             "request_id": event.id,
         }
         # Vault ignores the case of most names, and a policy has two paths.
         yield path.lower().replace("sys/policy/", "sys/policies/acl/").rstrip("/"), event.time, json.dumps(row)
 
 
-def _build_command(program: str, event: Event) -> str:
+def build_command(product: Optional[str], event: Event) -> str:
     """Return the command that repeats a request without a body, or ""."""
     path = event.mount + event.path
-    if event.kind == kinds.SECRET_ID_DESTROYED or not re.fullmatch(r"\w[^\\*]*", path) or "/../" in f"{path}/":
+    if event.kind in ("mount disabled", "namespace deleted", kinds.PREFIX_REVOKED):
+        # The server adds this slash itself.
+        path = path.removesuffix("/")
+    if event.kind == kinds.SECRET_ID_DESTROYED or not is_unaltered(path):
         return ""
     if event.operation == "delete":
-        return f"{program} delete {shlex.quote(path)}"
+        return format_command("delete", path, product=product)
     is_repeatable = event.kind in (kinds.PREFIX_REVOKED, "static credential rotated", "encryption key rotated")
-    return f"{program} write -force {shlex.quote(path)}" if is_repeatable else ""
+    return format_command("write -force", path, product=product) if is_repeatable else ""

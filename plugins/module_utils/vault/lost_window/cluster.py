@@ -17,7 +17,6 @@ from ...vault_api.client import VaultClient
 from ...vault_api.mounts.audit import MARKER
 from ...vault_api.nodes.cluster_name import read_cluster_name
 from ...vault_api.nodes.health import read_health
-from ...vault_api.products import OPENBAO
 from ..objects.secrets_objects import Cluster
 from .entries import digest, get_digest
 
@@ -43,7 +42,7 @@ class RestoredCluster(Cluster):
 
     Attributes:
         identity: the cluster's ``name`` and ``id``.
-        program: ``vault`` or ``bao``.
+        product: VAULT or OPENBAO, if the server shows it.
         own_token: the properties of this run's token.
         mounts: the mounts of all namespaces, by their full paths.
         devices: COMPARABLE, or NOT_COMPARABLE with the reason, by the path of each audit device.
@@ -57,7 +56,7 @@ class RestoredCluster(Cluster):
         super().__init__(VaultClient(replace(leader.connection, namespace=None), leader.token), rate)
         health = read_health(leader)
         self.identity = {"name": read_cluster_name(leader, health) or "vault", "id": health.cluster_id}
-        self.program = "bao" if health.product == OPENBAO else "vault"
+        self.product = health.product
         self.own_token = self.read("auth/token/lookup-self", schema={"meta": dict}) or {}
         self.namespaces = [""]
         self.mounts: dict[str, Mount] = {}

@@ -97,6 +97,11 @@ def clean_text(value: str) -> str:
     return text if text.isprintable() else ascii(text)[1:-1]
 
 
+def is_unaltered(text: str) -> bool:
+    """Return whether `clean_text` has certainly not masked, escaped or cut a text."""
+    return len(text) < MAX_TEXT and "\\" not in text and "********" not in text
+
+
 def get_digest(parent: Mapping[str, Any], name: str) -> str:
     """Return the HMAC in a field, or the `digest` of a value in clear text. Empty if it is missing or redacted."""
     value = parent.get(name)

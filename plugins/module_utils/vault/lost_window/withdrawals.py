@@ -256,7 +256,7 @@ class Withdrawals:
             "sources": self._scan.name_witnesses(claim.witnesses),
             "status": OPEN if claim.objection else PLANNED,
             "reason": claim.objection,
-            "command": target.format_command(self._cluster.program) if target.name else "",
+            "command": target.format_command(self._cluster.product) if target.name else "",
             "request_id": claim.event.id,
         }
 

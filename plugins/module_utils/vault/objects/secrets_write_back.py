@@ -9,13 +9,13 @@ A write that was interrupted can be repeated: an object that already equals the 
 from __future__ import annotations
 
 import re
-import shlex
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple, Optional
 
 from ...base.errors import Code, SecretsError, VaultApiError
 from ...base.untrusted import dump_exact_json
 from ...report.model import Fix, OpenPoint
+from ...vault_api.cli import format_command
 from . import secrets_objects
 from .secrets_compare import UNDELETE, Difference
 from .secrets_objects import KV1, KV2, PLANNED, POLICY, SETTINGS, Cluster, Collection, State
@@ -139,7 +139,7 @@ def _check_history(
     versions = metadata["versions"].items()
     if lost := [number for number, one in versions if int(number) <= current + 1 - limit and not one.get("destroyed")]:
         problem = f"A new version would remove version {', '.join(lost)}, because max_versions is {limit}."
-        command = f"vault kv metadata put -max-versions={len(versions) + 1} {shlex.quote(path)}"
+        command = format_command(f"kv metadata put -max-versions={len(versions) + 1}", path)
         todo = Fix("Raise the limit, then run this again:", command)
         return Outcome(FAILED, todo=todo, problem=f"{problem} It was not written.")
     return None

@@ -15,6 +15,7 @@ from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
 from ...base.errors import VaultPermissionError
+from ...vault_api.cli import format_command
 from ...vault_api.client import VaultClient
 from ...vault_api.login import approle
 from ...vault_api.nodes.operator import find_missing_permissions
@@ -62,7 +63,8 @@ def plan_cleanup(client: VaultClient, run: Run, cluster: Cluster) -> Cleanup:
         elif holder is not Holder.CURRENT:
             cleanup.notes.append(
                 f"The secret ID of {name or 'an unknown host'} can take snapshots, but no host of this run has it. If "
-                f"it is no longer used, run: vault write {_DESTROY} secret_id_accessor={accessor}"
+                "it is no longer used, run: "
+                + format_command("write", _DESTROY, fields={"secret_id_accessor": accessor})
             )
     return cleanup
 

@@ -14,6 +14,7 @@ from typing import Any, Optional
 from ...base.errors import VaultApiError, VaultConfigError
 from ...base.times import parse_time, parse_timestamp
 from ...base.untrusted import DataError, check_types
+from ..cli import format_command
 from ..client import VaultClient
 from ..listing import list_keys
 from ..mounts.pki import find_mounts, list_permissions
@@ -200,11 +201,12 @@ def check_secret_id_ttl(client: VaultClient, mount: str, ttl: int) -> None:
     tuning = read_data(client, f"sys/auth/{mount.strip('/') if exists else 'token'}/tune") or {}
     maximum = tuning.get("max_lease_ttl")
     if isinstance(maximum, int) and 0 < maximum < ttl:
+        tune = format_command(f"auth tune -max-lease-ttl={ttl}s", mount.strip("/"))
+        enable = format_command(f"auth enable -max-lease-ttl={ttl}s", "approle", flags={"path": mount.strip("/")})
         raise VaultConfigError(
             f"Cannot use secret_id_ttl {ttl}: Vault limits the secret IDs of auth/{mount} to {maximum} seconds, so "
             "backups would fail earlier than you expect. Nothing was changed. Use a shorter lifetime, or raise the "
-            f"limit: vault auth {'tune' if exists else 'enable'} -max-lease-ttl={ttl}s "
-            f"{mount if exists else f'-path={mount} approle'}"
+            f"limit: {tune if exists else enable}"
         )
 
 

@@ -8,7 +8,6 @@ Keys are only arguments and return values. Messages and exceptions never contain
 
 from __future__ import annotations
 
-import shlex
 import time
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Optional
@@ -25,8 +24,9 @@ from ...base.errors import (
 )
 from ...base.text import shorten_output
 from ...base.waiting import attempts, poll
+from ..cli import format_command
 from ..client import VaultClient
-from ..products import seal_type
+from ..products import OPENBAO, seal_type
 from .health import PERMANENT_NON_VOTERS, read_autopilot
 
 _MIGRATING = "does not match expected type"
@@ -279,13 +279,12 @@ def promote(
                     raise
                 if "server is not a non-voter" in str(error):
                     continue
-                commands = "; ".join(
-                    f"bao operator raft promote {shlex.quote(other)}" for other in listed if other not in promoted
-                )
+                remaining = (other for other in listed if other not in promoted)
+                commands = (format_command("operator raft promote", other, product=OPENBAO) for other in remaining)
                 raise VaultError(
                     f"Cannot promote {name}: {str(error).rstrip('.')}. Promoted: {', '.join(promoted) or 'no node'}. "
                     "If a node is a permanent non-voter, autopilot demotes it. With a token that has 'update' on "
-                    f"sys/storage/raft/promote, run '{commands}'"
+                    f"sys/storage/raft/promote, run '{'; '.join(filter(None, commands))}'"
                 ) from None
         # A new leader lists no nodes at first.
         pending = [name for name in node_ids if name in listed or name not in types]

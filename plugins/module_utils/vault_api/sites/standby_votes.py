@@ -8,15 +8,16 @@ OpenBao can lose an entry of its list of permanent non-voters while nodes join. 
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager
 from typing import NamedTuple
 from urllib.parse import urlsplit
 
 from ...base.errors import VaultError
+from ..cli import format_command
 from ..client import VaultClient
 from ..nodes.health import read_autopilot
+from ..products import OPENBAO
 from .stored_votes import Member, StoredVotes
 from .voters import PERMISSIONS, move_votes
 
@@ -77,11 +78,12 @@ def _get_host(member: Member) -> str | None:
 
 
 def _describe_failure(demotion: Demotion, error: VaultError) -> str:
-    commands = "; ".join(f"bao operator raft demote {shlex.quote(name)}" for name in demotion.demote)
+    commands = (format_command("operator raft demote", name, product=OPENBAO) for name in demotion.demote)
     needed = {path: rights for path, rights in PERMISSIONS.items() if not path.endswith("/promote")}
     permissions = ", ".join(f"{rights} on {path}" for path, rights in needed.items())
     return (
         f"Cannot demote {', '.join(demotion.demote)} of the standby site: {str(error).rstrip('.')}. The site follows, "
         "but these nodes vote or will be promoted, so the quorum of the active site depends on them. "
-        f"Set BAO_TOKEN or vault_server_auth ({permissions}), and run the playbook again. Or first run: {commands}"
+        f"Set BAO_TOKEN or vault_server_auth ({permissions}), and run the playbook again. Or first run: "
+        + "; ".join(filter(None, commands))
     )

@@ -9,12 +9,12 @@ import base64
 import copy
 import os
 import re
-import shlex
 from collections.abc import Iterator, Mapping
 from typing import Any, Optional
 
 from ....base.errors import SecretsError
 from ....report.model import Fix, OpenPoint
+from ....vault_api.cli import format_command
 from ...snapshot.reader.objects import Fields
 from ...snapshot.reader.storage import parse_fields
 from ..secrets_compare import CHANGED, NEWER, SAME, UNKNOWN, WRITE, Choice, Difference, compare_object
@@ -219,8 +219,10 @@ class Described:
 
     def _find_open_point(self, path: str, body: Mapping[str, Any]) -> Optional[OpenPoint]:
         if self._source.type == "userpass" and "password" in body:
-            command = f"vault write {shlex.quote(path)}/password password=-"
-            return OpenPoint("The user has a random password.", Fix("Set a new one:", command))
+            command = format_command("write", f"{path}/password")
+            return OpenPoint(
+                "The user has a random password.", Fix("Set a new one:", command and f"{command} password=-")
+            )
         if self.intent and self.intent.keeps_live and self._choice != Choice.LIVE:
             return OpenPoint("Its secret differs from the snapshot's, and has stayed.", Fix(DECIDE))
         if self.unknown and self._live_shown is None:
@@ -229,7 +231,7 @@ class Described:
         return None
 
     def _add_secret_ids(self, outcome: Outcome, live: Cluster, role: str) -> Outcome:
-        fix = Fix("It has its old role ID. Issue new secret IDs:", f"vault write -f {shlex.quote(role)}/secret-id")
+        fix = Fix("It has its old role ID. Issue new secret IDs:", format_command("write -f", f"{role}/secret-id"))
         old_role = self._source.path + self._name.removesuffix("/role-id")
         if loss := describe_lost_secret_ids(self._snapshot, old_role, live, role):
             return outcome._replace(open_point=OpenPoint(loss, fix))

@@ -16,6 +16,7 @@ from typing import Any, NamedTuple, Optional
 from ....base.errors import SecretsError, VaultApiError, VaultPermissionError
 from ....base.text import join_names
 from ....report.model import Fix, OpenPoint
+from ....vault_api.cli import format_command
 from ..secrets_compare import (
     CHANGED,
     ITEM_ERRORS,
@@ -214,7 +215,7 @@ class Identities:
         if one.directory == _CLIENTS:
             self._client_ids[old["client_id"]] = (self._read_live(one) or {})["client_id"]
             self._join(one.directory, old["client_id"], self._client_ids[old["client_id"]])
-            fix = Fix("Give the new ones to its application:", f"vault read {one.path}")
+            fix = Fix("Give the new ones to its application:", format_command("read", one.path))
             return Outcome(RESTORED, open_point=OpenPoint("Its client ID and its secret cannot return.", fix))
         if one.directory not in _OWNERS:
             return Outcome(RESTORED)

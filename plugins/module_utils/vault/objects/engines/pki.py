@@ -6,12 +6,12 @@
 from __future__ import annotations
 
 import json
-import shlex
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from ....base.errors import SecretsError, VaultApiError
 from ....report.model import Fix, OpenPoint
+from ....vault_api.cli import format_command
 from ..secrets_compare import CHANGED, MISSING, NEWER, OLDER, SAME, Difference, Selection
 from ..secrets_objects import ISSUER
 from ..secrets_write_back import NOT_RESTORED, RESTORED, UNCHANGED, Outcome
@@ -263,7 +263,7 @@ def _settle_default(mounts: Mounts, old_id: str, live_id: str, live_default: str
         f"It was the default, but the live default was left alone. So {path}crl DOES NOT LIST ITS REVOCATIONS, only "
         f"{path}issuer/{live_id}/crl does."
     )
-    command = shlex.join(["vault", "write", f"{path}config/issuers", f"default={live_id}"])
+    command = format_command("write", f"{path}config/issuers", fields={"default": live_id})
     return OpenPoint(text, Fix("To switch:", command)) if was_default else None
 
 

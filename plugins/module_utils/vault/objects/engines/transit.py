@@ -9,13 +9,14 @@ import base64
 import hmac
 import json
 import os
-import shlex
 from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 
 from ....base.errors import SecretsError, VaultApiError, VaultPermissionError
 from ....base.times import parse_time
 from ....report.model import Fix
+from ....vault_api.cli import format_command
+from ....vault_api.products import OPENBAO
 from ..secrets_compare import CHANGED, MISSING, NEWER, SAME, UNREADABLE, Difference, Selection
 from ..secrets_write_back import RESTORED, UNCHANGED, Outcome
 from .sides import Mounts, iter_names
@@ -71,8 +72,9 @@ def _compare_key(mounts: Mounts, name: str) -> Difference:
 
 
 def _describe_soft_deletion(mounts: Mounts, live_name: str) -> str:
-    command = shlex.join(["bao", "write", "-f", f"{mounts.target.path}keys/{live_name}/soft-delete-restore"])
-    return f"soft-deleted, so the server refuses every use; run `{command}`, and compare again"
+    command = format_command("write -f", f"{mounts.target.path}keys/{live_name}/soft-delete-restore", product=OPENBAO)
+    step = f"run `{command}`" if command else "undo that through the API"
+    return f"soft-deleted, so the server refuses every use; {step}, and compare again"
 
 
 def restore(mounts: Mounts, path: str) -> Outcome:

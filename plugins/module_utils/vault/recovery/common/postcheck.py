@@ -8,7 +8,6 @@ To test a database connection, it closes and reopens that connection. A drill an
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import asdict
@@ -18,6 +17,7 @@ from ....base.errors import VaultApiError, VaultError, VaultPermissionError, Vau
 from ....base.times import parse_time
 from ....base.untrusted import sanitize
 from ....report.model import Fix
+from ....vault_api.cli import format_command
 from ....vault_api.client import VaultClient
 from ....vault_api.mounts.audit import read_options
 from ....vault_api.mounts.consistency import avoid_standby_reads
@@ -26,7 +26,7 @@ from ....vault_api.nodes.cluster import read_cluster
 from ....vault_api.nodes.cluster_name import list_stale_names
 from ....vault_api.nodes.health import read_health
 from ....vault_api.nodes.operator import format_errors
-from ....vault_api.products import OPENBAO
+from ....vault_api.products import OPENBAO, VAULT
 from ....vault_api.server_log import hide_credentials
 from ....vault_api.survey import Survey
 from ...snapshot.chosen import ChosenSnapshot
@@ -47,7 +47,7 @@ class Postcheck:
     Args:
         survey: access to the cluster.
         snapshot: description of the restored snapshot. Empty after a quorum recovery.
-        pod_program: ``vault`` or ``bao`` if the nodes are pods, or else "".
+        pod_product: VAULT or OPENBAO if the nodes are pods, or else "".
 
     Attributes:
         problems: one message for each part that does not work.
@@ -60,8 +60,8 @@ class Postcheck:
         unlisted_devices: the audit devices, in the form of a manifest, if the snapshot's manifest lists none.
     """
 
-    def __init__(self, survey: Survey, snapshot: ChosenSnapshot, pod_program: str = "") -> None:
-        self._pod_program = pod_program
+    def __init__(self, survey: Survey, snapshot: ChosenSnapshot, pod_product: str = "") -> None:
+        self._pod_product = pod_product
         self._survey, self._snapshot, self._passport = survey, snapshot, get_passport(snapshot)
         self.problems: list[str] = []
         self.fixes: list[dict[str, str]] = []
@@ -92,7 +92,7 @@ class Postcheck:
         with self._checking("plugins of the mounts"):
             for mount in mounts:
                 self._check_mount(mount)
-        if self._snapshot and self._pod_program:
+        if self._snapshot and self._pod_product:
             self._check_reviewers(mounts)
         for path, count in secret_leases(self._passport).items():
             with self._checking(f"leases at {path}", may_be_denied=True):
@@ -211,14 +211,14 @@ class Postcheck:
                 has_token = self._has_reviewer_token(path)
             if has_token is False:
                 continue
-            program, config = self._pod_program, shlex.quote(f"{path}config")
+            read = format_command("read -format=json -field=data", f"{path}config", product=self._pod_product)
+            write = format_command("write", f"{path}config", product=self._pod_product)
             # A write replaces the whole configuration, so the command repeats the other settings.
             fix = Fix(
                 f"The mount {path} {'has' if has_token else 'may have'} a token_reviewer_jwt from the snapshot. If its "
                 "service account was recreated, as with the namespace, every login there gets 403. In that case, save "
                 "a new token of that account in FILE, and run:",
-                f"{program} read -format=json -field=data {config} | "
-                f"{program} write {config} - token_reviewer_jwt=@FILE",
+                read and f"{read} | {write} - token_reviewer_jwt=@FILE",
             )
             self.fixes.append(asdict(fix))
 
@@ -278,8 +278,8 @@ def check_cluster(
     """Return the result of `Postcheck.run` on the leader, and the problems of the nodes. Raises VaultError."""
     leader = client.for_listed_leader(nodes, 30) if nodes else avoid_standby_reads(client)
     is_openbao = read_health(client).product == OPENBAO
-    program = "bao" if is_openbao else "vault"
-    checks = Postcheck(Survey(leader, 60), snapshot, program if client.connection.kubernetes else "")
+    product = OPENBAO if is_openbao else VAULT
+    checks = Postcheck(Survey(leader, 60), snapshot, product if client.connection.kubernetes else "")
     result = checks.run(parse_time(started_at), namespaces=is_openbao, databases=databases)
     if nodes:
         states = read_cluster([VaultClient(client.for_node(url).connection) for url in nodes]).nodes

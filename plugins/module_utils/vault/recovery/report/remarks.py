@@ -9,12 +9,11 @@ revoked lease or a missed objective, is a note.
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Iterator, Sequence
 
 from ....base.text import count
 from ....report.model import Fix, Note, OpenPoint, Remark, load_remark
-from ....vault_api.products import OPENBAO
+from ....vault_api.cli import format_command
 from ...catalog import passed_over
 from ...snapshot.chosen import PassedOver, describe_uncertainty
 from .next_steps import read_steps
@@ -77,8 +76,7 @@ def _describe_static_roles(rotations: Sequence[str], product: str) -> OpenPoint:
         f"Not shown to work: {count(len(rotations), 'static role')}. A role that was rotated after the snapshot "
         "returns a password that no longer works."
     )
-    program = "bao" if product == OPENBAO else "vault"
-    command = "; ".join(shlex.join([program, "write", "-force", path]) for path in rotations)
+    command = "; ".join(filter(None, (format_command("write -force", path, product=product) for path in rotations)))
     return OpenPoint(text, Fix("Rotate them, and let their applications read the new passwords:", command))
 
 

@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import shlex
 import time
 from contextlib import suppress
 from dataclasses import asdict
@@ -13,6 +12,7 @@ from dataclasses import asdict
 from ....base.disk.files import read_json
 from ....base.errors import RecoveryError, VaultAuthError, VaultError, VaultMissedRestoreError, VaultUnreachableError
 from ....report.model import Fix, OpenPoint
+from ....vault_api.cli import format_command
 from ....vault_api.mounts.canaries import Reads
 from ....vault_api.nodes.cluster import read_cluster, wait_for
 from ....vault_api.nodes.join import HalfJoinedError
@@ -169,6 +169,4 @@ def _revoke_restore_token(context: Context) -> None:
                 client.request("POST", "auth/token/revoke-accessor", json={"accessor": accessor})
         except VaultError as error:
             text = f"Cannot revoke a root token that this recovery generated ({error})."
-            context.report(
-                OpenPoint(text, Fix("Run:", shlex.join(["vault", "token", "revoke", "-accessor", accessor])))
-            )
+            context.report(OpenPoint(text, Fix("Run:", format_command("token revoke -accessor", accessor))))
