@@ -63,14 +63,6 @@ def rank(verdict: Verdict) -> tuple[int, float]:
     return VERDICTS.index(verdict.verdict), float("inf") if seconds is None else seconds
 
 
-def format_age(seconds: float) -> str:
-    """Return a time span in one unit."""
-    for unit, size in (("d", 86400), ("h", 3600), ("min", 60)):
-        if seconds >= 2 * size:
-            return f"{seconds / size:.0f} {unit}"
-    return f"{max(seconds, 0):.0f} s"
-
-
 @dataclass(frozen=True)
 class Estate:
     """A cluster, its stores and its second site.

@@ -11,6 +11,7 @@ from datetime import timedelta
 
 from ...base.errors import FileError
 from ...base.times import format_time
+from ...report.charts import duration
 from ..backup.capacity import read_leases, read_state_size
 from ..catalog.copies import MAX_COMPARED
 from ..catalog.fetch import FetchResult
@@ -18,7 +19,7 @@ from ..catalog.lineage import identify, relate
 from ..catalog.trials.evidence import summarize
 from ..catalog.trials.proven import find_last_passed_test
 from ..recovery.restore.planning.requirements import check_space
-from .estate import Estate, Finding, format_age
+from .estate import Estate, Finding
 from .facts import Growth, Snapshot
 
 MAX_NEW_LEASES = 10_000
@@ -68,7 +69,7 @@ def _check_leases(growth: Growth) -> Iterator[Finding]:
             continue
         before = growth.earlier_leases.get(path, 0)
         if count > max(before + MAX_NEW_LEASES, before * MAX_LEASE_RATIO):
-            message = f"{subject}, and had {before:,} in a snapshot {format_age(growth.seconds)} earlier."
+            message = f"{subject}, and had {before:,} in a snapshot {duration(growth.seconds)} earlier."
             yield Finding("leases_growing", f"{message} Follow the runbook vault-leases-growing.md.")
 
 

@@ -8,7 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from .estate import Estate, Finding, format_age
+from ...report.charts import duration
+from .estate import Estate, Finding
 from .facts import Backups, Log, Snapshot, Unknown
 
 MAX_PROOF_AGE = 26 * 3600
@@ -36,9 +37,9 @@ def measure_risk(estate: Estate, store: Backups, age: int) -> Risk:
     if doubt := log.doubt or (None if log.problem else _doubt_proof(estate, log)):
         return Risk(age, doubt=doubt if needs_log else None)
     seconds = min(age, log.seconds_at_risk)
-    why = f"With the archived Raft log, {format_age(seconds)} of writes are at risk. {log.problem}".strip()
+    why = f"With the archived Raft log, {duration(seconds)} of writes are at risk. {log.problem}".strip()
     if log.rpo > estate.objective:
-        return Risk(seconds, True, f"{why} The archive may lag by {format_age(log.rpo)}.")
+        return Risk(seconds, True, f"{why} The archive may lag by {duration(log.rpo)}.")
     is_behind = bool(log.problem) or log.seconds_at_risk > estate.objective
     return Risk(seconds, needs_log and is_behind, why)
 
@@ -67,7 +68,7 @@ def _check_log(estate: Estate, label: str, log: Log) -> Iterator[Finding]:
     elif log.problem:
         yield Finding("log_untrusted", f"{subject} cannot be replayed to its end. {log.problem}", fix)
     elif log.seconds_at_risk > log.rpo:
-        yield Finding("log_lagging", f"{subject} is {format_age(log.seconds_at_risk)} behind. {advice}", fix)
+        yield Finding("log_lagging", f"{subject} is {duration(log.seconds_at_risk)} behind. {advice}", fix)
     elif log.is_silent:
         yield Finding("log_lagging", f"{subject} has every write so far, but is no longer updated. {advice}", fix)
     if doubt := _doubt_proof(estate, log):
@@ -81,4 +82,4 @@ def _doubt_proof(estate: Estate, log: Log) -> Unknown | None:
         return Unknown(
             "The archived Raft log is not verified yet. The first check runs about a minute after its start."
         )
-    return Unknown(f"The archived Raft log has not been verified in the last {format_age(MAX_PROOF_AGE)}.")
+    return Unknown(f"The archived Raft log has not been verified in the last {duration(MAX_PROOF_AGE)}.")

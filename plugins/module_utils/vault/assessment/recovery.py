@@ -8,12 +8,13 @@ from __future__ import annotations
 from dataclasses import replace
 
 from ...base.times import format_time
+from ...report.charts import duration
 from ...vault_api.nodes.health import NodeHealth
 from ..catalog.lineage import Identity, Relation, identify, relate
 from ..recovery.restore.planning.requirements import Check, Source, check_seal, check_version
 from ..snapshot.passport import Passport
 from .agents import require_backups
-from .estate import ALL, CLOCK_TOLERANCE, FAILS, SOME, SURVIVES, UNKNOWN, Estate, Verdict, format_age
+from .estate import ALL, CLOCK_TOLERANCE, FAILS, SOME, SURVIVES, UNKNOWN, Estate, Verdict
 from .facts import Backups, Cluster, NoSnapshot, Snapshot, Unknown
 from .kit import describe_move
 from .log_archive import measure_risk
@@ -70,11 +71,11 @@ def _judge_snapshot(estate: Estate, store: Backups, snapshot: Snapshot, any_age:
         return Verdict(UNKNOWN, UNKNOWN, f"{subject}, which has no time, or a time in the future.", renew)
     risk = measure_risk(estate, store, max(age, 0))
     if risk.is_too_high and not any_age:
-        why = f"{subject}, which is {format_age(age)} old. The RPO is {format_age(estate.objective)}. {risk.why}"
+        why = f"{subject}, which is {duration(age)} old. The RPO is {duration(estate.objective)}. {risk.why}"
         return Verdict(FAILS, SOME, why.strip(), renew, risk.seconds, needs=needs)
     log_doubt = None if any_age else risk.doubt
     if doubt := snapshot.doubt or _find_doubt(estate, snapshot, is_own, checks) or log_doubt:
-        return replace(estate.unknown(doubt, f"{subject}, which is {format_age(age)} old.", renew), needs=needs)
+        return replace(estate.unknown(doubt, f"{subject}, which is {duration(age)} old.", renew), needs=needs)
     why = f"{subject}, which {'is intact' if snapshot.was_read else 'the backup has verified'}."
     if risk.seconds < age:
         why += f" {risk.why}"

@@ -8,9 +8,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from ...report.charts import duration
 from ...report.model import Evidence, Fix, Level, Notice, Report, Row, Scale, Section, Verdict
 from ...report.repeats import share_causes
-from .estate import FAILS, SOME, SURVIVES, UNKNOWN, format_age
+from .estate import FAILS, SOME, SURVIVES, UNKNOWN
 from .facts import UNREAD_CLUSTER
 from .fixes import PLACEHOLDER
 from .pki import CRL, ISSUER
@@ -42,7 +43,7 @@ def build_report(assessment: Mapping[str, Any], *, is_brief: bool = False) -> Re
         attention.append(Notice(f"{NAME}.html has {hidden} more findings about the PKI."))
     unchecked = [Notice(one["message"], _build_fix(one["fix"])) for one in findings if not one["checked"]]
     rows = [_build_row(disaster, is_brief=is_brief) for disaster in assessment["disasters"]]
-    stores, objective = ", ".join(assessment["stores"]) or "none given", format_age(assessment["objective_seconds"])
+    stores, objective = ", ".join(assessment["stores"]) or "none given", duration(assessment["objective_seconds"])
     report = Report(
         title=f"What would {assessment['cluster']['name'] or 'this cluster'} survive?",
         headline=headline,
@@ -83,7 +84,7 @@ def describe_risk(disaster: Mapping[str, Any]) -> str:
     risk = disaster["data_at_risk"]
     if entries := disaster.get("entries_at_risk"):
         return f"{entries} Raft {'entry' if entries == 1 else 'entries'}"
-    return f"last {format_age(disaster['seconds_at_risk'])}" if risk == SOME else str(risk)
+    return f"last {duration(disaster['seconds_at_risk'])}" if risk == SOME else str(risk)
 
 
 def describe_evidence(disaster: Mapping[str, Any]) -> str:

@@ -14,11 +14,12 @@ import math
 from collections.abc import Sequence
 from dataclasses import replace
 
+from ...report.charts import duration
 from ...vault_api.products import OPENBAO
 from ..backup.objective import Objective
 from ..backup.sites.standby import MAX_LAG_SECONDS
 from ..catalog.lineage import identify, relate
-from .estate import ALL, CLOCK_TOLERANCE, FAILS, SOME, SURVIVES, UNKNOWN, Estate, Verdict, format_age, rank
+from .estate import ALL, CLOCK_TOLERANCE, FAILS, SOME, SURVIVES, UNKNOWN, Estate, Verdict, rank
 from .facts import Follower, Staged, Unknown
 
 MAX_CONTACT = 60
@@ -65,7 +66,7 @@ def _judge_followers(estate: Estate, subject: str, followers: Sequence[Follower]
     best = min(reachable or followers, key=lambda one: (one.entries_behind, one.last_contact))
     if not reachable:
         # The last contact only shows when the node stopped to answer, not how old its data is.
-        contact = format_age(math.ceil(best.last_contact))
+        contact = duration(math.ceil(best.last_contact))
         lag = f"{best.id} is {best.entries_behind} entries behind, and its last contact was {contact} ago."
         return Verdict(FAILS, ALL, f"{subject} is unreachable or far behind: {lag}", fix)
     current = [
@@ -106,7 +107,7 @@ def _judge_staged(estate: Estate, site: str, staged: Staged | Unknown) -> Verdic
     # A standby stages only snapshots, also if the log is archived.
     limit = Objective.from_seconds(estate.objective).snapshots or estate.objective
     if age > limit:
-        why += f", which is {format_age(age)} old, and the limit is {format_age(limit)}."
+        why += f", which is {duration(age)} old, and the limit is {duration(limit)}."
         return Verdict(FAILS, SOME, why, protect, age)
     today = estate.cluster.keys
     if isinstance(today, Unknown):

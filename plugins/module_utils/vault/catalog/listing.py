@@ -12,6 +12,7 @@ from typing import Any
 from ...base.errors import FileError, SnapshotError
 from ...base.text import escape_line
 from ...base.times import parse_datetime
+from ...report.charts import duration
 from ..snapshot.authentication import Keyring
 from ..snapshot.manifest import Manifest
 from ..snapshot.names import UNKNOWN_TIME, format_taken_at
@@ -151,8 +152,7 @@ def _format_table(descriptions: Sequence[dict[str, Any]], total: int, now: datet
 
 
 def _format_age(age: timedelta) -> str:
-    days, minutes = divmod(age // timedelta(minutes=1), 24 * 60)
-    return "future" if days < 0 else f"{days}d {minutes // 60}h" if days else f"{minutes // 60}h {minutes % 60}m"
+    return "future" if age < timedelta(0) else duration(age.total_seconds())
 
 
 def _describe_store(store: Store, copies: list[Copy], problem: str | None, check: Check) -> dict[str, Any]:

@@ -9,6 +9,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from ...report.charts import duration
 from ...report.model import (
     Cell,
     Fact,
@@ -26,7 +27,6 @@ from ...report.model import (
 )
 from ...report.risks import Risk, Setting
 from ...report.terminal import render_lines
-from ..recovery.report.summary import duration
 from . import kinds
 from .cluster import COMPARABLE
 from .record import ReviewRecord, Withdrawal

@@ -508,7 +508,7 @@ def stopped(*staged):
     ("facts", "verdict", "risk"),
     [
         (following(GONE, CURRENT._replace(entries_behind=9), CURRENT), "survives", "3 Raft entries"),
-        (following(CURRENT._replace(entries_behind=0)), "survives", "last 2 s"),
+        (following(CURRENT._replace(entries_behind=0)), "survives", "last 2.0 s"),
         (following(GONE), "fails", "all"),
         (following(), "fails", "all"),
         (following(CURRENT._replace(entries_behind=1001)), "survives", "1001 Raft entries"),
@@ -525,7 +525,7 @@ def stopped(*staged):
         (stopped(DENIED, Staged("b2", "", 0, "")), "unknown", "unknown"),
         (stopped(Staged("b1", "", 0, "")), "fails", "all"),
         (stopped(Staged("b1", "one.snap", NOW - 300, "other")), "fails", "all"),
-        (stopped(Staged("b1", "one.snap", NOW - 30 * HOUR, "id")), "fails", "last 30 h"),
+        (stopped(Staged("b1", "one.snap", NOW - 30 * HOUR, "id")), "fails", "last 1 d 6 h"),
         (stopped(Staged("b1", "one.snap", NOW + HOUR, "id")), "unknown", "unknown"),
     ],
 )

@@ -126,7 +126,7 @@ def test_successful_recovery() -> None:
     for expected in (
         "Vault recovery of prod, 2026-11-24 03:00:00 UTC",
         "✓ RECOVERED. Vault has served secrets since 03:00:10 UTC.",
-        "Recovery time (RTO): 10.0 s (objective 15 min 0 s, met)",
+        "Recovery time (RTO): 10 s (objective 15 min, met)",
         "Restore the snapshot 2.0 s 8.0 s peers: 3.2 s, leader: https://vault-1:8200",
         "secret/dr/canary https://vault-3:8200 ✓ readable kv2, fields: value",
         "database/creds/readonly https://vault-1:8200 ✓ readable dynamic",

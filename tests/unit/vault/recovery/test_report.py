@@ -22,7 +22,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     RECOVERED,
     RecordedSnapshot,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.summary import duration
 from unit.vault.recovery.forms import markdown, screen
 
 NOW = datetime(2026, 11, 24, 3, 1, tzinfo=timezone.utc)
@@ -113,42 +112,23 @@ def test_compares_the_age_of_the_snapshot_with_its_objective(change: dict[str, A
     assert (result["rpo_objective_seconds"], result["rpo_met"]) == (change["rpo_objective"], met)
 
 
-@pytest.mark.parametrize(
-    ("seconds", "text"),
-    [
-        (None, "not known"),
-        (0, "0.0 s"),
-        (14.24, "14.2 s"),
-        (119.9, "119.9 s"),
-        (120, "2 min 0 s"),
-        (3599.4, "59 min 59 s"),
-        (3599.6, "1 h 0 min"),
-        (7380, "2 h 3 min"),
-        (86399, "23 h 59 min"),
-        (90000, "1 d 1 h"),
-    ],
-)
-def test_duration(seconds: float | None, text: str) -> None:
-    assert duration(seconds) == text
-
-
 class TestSummary:
     def test_successful_recovery(self) -> None:
         text = screen(make_record())
         assert "secret/a | https://vault-1:8200 | readable" in text
-        assert "Recovery time (RTO): 14.2 s (objective 15 min 0 s, met)" in text
-        assert "Age of the snapshot (RPO): 1 h 0 min" in text
+        assert "Recovery time (RTO): 14 s (objective 15 min, met)" in text
+        assert "Age of the snapshot (RPO): 1 h" in text
         assert "Tolerates the loss of a node" not in text
         assert "Rejected snapshot /backups/newer.snap: it is cut | short" in text
-        assert "Restore | 0.0 s | 1.2 s" in text
+        assert "Restore | 0 s | 1.2 s" in text
 
     @pytest.mark.parametrize(
         ("change", "line"),
         [
-            ({"objective": 10}, "Recovery time (RTO): 14.2 s (objective 10.0 s, MISSED)"),
-            ({"rpo_objective": 93600}, "Age of the snapshot (RPO): 1 h 0 min (objective 1 d 2 h, met)"),
-            ({"rpo_objective": 60}, "Age of the snapshot (RPO): 1 h 0 min (objective 60.0 s, MISSED)"),
-            ({"readable_at": None}, "Recovery time (RTO): not measured (objective 15 min 0 s)"),
+            ({"objective": 10}, "Recovery time (RTO): 14 s (objective 10 s, MISSED)"),
+            ({"rpo_objective": 93600}, "Age of the snapshot (RPO): 1 h (objective 1 d 2 h, met)"),
+            ({"rpo_objective": 60}, "Age of the snapshot (RPO): 1 h (objective 60 s, MISSED)"),
+            ({"readable_at": None}, "Recovery time (RTO): not measured (objective 15 min)"),
             ({"status": FAILED, "problem": "It broke."}, "[1] It broke."),
             ({"redundant": False}, "Tolerates the loss of a node: NO"),
             (
@@ -202,7 +182,7 @@ class TestMarkdown:
             make_record(secrets=[{**DATA["secrets"][0], "readable": False, "problem": "There is nothing."}])
         )
         assert page.startswith("# Vault recovery of prod, 2026-11-24 03:00:00 UTC")
-        assert "| Restore | 0.0 s | 1.2 s | leader: https://vault-1:8200 |" in page
+        assert "| Restore | 0 s | 1.2 s | leader: https://vault-1:8200 |" in page
         assert "| secret/a | https://vault-1:8200 | ✗ NOT READABLE | There is nothing. |" in page
         assert "| every node responds | ✓ passed | 1 nodes |" in page
 

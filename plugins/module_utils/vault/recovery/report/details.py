@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from ....base.times import parse_timestamp
+from ....report.charts import duration
 from ....report.model import Cell, Level, Notice, Section, Span, Table, Timeline, Verdict
 from ...node.check_results import FAILED, PASSED
 from .record import RECOVERED, CanaryRead, RecoveryRecord, Step
-from .summary import duration
 
 _LEVELS = {PASSED: Level.GOOD, FAILED: Level.BAD}
 _EARLIER_DETAILS = {"index": "raft_index", "kept": "backup", "not_used": "skipped_snapshots"}

@@ -8,21 +8,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from ....base.times import format_time, parse_timestamp
+from ....report.charts import duration
 from ....report.model import Fact, Level, Notice, Report, Verdict
 from . import details
 from .next_steps import read_steps
 from .record import HANDOVER, RECOVERED, REDUNDANCY_STEP, RESUME, ROUTINE, RecoveryRecord
 from .remarks import list_left_behind, read_remarks
-from .summary import (
-    describe_dropped,
-    duration,
-    get_detail,
-    get_objective,
-    is_lossless,
-    lacks_newer_data,
-    name_data,
-    verdict,
-)
+from .summary import describe_dropped, get_detail, get_objective, is_lossless, lacks_newer_data, name_data, verdict
 
 _BACKUPS = {True: "Backups run.", False: "Backups are NOT in place.", None: "It is not known whether backups run."}
 _RESTORES = {"done": "The snapshot is restored.", "begun": "The restore started, but its result is unknown."}

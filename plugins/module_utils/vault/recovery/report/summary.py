@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from ....base.host import textfile
+from ....report.charts import duration
 from ...catalog import passed_over
 from .record import RECOVERED, RecoveryRecord
 
@@ -47,20 +48,6 @@ def describe_dropped(snapshot: Mapping[str, Any]) -> list[tuple[str, str]]:
         ("Their child tokens", f"{children}. They stay valid and renewable without a parent, and keep their leases."),
         ("Their dynamic secrets", f"{secrets}. Their expiry, auth/token/tidy or sys/leases/tidy revokes them."),
     ]
-
-
-def duration(seconds: float | None) -> str:
-    """Return a number of seconds as text."""
-    if seconds is None:
-        return "not known"
-    if seconds < 120:
-        return f"{seconds:.1f} s"
-    minutes, rest = divmod(round(seconds), 60)
-    hours, minutes = divmod(minutes, 60)
-    days, hours = divmod(hours, 24)
-    if days:
-        return f"{days} d {hours} h"
-    return f"{hours} h {minutes} min" if hours else f"{minutes} min {rest} s"
 
 
 def describe_age(seconds: float | None) -> str:

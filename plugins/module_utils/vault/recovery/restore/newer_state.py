@@ -10,6 +10,7 @@ from collections.abc import Callable
 
 from ....base.errors import RecoveryError, SnapshotError
 from ....base.times import format_time, parse_time
+from ....report.charts import duration
 from ....report.commands import format_variable
 from ....report.model import Fix
 from ....report.risks import Risk
@@ -22,7 +23,6 @@ from ..engine.context import Context
 from ..engine.run import Question
 from ..engine.settings import Settings
 from ..engine.step import Interview
-from ..report.summary import duration
 
 _STATE, _NEWER, _OLDER = "state", "newer", "older"
 

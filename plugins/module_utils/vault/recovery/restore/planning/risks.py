@@ -18,6 +18,7 @@ from .....base.errors import VaultUnreachableError
 from .....base.text import shorten_output
 from .....base.times import format_time, parse_time
 from .....base.untrusted import sanitize
+from .....report.charts import duration
 from .....report.model import Note, OpenPoint, Remark
 from .....report.risks import Risk
 from .....vault_api.client import VaultClient
@@ -31,7 +32,7 @@ from ....snapshot.key_check import shares_match
 from ....snapshot.manifest import known_dependencies
 from ....snapshot.passport import Passport, get_passport, secret_leases
 from ...report.diagnosis import audit_target, explain_key_shares
-from ...report.summary import duration, name_data
+from ...report.summary import name_data
 
 CLOCK_NOTE, CLOCK_LIMIT = 60, 300
 """Clock offsets in seconds. Vault allows 60 s for JWT logins by default, and AWS allows 300 s for signed requests."""
