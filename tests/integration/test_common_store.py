@@ -20,11 +20,11 @@ def run(directory, variables, tasks):
     ("is_failover", "expected"), [(True, "ignores vault_store"), (False, "Cannot use vault_store")]
 )
 def test_an_invalid_value_does_not_stop_a_failover(tmp_path, is_failover, expected):
-    options = {"directory": str(tmp_path)}
+    variables = {"vault_store": "ftp://backups/prod", "vault_recovery_directory": str(tmp_path)}
     if is_failover:
-        options["failover"] = {"to": "b", "directory": str(tmp_path)}
-    task = {"custodes.security_dr._call": {"on_controller": "recovery.step.advance", "options": options, "through": 1}}
-    output = run(tmp_path, {"vault_store": "ftp://backups/prod"}, [task])
+        variables["vault_recovery_failover"] = {"to": "b", "directory": str(tmp_path)}
+    task = {"custodes.security_dr._call": {"on_controller": "recovery.step.advance", "through": 1}}
+    output = run(tmp_path, variables, [task])
     assert expected in output
     assert ("it needs hosts in the inventory groups" in output) == is_failover
 

@@ -4,7 +4,9 @@
 """Test how a recovery spreads a request over the hosts of its play. Shell commands simulate the servers."""
 
 import json
+import sys
 
+import pytest
 from lab.playbook import Playbook
 from lab.processes import free_port
 
@@ -46,3 +48,23 @@ def test_hosts_work_together_and_the_controller_works_for_one_outside_the_play(t
     assert sorted((one["item"]["name"], one["item"]["host"]) for one in given) == sorted(wanted)
     assert {one["item"]["host"] for one in given if one.get("host_unreachable")} == {"away"}
     assert not list(tmp_path.glob("*.lock"))
+
+
+@pytest.mark.parametrize(("name", "file"), [("vault_recovery", "operations"), ("vault_quorum", "on_hosts")])
+def test_a_host_uses_the_python_that_the_team_has_configured(tmp_path, name, file):
+    python = tmp_path / "python"
+    python.write_text(f'#!/bin/sh\ntouch {tmp_path}/used\nexec {sys.executable} "$@"\n')
+    python.chmod(0o755)
+    hosts = {"one": {"ansible_connection": "local", "vault_recovery_log_command": "true"}}
+    (inventory := tmp_path / "hosts.json").write_text(json.dumps({"vault": {"hosts": hosts}}))
+    task = {"import_role": {"name": f"custodes.security_dr.{name}", "tasks_from": file}}
+    (play := tmp_path / "play.json").write_text(
+        json.dumps([{"hosts": "localhost", "gather_facts": False, "tasks": [task]}])
+    )
+    operations = [{"host": "one", "name": "read_log", "options": {}, "settings": {}}]
+    variables = {f"{name}_result": {"request": {"operations": operations}}, "ansible_become": False}
+    environment = {"ANSIBLE_PYTHON_INTERPRETER": str(python)}
+
+    finished = Playbook(variables, tmp_path / "run", inventory, str(play), environment).run()
+
+    assert (finished.rc, (tmp_path / "used").exists()) == (0, True), finished.output

@@ -29,9 +29,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.step import BaseStep
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.failover.steps import Step
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.files import read_kit
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery.options import read_settings
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery.step import add_common_store
-from unit.door.controller import build_task
+
+from lab.recovery_settings import name_variables, read_recovery
 
 from .estate import SECRET
 from .playbook import Finished
@@ -159,8 +158,7 @@ class _Run:
 
     def _advance(self):
         failover, terminal = self._failover, make_terminal(self._say, confirm=self._confirm)
-        options = add_common_store(build_task({"vault_store": failover.vault_store or []}), self._options)
-        settings = read_settings(options, self._controller.variables)
+        settings = read_recovery(self._controller.variables, vault_store=failover.vault_store or [], **self._options)
         context = opening.start(settings, terminal, failover.check)
         result = procedures.advance(context, Step.FINISH.number)
         while not result["ended"]:
@@ -188,11 +186,11 @@ class _Run:
             "data_path": f"/opt/{controller.product}/data",
             "lock_path": "/run/vault-recovery.lock",
         }
-        variables = {**controller.variables, "inventory_hostname": operation["host"]}
+        variables = {**controller.variables, **name_variables(self._options), "inventory_hostname": operation["host"]}
         call = partial(perform, connection, variables, check=check)
         name, options = operation["name"], operation["options"]
         if name == "site":
-            answer = call("recovery.site_requests.perform", operations=[operation], host=host, options=self._options)
+            answer = call("recovery.site_requests.perform", operations=[operation], host=host)
         elif name == "unlock":
             answer = call("recovery.requests.unlock", lock_path=host["lock_path"], lock_id=options["id"])
         else:

@@ -23,8 +23,6 @@ TYPES = """
   tasks:
     - assert:
         that:
-          - __vault_recovery_options.takeover is none
-          - __vault_quorum_options.ask_token is none
           - __host_detection_config.log_keep == 3
           - __host_detection_config.metrics_file is none
           - __host_detection_config.allow[0].expires == '2027-01-01'

@@ -1,17 +1,15 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Copy each default from its one source to the places that must repeat it.
+"""Copy each default from its one source to the defaults and the argument spec of its role.
 
-The source is the declaration in Python if there is one, or else the role's defaults. For a variable without a role, it
-is the first ``VARIABLE | default(VALUE)`` in the playbooks. A copy that has the right value keeps its spelling.
+The source is the declaration in Python if there is one, or else the role's defaults. A copy that has the right value
+keeps its spelling, and a template stays.
 """
 
 from __future__ import annotations
 
 import json
-import re
-from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
@@ -21,12 +19,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.as
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.lock import RECOVERY_LOCK
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import settings as protection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import settings as recovery
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.procedure_options import (
     QuorumOptions,
     RestoreOptions,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Settings
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.variables import load_registry
 from tools.checkout import ROOT, role_defaults
 
 Defaults = dict[str, Any]
@@ -36,44 +33,21 @@ _GROUPS = (
     protection.PodSettings,
     protection.RestoreTestSettings,
     monitoring.AssessmentSettings,
+    recovery.Settings,
+    RestoreOptions,
+    QuorumOptions,
 )
-_VALUE = r"(?P<value>\d+(?:\.\d+)?\b|(?<=['`])/[^'`\n]+(?=['`][).,]))"
-"""A number, or an absolute path in quotation marks. Another text may differ on purpose, such as a pattern of hosts."""
-_FALLBACK = re.compile(rf"\b(?P<name>\w+) \| default\('?{_VALUE}")
-_COPIES = (
-    _FALLBACK,
-    re.compile(rf"(?m)^(?P<name>vault_recovery_rpo): .*\| default\({_VALUE}"),
-    re.compile(r'(?m)^ +(?P<name>\w+): .* Default: (?!the |\./)(?P<value>.+)(?=\."$)'),
-    re.compile(rf"`(?P<name>\w+)`(?:, by default | \(by default | \(default:? )`?{_VALUE}"),
-)
-_FILES = ("meta/variables.yml", "playbooks/**/*.yml", "roles/*/*/*.yml", "roles/*/README.md", "docs/**/*.md")
-
-
-def list_declared() -> Defaults:
-    """Return the defaults that Python declares, by the name of their variable."""
-    declared = {"vault_recovery_lock_path": RECOVERY_LOCK}
-    of_recovery = {**asdict(Settings("")), **asdict(RestoreOptions())}
-    # The role finds the first two on the controller, and the key shares have no variable of the role.
-    for name in ("directory", "ca_cert", "key_shares"):
-        del of_recovery[name]
-    declared |= {f"vault_recovery_{name}": value for name, value in of_recovery.items()}
-    declared |= {f"vault_quorum_{name}": value for name, value in asdict(QuorumOptions()).items()}
-    for group in _GROUPS:
-        declared |= {one.variable: one.get_default(Basis({})) for one in group.list_settings()}
-    return declared
+_FILES = ("defaults/main.yml", "vars/main.yml", "meta/argument_specs.yml")
 
 
 def list_defaults() -> Defaults:
     """Return each default from its source."""
     defaults: Defaults = {}
-    variables = load_registry().list_settings()
-    for file in sorted(ROOT.glob("playbooks/*.yml")):
-        for match in _FALLBACK.finditer(file.read_text()):
-            if match["name"] in variables:
-                defaults.setdefault(match["name"], match["value"])
     for role in sorted(ROOT.glob("roles/*")):
         defaults |= _read_role(role)
-    return defaults | list_declared()
+    for group in _GROUPS:
+        defaults |= {one.variable: one.get_default(Basis({})) for one in group.list_settings()}
+    return defaults | {"vault_recovery_lock_path": RECOVERY_LOCK}
 
 
 def _read_role(role: Path) -> Defaults:
@@ -104,7 +78,8 @@ def _find_values(path: Path, text: str) -> dict[str, yaml.Node]:
     if path.parent.name == "defaults":
         return members
     if path.parent.name == "vars":
-        return {match[1]: node for name, node in members.items() if (match := re.fullmatch(r"__(\w+)_default", name))}
+        hidden = [name for name in members if name.endswith("_default")]
+        return {name.removeprefix("__").removesuffix("_default"): members[name] for name in hidden}
     values = {}
     for entry_point in _get_members(members["argument_specs"]).values():
         for name, option in _get_members(_get_members(entry_point)["options"]).items():
@@ -130,26 +105,11 @@ def _update_values(path: Path, text: str, defaults: Defaults) -> str:
     return text
 
 
-def _update_copies(text: str, defaults: Defaults) -> str:
-    def update(match: re.Match[str]) -> str:
-        value = defaults.get(match["name"])
-        if not value or isinstance(value, (list, dict)) or _is_template(value):
-            return match[0]
-        return match[0].removesuffix(match["value"]) + _format(value).strip('"')
-
-    for pattern in _COPIES:
-        text = pattern.sub(update, text)
-    return text
-
-
 def generate() -> dict[Path, str]:
     """Return the new text of each file that has an outdated default."""
     defaults, texts = list_defaults(), {}
-    for path in sorted({path.resolve() for pattern in _FILES for path in ROOT.glob(pattern)}):
+    for path in sorted(path for name in _FILES for path in ROOT.glob(f"roles/*/{name}")):
         old = path.read_text()
-        text = _update_copies(old, defaults)
-        if any(map(path.match, ("defaults/main.yml", "vars/main.yml", "meta/argument_specs.yml"))):
-            text = _update_values(path, text, defaults)
-        if text != old:
+        if (text := _update_values(path, old, defaults)) != old:
             texts[path] = text
     return texts

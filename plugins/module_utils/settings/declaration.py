@@ -81,13 +81,14 @@ def declare(
     default: Any, parse: Callable[[Any], Any], kept: Kept = Kept.KIT, *, variable: str = "", may_be_empty: bool = False
 ) -> Any:
     """Return a field of `Settings`. Without `variable`, the class's prefix and the field's name make that name."""
+    setting = Setting(default, parse, kept, variable, may_be_empty)
     # pylint: disable-next=invalid-field-call
-    return field(metadata={"setting": Setting(default, parse, kept, variable, may_be_empty)})
+    return field(default_factory=lambda: parse(setting.get_default(Basis({}))), metadata={"setting": setting})
 
 
 @dataclass(frozen=True, repr=False)
 class Settings:
-    """A group of parsed settings. Each field is a result of `declare`."""
+    """A group of parsed settings. A field without `declare` has no variable, and gets its value later."""
 
     PREFIX: ClassVar[str]
 
@@ -97,7 +98,8 @@ class Settings:
         """Return the declarations."""
         settings = []
         for one in fields(cls):
-            setting = one.metadata["setting"]
+            if not (setting := one.metadata.get("setting")):
+                continue
             declarer: Any = next(base for base in cls.__mro__ if one.name in base.__annotations__)
             variable = setting.variable or declarer.PREFIX + one.name
             settings.append(replace(setting, name=one.name, variable=variable))

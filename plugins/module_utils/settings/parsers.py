@@ -16,6 +16,21 @@ def to_bool(value: object) -> bool:
     return str(value).lower() in ("true", "yes", "on", "1")
 
 
+def to_strict_bool(value: object) -> bool:
+    """Return a variable as an option of Ansible's type ``bool``, for which a mistyped value is not false."""
+    text = str(value).strip().lower()
+    if text in ("true", "t", "yes", "y", "on", "1", "1.0"):
+        return True
+    if text in ("false", "f", "no", "n", "off", "0", "0.0"):
+        return False
+    raise ValueError("it must be true or false")
+
+
+def to_int(value: Any) -> int:
+    """Return a whole number."""
+    return int(float(value))
+
+
 def as_given(value: Any) -> Any:
     """Return a value that its user parses."""
     return value
@@ -28,7 +43,7 @@ def to_text(value: object) -> str:
 
 def to_list(value: Any) -> list[str]:
     """Return a list, or the items of a text with commas."""
-    items = value.split(",") if isinstance(value, str) else value
+    items = str(value).split(",") if isinstance(value, (str, int, float)) else value
     return [text for item in items if (text := str(item).strip())]
 
 
@@ -42,6 +57,18 @@ def to_dict(value: object) -> Options:
     if not isinstance(value, Mapping):
         raise TypeError("it must be a dictionary")
     return dict(value)
+
+
+def to_dicts(value: Any) -> list[Options]:
+    """Return a list of dictionaries."""
+    if not isinstance(value, (list, tuple)):
+        raise TypeError("it must be a list")
+    return list(map(to_dict, value))
+
+
+def or_none(parse: Callable[[Any], Any]) -> Callable[[Any], Any]:
+    """Return the parser for a setting that may stay undecided."""
+    return lambda value: None if value is None else parse(value)
 
 
 def one_of(*choices: str) -> Callable[[Any], str]:

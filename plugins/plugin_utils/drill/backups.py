@@ -21,7 +21,8 @@ from ...module_utils.report.model import OpenPoint
 from .. import run_state
 from ..door.task import Task
 from ..inputs.stores import stores as read_stores
-from ..recovery.options import read_settings
+from ..recovery.options import parse_settings
+from ..recovery.stores import add_stores
 from ..values import hide
 from .settings import read_drill_settings
 
@@ -41,12 +42,9 @@ def record(task: Task, settings: Private[Json], stores: Flat[Stores], rpo: str =
     """Record the recovery point objective, the lag of the log archive and the numbers of restore tests."""
     drill_settings = read_drill_settings(settings, task.variables["hostvars"])
     try:
-        recovery = {
-            "store": stores.store or read_stores(stores.vault_store, "vault_store", controller=True),
-            "other_stores": stores.other_stores or None,
-            "age_identity": stores.age_identity or None,
-        }
-        options = read_settings(recovery, {"groups": {}}).stores
+        first = stores.store or read_stores(stores.vault_store, "vault_store", controller=True)
+        recovery = parse_settings({"vault_recovery_age_identity": stores.age_identity})
+        options = add_stores(recovery, first, stores.other_stores).stores
         objective = parse_duration(rpo) if rpo else None
         backups = observe_backups(options, objective, partial(_read_index, task, drill_settings))
         Drill(Path(drill_settings.records), task.check_mode).add_backups(backups)

@@ -5,18 +5,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
+from contextlib import suppress
 from functools import cache
 from pathlib import Path
 from typing import Any
 
+from ansible.module_utils.common.validation import check_type_dict
 from ansible.module_utils.common.yaml import yaml_load
 from ansible.template import Templar
 
-from ...module_utils.settings.declaration import Basis, Group
+from ...module_utils.settings.declaration import Basis, Group, Settings
 from ...module_utils.settings.registry import Playbook, Registry
 from ...module_utils.settings.synonyms import list_orders
-from ..ansible_core import to_plain
+from ..ansible_core import evaluate, to_plain
 
 START = "__custodes_start"
 """The result of a playbook's first task."""
@@ -45,20 +47,29 @@ def _list_options(file: Path) -> list[str]:
 class Reader:
     """The variables of a task in a playbook. A variable is rendered only when it is read.
 
+    Args:
+        optional: variables that count as unset if they are only a reference to an undefined one.
+
     Attributes:
         seen: the values that were read, whose secrets a message must hide.
     """
 
-    def __init__(self, playbook: str, templar: Templar, task_vars: Mapping[str, Any]) -> None:
+    def __init__(
+        self, playbook: str, templar: Templar, task_vars: Mapping[str, Any], optional: Collection[str] = ()
+    ) -> None:
         self._synonyms = {names[0]: names for names in list_orders(playbook).values()}
         self._templar = templar
         self._task_vars = task_vars
+        self._optional = optional
         self.seen: dict[str, Any] = {}
 
     def get(self, name: str) -> Any:
         """Return the variable with exactly this name, or None. Raises AnsibleError."""
-        # Before 2.19, a template keeps its type only inside a list.
-        [self.seen[name]] = to_plain(self._templar.template([self._task_vars.get(name)]))
+        if name in self._optional:
+            self.seen[name] = evaluate(self._templar, f"{name} | default(none)")
+        else:
+            # Before 2.19, a template keeps its type only inside a list.
+            [self.seen[name]] = to_plain(self._templar.template([self._task_vars.get(name)]))
         return self.seen[name]
 
     def find(self, name: str) -> Any:
@@ -68,7 +79,23 @@ class Reader:
                 return self.get(synonym)
         return None
 
+    def collect(self, group: type[Settings], only: Collection[str] | None = None) -> dict[str, Any]:
+        """Return those variables of a group that have a value, which may be 0, false or []. Raises AnsibleError.
+
+        Args:
+            only: the names of the fields to read. The other variables may refer to secrets that this run lacks.
+        """
+        values = {}
+        for setting in group.list_settings():
+            value = self.find(setting.variable) if only is None or setting.name in only else None
+            if isinstance(value, str) and isinstance(setting.default, dict):
+                # -e NAME=VALUE sets JSON as text. The setting's parser reports any other text.
+                with suppress(TypeError):
+                    value = check_type_dict(value)
+            if value is not None:
+                values[setting.variable] = value
+        return values
+
     def read(self, group: type[Group]) -> Group:
         """Return the settings. An empty variable gets its default. Raises AnsibleError and ConfigError."""
-        values = {name: self.find(name) for name in group.list_variables()}
-        return group.read(Basis({name: value for name, value in values.items() if value}))
+        return group.read(Basis({name: value for name, value in self.collect(group).items() if value}))

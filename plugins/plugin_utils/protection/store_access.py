@@ -21,7 +21,7 @@ from ...module_utils.vault.stores.options import is_url, parse_stores
 from .. import run_state
 from ..door.task import Task
 from ..kit.locked_kit import check_kit
-from ..recovery.options import is_outside_store
+from ..recovery.stores import is_outside_store
 from ..terminal.prompts import ask
 from ..values import read_set
 

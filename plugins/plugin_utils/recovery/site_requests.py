@@ -7,13 +7,12 @@ from __future__ import annotations
 
 import os
 import shlex
-from collections.abc import Mapping
 from pathlib import Path, PurePosixPath
 from typing import Any
 
 from ansible.errors import AnsibleConnectionFailure, AnsibleError
 
-from ...module_utils.base.door.marks import EMPTY, Private, on_controller
+from ...module_utils.base.door.marks import on_controller
 from ...module_utils.base.errors import CustodesError
 from ...module_utils.report.model import Note
 from ...module_utils.vault.recovery.engine.context import hide_secrets, make_connection
@@ -27,25 +26,19 @@ from ..hosts.commands import run_hidden
 from ..inputs.ssh_hosts import allow_ssh
 from ..terminal.progress import showing_progress
 from .options import read_settings
-from .requests import HostSettings, Options, call_with, explain, remove_lock
+from .requests import HostSettings, call_with, explain, remove_lock
 
 _LOST_SECONDS = 2
 """Connection timeout for a host that the operator has declared lost."""
 
 
 @on_controller
-def perform(
-    task: Task, operations: list[dict[str, Any]], host: HostSettings, options: Private[Options] = EMPTY
-) -> Result:
-    """Perform the host's own operation. The task never fails, and an unreachable host stays in the play.
-
-    Args:
-        options: those of the recovery, for its login.
-    """
+def perform(task: Task, operations: list[dict[str, Any]], host: HostSettings) -> Result:
+    """Perform the host's own operation. The task never fails, and an unreachable host stays in the play."""
     operation = next(one for one in operations if one["host"] == task.host)
     try:
         with showing_progress(f"Work on {task.host}"):
-            result = _work(task, dict(operation["options"]), host, options)
+            result = _work(task, dict(operation["options"]), host)
     except (AnsibleError, CustodesError) as error:
         result = {"failed": True, "msg": str(error)}
         result["host_unreachable"] = isinstance(error, AnsibleConnectionFailure)
@@ -60,7 +53,7 @@ def perform(
     return {**answer, "item": {**operation, "name": name}, "failed": False, "changed": bool(result.get("changed"))}
 
 
-def _work(task: Task, job: dict[str, Any], host: HostSettings, options: Options) -> Result:
+def _work(task: Task, job: dict[str, Any], host: HostSettings) -> Result:
     actions = job["actions"]
     destination = job.pop("destination", "")
     if actions == ["unlock"]:
@@ -71,7 +64,7 @@ def _work(task: Task, job: dict[str, Any], host: HostSettings, options: Options)
         output = task.run_command("id -u", sudoable=False)["stdout"].split()
         job["uid"] = int(output[-1]) if output and output[-1].isdecimal() else 0
     if "export_last" in actions:
-        job["token"] = _log_in(options, job["url"], task.variables)
+        job["token"] = _log_in(task, job["url"])
     settings = {"service": host.service, "data_path": host.data_path, "lock_path": host.lock_path}
     result = call_with(task, "vault.node.site_tasks.manage_site", job, **settings)
     if files := result.get("files"):
@@ -97,10 +90,10 @@ def _connect_again(task: Task, is_lost: bool) -> None:
     task.run_command("true", sudoable=False)
 
 
-def _log_in(options: Options, url: str, variables: Mapping[str, Any]) -> str:
+def _log_in(task: Task, url: str) -> str:
     """Return a token. A request cannot carry it, because the journal has the requests."""
-    settings = read_settings(options, variables)
-    allow_ssh(variables)
+    settings = read_settings(task)
+    allow_ssh(task.variables)
     client = VaultClient(make_connection(settings, url, str(settings.login.get("namespace") or "")))
     try:
         LoginHistory(settings.login, settings.previous_auth).authenticate(client, os.environ)

@@ -14,17 +14,12 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from ansible.errors import AnsibleError
 from ansible.module_utils.basic import missing_required_lib
 
-from ...filter.controller_path import controller_path
-from ...module_utils.base.door.marks import Private, on_controller
+from ...module_utils.base.door.marks import on_controller
 from ...module_utils.base.errors import CustodesError
 from ...module_utils.base.hiding.redaction import list_named_secrets
 from ...module_utils.module import register_secrets
-from ...module_utils.report.model import Note
-from ...module_utils.vault.backup.recovery_kit import drop_backup_options
-from ...module_utils.vault.catalog.request import LATEST, Kind
 from ...module_utils.vault.kit.location import find_kit
 from ...module_utils.vault.kit.namespace import read_namespace
 from ...module_utils.vault.recovery import procedures
@@ -33,10 +28,8 @@ from ...module_utils.vault.recovery.engine.context import Context, Terminal, hid
 from ...module_utils.vault.recovery.engine.inventory import Inventory
 from ...module_utils.vault.recovery.engine.procedure_options import ReplaceOptions
 from ...module_utils.vault.recovery.engine.settings import Settings
-from ...module_utils.vault.stores.options import lend_authentication, lend_key, parse_stores
 from ...module_utils.vault_api.client import HVAC_IMPORT_ERROR
-from .. import run_state
-from ..ansible_core import Result, evaluate
+from ..ansible_core import Result
 from ..door.task import Task
 from ..inputs.selection import check_role
 from ..inputs.ssh_hosts import allow_ssh
@@ -45,7 +38,7 @@ from ..kit.locked_kit import find_edition, read_former_records
 from ..protection.manifest_file import parse_manifest
 from ..terminal.progress import showing_progress
 from ..values import to_plain
-from .options import convert_store, is_outside_store, read_settings
+from .options import read_settings
 from .terminal import open_terminal
 from .typed_answers import add_answers, read_answers
 
@@ -56,7 +49,6 @@ if TYPE_CHECKING:
 @on_controller
 def advance(
     task: Task,
-    options: Private[dict[str, Any]],
     through: int | None = None,
     previous: dict[str, Any] | None = None,
     answers: Sequence[dict[str, Any]] = (),
@@ -78,9 +70,7 @@ def advance(
     try:
         if previous is None and "role_name" in task.variables:
             check_role(task)
-        settings = read_settings(add_common_store(task, options), task.variables)
-        settings = add_common_key(task, settings)
-        settings = replace(settings, escrow_stores=_read_optional_stores(task, "vault_escrow_stores"))
+        settings = read_settings(task)
         _register_secrets(settings)
         allow_ssh(task.variables, settings.list_node_hosts())
         with showing_progress(task.definition.name) as progress:
@@ -137,46 +127,6 @@ def _open_kit(task: Task, directory: str = "") -> CurrentKit:
     from ..kit.current_kit import CurrentKit  # noqa: PLC0415
 
     return CurrentKit(task.templar, task.variables, directory)
-
-
-def add_common_store(task: Task, options: Mapping[str, Any]) -> Mapping[str, Any]:
-    """Return the options with vault_store, which is read only if the recovery needs a store and has none."""
-    snapshot = str(options.get("snapshot") or "")
-    if options.get("quorum") or is_outside_store(snapshot):
-        return options
-    if options.get("store"):
-        return {**options, "snapshot": snapshot or LATEST}
-    read = _read_optional_stores if options.get("failover") else _read_stores
-    if stores := [drop_backup_options(store) for store in read(task, "vault_store")]:
-        return {**options, "store": stores, "has_default_store": True, "snapshot": snapshot or LATEST}
-    return options
-
-
-def add_common_key(task: Task, settings: Settings) -> Settings:
-    """Let the ``log_key`` of vault_store also authenticate a directory or a store that another variable names."""
-    if settings.has_default_store or settings.is_quorum or lend_key(settings.stores):
-        return settings
-    if settings.request.kind is Kind.DIRECTORY:
-        return replace(settings, key_stores=_read_optional_stores(task, "vault_store"))
-    if not settings.from_store:
-        return settings
-    lent = lend_authentication(_read_optional_stores(task, "vault_store"), settings.store)
-    given = {name: value for name, value in settings.store.items() if value or name not in lent}
-    return replace(settings, store={**lent, **given})
-
-
-def _read_stores(task: Task, name: str) -> list[dict[str, Any]]:
-    value = evaluate(task.templar, f"{name} if {name} is defined else []")
-    return parse_stores(value, name, controller_path)
-
-
-def _read_optional_stores(task: Task, name: str) -> list[dict[str, Any]]:
-    """Return stores that most runs do not need, so a mistake in their variable must not stop a run."""
-    try:
-        return [convert_store(store) for store in _read_stores(task, name)]
-    except (AnsibleError, CustodesError, ValueError) as error:
-        run_state.report(Note(f"This recovery ignores {name}, which is invalid ({type(error).__name__})."))
-        return []
 
 
 def _apply_environment(task: Task) -> None:

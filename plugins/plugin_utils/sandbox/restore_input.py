@@ -14,7 +14,8 @@ from ...module_utils.base.hiding.secret_values import clean_secrets
 from ...module_utils.vault.recovery.engine.settings import AGE_KEY, Settings, needs_age_key
 from ...module_utils.vault.sandbox.node_options import NodeOptions
 from ..inputs.stores import stores as read_stores
-from ..recovery.options import read_settings
+from ..recovery.options import parse_settings
+from ..recovery.stores import OTHER_STORES, STORE, add_stores
 from ..terminal.prompts import ask
 
 _RECOVERY = ("store", "other_stores", "age_identity", "snapshot_candidates", "seal", "auth", "namespace", "canaries")
@@ -29,11 +30,11 @@ _SEAL_SECRETS = {"current_key_id": "current_key", "address": "token"}
 
 def read_recovery(variables: Mapping[str, Any]) -> Settings:
     """Return the settings of a recovery, which may lack a store. Raises CustodesError."""
-    options = {name: variables.get(f"vault_recovery_{name}") for name in _RECOVERY}
-    options["previous_auth"] = variables.get("vault_protect_previous_auth")
-    options["store"] = options["store"] or read_stores(variables.get("vault_store", []), "vault_store", controller=True)
+    names = [*(f"vault_recovery_{name}" for name in _RECOVERY), "vault_protect_previous_auth"]
+    settings = parse_settings({name: variables[name] for name in names if name in variables})
+    first = variables.get(STORE) or read_stores(variables.get("vault_store", []), "vault_store", controller=True)
     escrow_stores = read_stores(variables.get("vault_escrow_stores", []), "vault_escrow_stores", controller=True)
-    settings = replace(read_settings(options, {"groups": {}}), escrow_stores=escrow_stores)
+    settings = replace(add_stores(settings, first, variables.get(OTHER_STORES)), escrow_stores=escrow_stores)
     if settings.store and any(map(needs_age_key, settings.list_escrow_stores(settings.stores))):
         return replace(settings, typed={AGE_KEY: ask("Private age key of the store", True)})
     return settings

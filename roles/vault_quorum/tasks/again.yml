@@ -5,7 +5,6 @@
 - name: Continue with the results of the hosts
   custodes.security_dr._call:
     on_controller: recovery.step.advance
-    options: "{{ __vault_quorum_options }}"
     previous: "{{ vault_quorum_result | default({}) }}"
     answers: "{{ __vault_quorum_answers.results | default([]) }}"
   register: vault_quorum_result

@@ -3,7 +3,6 @@
   custodes.security_dr._call:
     on_controller: recovery.step.advance
     through: 1
-    options: "{{ __vault_quorum_options }}"
   register: vault_quorum_result
 
 - name: Read the Raft data

@@ -7,7 +7,6 @@
   custodes.security_dr._call:
     on_controller: recovery.step.advance
     through: 4
-    options: "{{ __vault_quorum_options }}"
     previous: "{{ vault_quorum_result | default({}) }}"
     answers: "{{ __vault_quorum_answers.results | default([]) }}"
   register: vault_quorum_result
@@ -19,7 +18,6 @@
   custodes.security_dr._call:
     on_controller: recovery.step.advance
     through: 4
-    options: "{{ __vault_quorum_options }}"
     previous: "{{ vault_quorum_result | default({}) }}"
     answers: "{{ __vault_quorum_answers.results | default([]) }}"
   register: vault_quorum_result
@@ -31,7 +29,6 @@
   custodes.security_dr._call:
     on_controller: recovery.step.advance
     through: 4
-    options: "{{ __vault_quorum_options }}"
     previous: "{{ vault_quorum_result | default({}) }}"
     answers: "{{ __vault_quorum_answers.results | default([]) }}"
   register: vault_quorum_result

@@ -3,7 +3,6 @@
   custodes.security_dr._call:
     on_controller: recovery.step.advance
     through: 2
-    options: "{{ __vault_quorum_options }}"
     previous: "{{ vault_quorum_result | default({}) }}"
     answers: "{{ __vault_quorum_answers.results | default([]) }}"
   register: vault_quorum_result

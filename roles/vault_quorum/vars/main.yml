@@ -1,22 +1,6 @@
 ---
-# The options of the procedure. plugins/module_utils/vault/recovery/engine/settings.py has their types, and the default for `none`.
-__vault_quorum_options: >-
-  {{ lookup('custodes.security_dr._call', 'recovery.options.read_options', __vault_quorum_shared) | combine({
-    'quorum': true,
-    'quorum_lost': vault_quorum_lost,
-    'quorum_data_path': vault_quorum_data_path,
-    'quorum_wait_timeout': vault_quorum_wait_timeout,
-    'directory': vault_quorum_directory,
-    'ca_cert': vault_recovery_ca_cert | default(lookup('custodes.security_dr._call', 'inputs.logins.vault_default', 'ca_cert'), true),
-    'key_shares': vault_key_shares | default(none),
-    'ask_token': vault_ask_token | default(none),
-    'versions': {
-      'ansible': ansible_version.full,
-    },
-  }) }}
-# The options that come from the variables of the role vault_recovery.
-__vault_quorum_shared: [kubernetes, tls_server_name, resolve, namespace, store, auth, previous_auth, generate_root_enabled, canaries,
-                        dynamic_canaries, rpo, rto, wait_timeout, redundancy_timeout, metrics_file, force_unlock, log_command]
+# plugins/plugin_utils/recovery/options.py reads this to select the procedure.
+__vault_quorum_is_selected: true
 
 # The settings that a host can override, for the host of an operation.
 __vault_quorum_host:

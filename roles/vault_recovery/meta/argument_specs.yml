@@ -166,8 +166,8 @@ argument_specs:
         default: 900
       vault_recovery_rpo:
         description: >-
-          Objective for the data's age at the start of the recovery, in seconds. The default is C(vault_rpo), or else 26 hours. A miss
-          only shows in the record. Also accepts a duration, such as V(26h).
+          Objective for the data's age at the start of the recovery, in seconds. The default is C(vault_rpo), or else 26 hours, as for the alert
+          C(VaultSnapshotStale). A miss only shows in the record. Also accepts a duration, such as V(26h).
         type: raw
         default: 93600
       vault_recovery_wait_timeout:
@@ -190,8 +190,8 @@ argument_specs:
         default: ""
       vault_recovery_lock_path:
         description: >-
-          Lock on each node. Its directory must be writable only by root, and be cleared at reboot. Two clusters on the same hosts need two
-          paths.
+          Lock on each node, which prevents a simultaneous recovery from another controller. Its directory must be writable only by root, and be
+          cleared at reboot. Two clusters on the same hosts need two paths.
         type: str
         default: /run/vault-recovery.lock
       vault_recovery_force_unlock:
@@ -230,7 +230,7 @@ argument_specs:
         elements: str
         default: []
       vault_recovery_create_directories:
-        description: Missing audit log directories that the playbook may create.
+        description: Missing audit log directories that the playbook may create. The preflight lists the missing ones.
         type: list
         elements: str
         default: []

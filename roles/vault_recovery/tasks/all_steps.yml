@@ -6,7 +6,6 @@
       custodes.security_dr._call:
         on_controller: recovery.step.advance
         through: 7
-        options: "{{ __vault_recovery_options }}"
       run_once: true # noqa: run-once[task]
       register: vault_recovery_result
 

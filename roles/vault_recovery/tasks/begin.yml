@@ -4,6 +4,5 @@
   custodes.security_dr._call:
     on_controller: recovery.step.advance
     through: 1
-    options: "{{ __vault_recovery_options }}"
   run_once: true # noqa: run-once[task]
   register: vault_recovery_result

@@ -5,7 +5,6 @@
 - name: Continue with the results of the hosts
   custodes.security_dr._call:
     on_controller: recovery.step.advance
-    options: "{{ __vault_recovery_options }}"
     previous: "{{ vault_recovery_result | default({}) }}"
     answers: "{{ __vault_recovery_answers }}"
   run_once: true # noqa: run-once[task]

@@ -7,7 +7,6 @@
       service: "{{ vault_recovery_service }}"
       data_path: "{{ vault_recovery_data_path }}"
       lock_path: "{{ vault_recovery_lock_path }}"
-    options: "{{ __vault_recovery_options }}"
   become: true
   register: __vault_recovery_site_answer
   when: inventory_hostname in vault_recovery_result.request.operations | selectattr('name', 'eq', 'site') | map(attribute='host')
@@ -15,7 +14,6 @@
 - name: Continue with the results of the sites
   custodes.security_dr._call:
     on_controller: recovery.step.advance
-    options: "{{ __vault_recovery_options }}"
     previous: "{{ vault_recovery_result | default({}) }}"
     answers: "{{ __vault_recovery_site_answers }}"
   run_once: true # noqa: run-once[task]

@@ -7,13 +7,11 @@
     options: "{{ item.options }}"
     host: "{{ __vault_recovery_host | combine(item.settings) }}"
   delegate_to: "{{ item.host }}"
-  # Without this keyword and the interpreter, the task would inherit those of a play on the controller.
+  # Without this keyword, the task would inherit the connection of a play on the controller.
   connection: ssh
   become: true
   # An operation returns its problem. Only an invalid variable fails the task, and that host then has no answer.
   any_errors_fatal: true
-  vars:
-    ansible_python_interpreter: "{{ hostvars[item.host].ansible_python_interpreter | default('auto_silent') }}"
   loop: "{{ __vault_recovery_operations }}"
   loop_control:
     label: "{{ item.name }}"

@@ -7,7 +7,6 @@
 - name: Continue with the result of the takeover
   custodes.security_dr._call:
     on_controller: recovery.step.advance
-    options: "{{ __vault_recovery_options }}"
     previous: "{{ vault_recovery_result | default({}) }}"
     answers: "{{ [dict(__vault_takeover_result, item=vault_recovery_result.request.operations[0])] }}"
   run_once: true # noqa: run-once[task]

@@ -5,7 +5,6 @@
 - name: Check that the nodes can start
   custodes.security_dr._call:
     on_controller: recovery.step.advance
-    options: "{{ __vault_recovery_options }}"
     previous: "{{ vault_recovery_result | default({}) }}"
     answers: "{{ __vault_recovery_answers }}"
   run_once: true # noqa: run-once[task]
@@ -18,7 +17,6 @@
   custodes.security_dr._call:
     on_controller: recovery.step.advance
     through: 5
-    options: "{{ __vault_recovery_options }}"
     previous: "{{ vault_recovery_result | default({}) }}"
     answers: "{{ __vault_recovery_answers }}"
   run_once: true # noqa: run-once[task]

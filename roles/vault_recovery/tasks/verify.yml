@@ -3,7 +3,6 @@
   custodes.security_dr._call:
     on_controller: recovery.step.advance
     through: 6
-    options: "{{ __vault_recovery_options }}"
     previous: "{{ vault_recovery_result | default({}) }}"
     answers: "{{ __vault_recovery_answers }}"
   run_once: true # noqa: run-once[task]

@@ -1,12 +1,4 @@
 ---
-# The options of the procedure. plugins/module_utils/vault/recovery/engine/settings.py has their types.
-__vault_recovery_options: "{{ lookup('custodes.security_dr._call', 'recovery.options.read_options') | combine(__vault_recovery_run) }}"
-__vault_recovery_run:
-  key_shares: "{{ vault_key_shares | default([], true) }}"
-  replaces_node: "{{ __vault_recovery_replaces_node | default(false) }}"
-  versions:
-    ansible: "{{ ansible_version.full }}"
-
 # The settings that a host can override, for the host of an operation.
 __vault_recovery_host:
   stop_command: >-

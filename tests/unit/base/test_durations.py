@@ -16,7 +16,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.door import functions
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.texts import duration
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery.options import read_settings
+from lab.recovery_settings import read_recovery
 from tools.checkout import ROOT
 from tools.public_api import read_api
 from unit.door.marked import list_marked
@@ -144,7 +144,7 @@ def test_the_backup():
 
 
 def test_the_recovery():
-    found = read_settings({"directory": "/x", "rto": "15m", "rpo": "26h", "wait_timeout": "30"}, {"groups": {}})
+    found = read_recovery(rto="15m", rpo="26h", wait_timeout="30")
     assert (found.rto, found.rpo, found.wait_timeout) == (900, 93600, 30)
     with pytest.raises(RecoveryError, match="vault_recovery_rto"):
-        read_settings({"directory": "/x", "rto": "soon"}, {"groups": {}})
+        read_recovery(rto="soon")

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 
 from ..backup.schedule import DEFAULT_RPO, MIN_RPO
 from ..catalog.kit_record import KitRecord
-from ..recovery.engine.settings import Settings
+from ..recovery.engine.settings import DEFAULT_RTO
 from .facts import Backups, Cluster, Log, Regions, Snapshot, Standby, Unknown, Unread
 from .fixes import Fixes
 from .hosts import Host
@@ -84,7 +84,7 @@ class Estate:
     regions: Regions = field(default_factory=Regions)
     hosts: Sequence[Host] | None = None
     free_bytes: Mapping[str, int | None] = field(default_factory=dict)
-    rto: float = Settings.rto
+    rto: float = DEFAULT_RTO
     unread: Sequence[Unread] = ()
     way_out: str = "recover_vault"
 

@@ -11,7 +11,7 @@ from ...base.durations import SECONDS
 from ...report.model import NEVER
 from ...settings.declaration import Settings, declare
 from ...settings.parsers import one_of, to_text
-from ..recovery.engine import settings as recovery
+from ..recovery.engine.settings import DEFAULT_RTO
 from .report import SCALE
 
 
@@ -24,7 +24,7 @@ class ReportSettings(Settings):
     region: str = declare("", to_text)
     seal_region: str = declare("", to_text)
     directory: str = declare(".", to_text)
-    rto: float = declare(recovery.Settings.rto, SECONDS, variable="vault_recovery_rto")
+    rto: float = declare(DEFAULT_RTO, SECONDS, variable="vault_recovery_rto")
 
 
 @dataclass(frozen=True, repr=False)

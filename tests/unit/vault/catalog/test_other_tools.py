@@ -36,10 +36,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapsho
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.compression import unwrap
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.filesystem import FilesystemStore
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.s3 import S3Store
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery.options import read_settings
 from botocore.exceptions import ClientError
 from botocore.response import StreamingBody
 from lab import archives
+from lab.recovery_settings import read_recovery
 from unit.vault.backup.world import NOW
 from unit.vault.catalog.test_fetch import DAY
 
@@ -192,6 +192,6 @@ def test_name_in_a_date_folder_selects_the_store_unless_the_controller_has_the_f
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("PWD", str(tmp_path))
     options = {"directory": "/x", "store": "s3://b-1/prod", "snapshot": "2026-11-23/node.snap"}
-    assert read_settings(options, {"groups": {}}).from_store
+    assert read_recovery(**options).from_store
     make_directory(tmp_path, {options["snapshot"]: b""})
-    assert not read_settings(options, {"groups": {}}).from_store
+    assert not read_recovery(**options).from_store

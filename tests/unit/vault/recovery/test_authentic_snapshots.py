@@ -46,11 +46,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapsho
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state import without_seal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.options import locate_snapshot
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery import step
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery.options import read_settings
 from lab import archives
-from lab.recovery_settings import make_terminal
-from unit.door.controller import build_task
+from lab.recovery_settings import make_terminal, read_recovery
 from unit.vault.catalog.test_roll_forward import KEY, Cluster, make_downloads
 
 KEYRING = Keyring((KEY,))
@@ -192,9 +189,7 @@ def test_a_directory_a_time_and_previous_get_no_forged_snapshot(estate, choose):
 
 def read_variables(vault_store, **options):
     """Return the settings about stores as the playbook reads them."""
-    task = build_task({"vault_store": vault_store})
-    settings = read_settings(step.add_common_store(task, {"directory": "/work", **options}), {"groups": {}})
-    settings = step.add_common_key(task, settings)
+    settings = read_recovery(vault_store=vault_store, **options)
     return {name: getattr(settings, name) for name in ("snapshot", "store", "key_stores")}
 
 

@@ -15,11 +15,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.filesystem import FilesystemStore
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.stores import snapshot_source
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery.options import read_settings
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery.step import add_common_store
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox.operations import settle_diff
 from lab import archives
-from unit.door.controller import build_task
+from lab.recovery_settings import read_recovery
 from unit.vault_api.fake import URL
 
 DATED, TIME = "2026-12-01/node.snap", "2026-12-01T10:00:00Z"
@@ -40,8 +38,7 @@ def store(tmp_path, monkeypatch):
 def recover(text, variable, store):
     """Return the context of a run's second task, and the warnings."""
     options = {"directory": "work", "nodes": [URL], "snapshot": text, "store": store if variable == KIT else {}}
-    options = add_common_store(build_task({COMMON: [store] if variable == COMMON else []}), options)
-    settings, warnings = read_settings(options, {"groups": {}}), []
+    settings, warnings = read_recovery(vault_store=[store] if variable == COMMON else [], **options), []
     terminal = Terminal(print, warnings.append)
     first = opening.start(settings, terminal, check_mode=True)
     return opening.resume(settings, terminal, {"journal": first.journal.dump()}), warnings

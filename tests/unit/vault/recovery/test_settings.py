@@ -4,6 +4,7 @@
 """Test how a recovery reads and checks its variables."""
 
 import pytest
+from ansible.template import trust_as_template
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.procedure_options import (
     QuorumOptions,
@@ -11,7 +12,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     RestoreOptions,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Host
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery.options import read_settings
+from lab.recovery_settings import read_recovery
 from unit.planted_secrets import SECRET
 from unit.vault_api.fake import OTHER, URL
 
@@ -24,7 +25,7 @@ INVENTORY = {
 
 
 def read(inventory=INVENTORY, **options):
-    return read_settings({"directory": "/work", "snapshot": "/backups", **options}, inventory)
+    return read_recovery(inventory, **{"directory": "/work", "snapshot": "/backups", **options})
 
 
 @pytest.mark.parametrize(
@@ -46,6 +47,8 @@ def read(inventory=INVENTORY, **options):
         ({"auth": {SECRET: None}}, "vault_recovery_auth"),
         ({"auth": {f"token:{SECRET}": "a"}}, "vault_recovery_auth"),
         ({"rto": "soon"}, "rto"),
+        ({"takeover": "ture"}, "vault_recovery_takeover"),
+        ({"auth": SECRET.replace("=", "")}, "vault_recovery_auth"),
     ],
 )
 def test_mistake_is_named_without_its_secret(options, variable):
@@ -65,6 +68,26 @@ def test_strings_of_the_command_line_are_converted():
     settings.check()
     assert (settings.origin_isolated, settings.rto, settings.accept_risks) == (False, 60, ["leases"])
     assert (settings.auth, settings.hosts) == ({"password": "1234"}, [Host("one", URL, "", "https://transit")])
+
+
+def test_json_of_the_command_line_is_a_dictionary():
+    assert read(auth='{"token": " t"}').auth == {"token": "t"}
+
+
+def test_false_zero_and_empty_are_values():
+    settings = read(takeover=False, redundancy_timeout=0, directory_prefixes=[], transit_url="")
+    assert (settings.takeover, settings.redundancy_timeout) == (False, 0)
+    assert (settings.directory_prefixes, settings.transit_url) == ([], "")
+
+
+def test_key_shares_from_a_file_that_was_not_passed_leave_the_question():
+    assert read(key_shares=trust_as_template("{{ of_another_file }}")).key_shares == []
+
+
+def test_the_quorum_ignores_the_nodes_and_the_secrets_of_a_restore():
+    missing = trust_as_template("{{ of_another_file }}")
+    settings = read(quorum=True, nodes=[OTHER], age_identity=missing, vault_rpo="1m", vault_quorum_directory="/quorum")
+    assert (settings.nodes, settings.rpo, settings.directory) == ([], 60, "/quorum")
 
 
 @pytest.mark.parametrize(
@@ -98,13 +121,14 @@ def test_only_a_recovery_drops_leases():
 @pytest.mark.parametrize(
     ("flags", "expected"),
     [
-        ({"replaces_node": "False"}, RestoreOptions(confirm="prod")),
+        ({"replaces_node": False}, RestoreOptions(confirm="prod")),
         ({"quorum": True}, QuorumOptions(lost=["one"], wait_timeout=300)),
         ({"replaces_node": True}, ReplaceOptions(confirm=["two"])),
     ],
 )
 def test_a_procedure_gets_only_its_own_options(flags, expected):
-    settings = read(confirm="prod", quorum_lost="one", quorum_wait_timeout="5m", replace_confirm="two", **flags)
+    own = {"vault_quorum_lost": "one", "vault_quorum_wait_timeout": "5m", "vault_replace_confirm": "two"}
+    settings = read(confirm="prod", **own, **flags)
     assert settings.procedure == expected
 
 

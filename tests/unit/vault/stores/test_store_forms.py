@@ -17,8 +17,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.
     parse_store,
     parse_stores,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery.options import read_settings
 from lab import archives
+from lab.recovery_settings import read_recovery
 from unit.modules.runner import Runner
 
 S3 = {"type": "s3", "bucket": "b-1", "prefix": "prod/eu"}
@@ -117,14 +117,10 @@ def test_the_agent_takes_a_single_path(tmp_path):
     assert [one.store.label for one in Settings.from_config(config, {}).destinations] == [str(tmp_path)]
 
 
-def recovery(**options):
-    return read_settings({"directory": "/x", **options}, {"groups": {}})
-
-
 def test_the_recovery_takes_urls_and_relative_paths(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("PWD", str(tmp_path))
-    settings = recovery(snapshot="latest", store="s3://b-1/prod/eu", other_stores="./copies")
+    settings = read_recovery(snapshot="latest", store="s3://b-1/prod/eu", other_stores="./copies")
     assert settings.stores == [S3, {"type": "filesystem", "path": str(tmp_path / "copies")}]
 
 
@@ -137,7 +133,7 @@ def test_the_recovery_takes_urls_and_relative_paths(tmp_path, monkeypatch):
     ],
 )
 def test_a_snapshot_url_gets_the_credentials_of_the_same_server(url, name, options):
-    settings = recovery(snapshot=url, store={"url": "s3://b-1/old", "profile": "p"})
+    settings = read_recovery(snapshot=url, store={"url": "s3://b-1/old", "profile": "p"})
     assert (settings.from_store, settings.snapshot, settings.stores) == (True, name, [{**S3, **options}])
 
 

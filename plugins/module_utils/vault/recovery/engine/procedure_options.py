@@ -6,16 +6,38 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import Union
+from typing import Any, Union
+
+from ....base.durations import SECONDS
+from ....settings.declaration import Settings, declare
+from ....settings.parsers import or_none, to_list, to_strict_bool, to_text
+
+
+def to_paths(value: Any) -> list[str]:
+    """Return a list of paths in Vault, or a single one. Raises ValueError."""
+    if isinstance(value, (list, tuple)):
+        return list(map(to_text, value))
+    if "," in str(value) or str(value).startswith(("[", "{")):
+        raise ValueError(
+            "it must be a list, because a path may contain a comma. -e NAME=VALUE always sets a string, so use a "
+            "variables file or JSON"
+        )
+    return [str(value)]
+
+
+def _to_login_paths(value: object) -> list[str]:
+    return [path.strip("/ ") for path in to_paths(value)]
 
 
 @dataclass(frozen=True)
-class RestoreOptions:
+class RestoreOptions(Settings):
     """Recover a cluster from a snapshot. The options are variables of the role vault_recovery."""
 
-    confirm: str = ""
-    drop_leases: list[str] = field(default_factory=list)
-    seal_lost: bool | None = None
+    PREFIX = "vault_recovery_"
+
+    confirm: str = declare("", to_text)
+    drop_leases: list[str] = declare([], _to_login_paths)
+    seal_lost: bool | None = declare(None, or_none(to_strict_bool))
 
 
 @dataclass(frozen=True)
@@ -26,19 +48,21 @@ class DrillOptions:
 
 
 @dataclass(frozen=True)
-class QuorumOptions:
+class QuorumOptions(Settings):
     """Recover a cluster from its surviving nodes. The options are variables of the role vault_quorum."""
 
-    lost: list[str] = field(default_factory=list)
-    data_path: str = ""
-    wait_timeout: float = 120.0
+    PREFIX = "vault_quorum_"
+
+    lost: list[str] = declare([], to_list)
+    data_path: str = declare("", to_text)
+    wait_timeout: float = declare(120, SECONDS)
 
 
 @dataclass(frozen=True)
-class ReplaceOptions:
-    """Replace a lost node. `confirm` is the variable vault_replace_confirm."""
+class ReplaceOptions(Settings):
+    """Replace a lost node. `confirm` has the IDs of the peers to remove, or else the name of the new host."""
 
-    confirm: list[str] = field(default_factory=list)
+    confirm: list[str] = declare([], to_list, variable="vault_replace_confirm")
 
 
 @dataclass(frozen=True, repr=False)

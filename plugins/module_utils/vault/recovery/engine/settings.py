@@ -7,13 +7,18 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple, TypeVar
 
+from ....base.durations import SECONDS
 from ....base.errors import RecoveryError
 from ....base.hiding.redaction import hide_url
+from ....base.hiding.secret_values import clean_secret, clean_secrets
 from ....net.addresses import has_credentials, normalize_address
+from ....settings import declaration
+from ....settings.declaration import declare
+from ....settings.parsers import one_of, or_none, to_dict, to_dicts, to_int, to_list, to_strict_bool, to_text
 from ....vault_api.login.key_shares import describe_invalid, drop_repeated, find_key_shares
 from ...backup.schedule import DEFAULT_RPO
 from ...catalog.choice import CANDIDATES
@@ -26,10 +31,12 @@ from .procedure_options import (
     ProcedureOptions,
     QuorumOptions,
     RestoreOptions,
+    to_paths,
 )
 
 _Options = TypeVar("_Options", bound=ProcedureOptions)
 
+DEFAULT_RTO = 900
 AUTH_OPTIONS = (
     *("auth_method", "mount_point", "token", "token_path", "token_file", "role_id", "secret_id", "username"),
     *("password", "jwt", "cert_auth_public_key", "cert_auth_private_key", "aws_profile", "aws_access_key"),
@@ -63,8 +70,25 @@ class Host(NamedTuple):
     unit: str = ""
 
 
+def _to_addresses(value: Any) -> list[str]:
+    if isinstance(value, str):
+        # The brackets of a list are not those of an IPv6 address. A comma before an @ is part of a password.
+        text = re.sub(r"^\[(?![0-9a-fA-F:]+\])(.*)\]$", r"\1", value.strip())
+        value = [text] if "@" in text else text.replace(",", " ").split()
+    return [normalize_address(str(url or "")) for url in value]
+
+
+def _to_login(value: object) -> dict[str, str | None]:
+    """YAML reads a password without quotes, such as 1234, as a number."""
+    return clean_secrets({name: None if item is None else str(item) for name, item in to_dict(value).items()})
+
+
+def _secret(option: str) -> Callable[[object], str]:
+    return lambda value: clean_secret(to_text(value), option)
+
+
 @dataclass(frozen=True, repr=False)
-class Settings:
+class Settings(declaration.Settings):
     """See roles/vault_recovery/meta/argument_specs.yml. Paths are absolute.
 
     Attributes:
@@ -74,61 +98,61 @@ class Settings:
         has_default_store: the stores are from vault_store, and not from a variable of the recovery.
         key_stores: the variable vault_store, if a directory is restored. These stores only lend their ``log_key``.
         escrow_stores: the variable vault_escrow_stores.
-        previous_auth: the variable vault_protect_previous_auth.
         takeover: see `Context.takes_over`, which the steps ask instead.
         procedure: its type selects the procedure, and it has the options that no other procedure reads.
         ask_token: the variable vault_ask_token: the login only reads, so a write needs a token from the operator.
-        binary: the variable vault_binary.
         inventories, is_in_kit: how ansible-playbook was called, for a command that addresses the same nodes.
         typed: the answer to each `Question` by its name, which is None without a terminal.
     """
 
-    directory: str
-    snapshot: str = ""
+    PREFIX = "vault_recovery_"
+
+    directory: str = declare("", to_text)
+    snapshot: str = declare("", to_text)
     namesake: str = ""
-    nodes: list[str] = field(default_factory=list)
+    nodes: list[str] = declare([], _to_addresses)
     hosts: list[Host] = field(default_factory=list)
     production: list[Host] = field(default_factory=list)
     kubernetes: dict[str, Any] = field(default_factory=dict)
-    tls_server_name: str = ""
-    resolve: dict[str, str] = field(default_factory=dict)
-    ca_cert: str = ""
-    namespace: str = ""
+    tls_server_name: str = declare("", to_text)
+    resolve: dict[str, str] = declare({}, to_dict)
+    ca_cert: str = declare("", to_text)
+    namespace: str = declare("", to_text)
     store: dict[str, Any] = field(default_factory=dict)
     other_stores: list[dict[str, Any]] = field(default_factory=list)
     has_default_store: bool = False
     key_stores: list[dict[str, Any]] = field(default_factory=list)
     escrow_stores: list[dict[str, Any]] = field(default_factory=list)
-    age_identity: str = ""
-    snapshot_candidates: int = CANDIDATES
-    seal: str = ""
-    method: str = "auto"
-    accept_unauthenticated_log: bool = False
-    allow_other_product: bool = False
-    allow_audit_removal: bool = False
-    transit_url: str | None = None
-    origin_isolated: bool = False
-    takeover: bool | None = None
-    binary: str = ""
-    pki_token: str = ""
-    key_shares: list[str] = field(default_factory=list)
-    auth: dict[str, Any] = field(default_factory=dict)
-    previous_auth: list[dict[str, Any]] = field(default_factory=list)
-    generate_root_enabled: bool = False
-    target_token: str = ""
-    target_key_shares: list[str] = field(default_factory=list)
-    canaries: list[str] = field(default_factory=list)
-    dynamic_canaries: list[str] = field(default_factory=list)
-    rto: float = 900.0
-    rpo: float = DEFAULT_RPO
-    wait_timeout: float = 120.0
-    redundancy_timeout: float = 120.0
-    metrics_file: str = ""
-    force_unlock: str = ""
-    accept_risks: list[str] = field(default_factory=list)
-    create_directories: list[str] = field(default_factory=list)
-    directory_prefixes: list[str] = field(default_factory=lambda: ["/var/log"])
-    log_command: str = ""
+    age_identity: str = declare("", _secret("age_identity"))
+    snapshot_candidates: int = declare(CANDIDATES, to_int)
+    seal: str = declare("", to_text)
+    method: str = declare("auto", one_of("auto", "api"))
+    accept_unauthenticated_log: bool = declare(False, to_strict_bool)
+    allow_other_product: bool = declare(False, to_strict_bool)
+    allow_audit_removal: bool = declare(False, to_strict_bool)
+    transit_url: str | None = declare(None, or_none(to_text), may_be_empty=True)
+    origin_isolated: bool = declare(False, to_strict_bool)
+    takeover: bool | None = declare(None, or_none(to_strict_bool))
+    binary: str = declare("", to_text, variable="vault_binary")
+    pki_token: str = declare("", to_text)
+    key_shares: list[str] = declare([], find_key_shares, variable="vault_key_shares")
+    auth: dict[str, Any] = declare({}, _to_login)
+    previous_auth: list[dict[str, Any]] = declare([], to_dicts, variable="vault_protect_previous_auth")
+    generate_root_enabled: bool = declare(False, to_strict_bool)
+    target_token: str = declare("", _secret("target_token"))
+    target_key_shares: list[str] = declare([], find_key_shares)
+    canaries: list[str] = declare([], to_paths)
+    dynamic_canaries: list[str] = declare([], to_paths)
+    rto: float = declare(DEFAULT_RTO, SECONDS)
+    rpo: float = declare(DEFAULT_RPO, SECONDS)
+    wait_timeout: float = declare(120, SECONDS)
+    redundancy_timeout: float = declare(120, SECONDS)
+    metrics_file: str = declare("", to_text)
+    force_unlock: str = declare("", to_text)
+    accept_risks: list[str] = declare([], to_list)
+    create_directories: list[str] = declare([], to_list)
+    directory_prefixes: list[str] = declare(["/var/log"], to_list, may_be_empty=True)
+    log_command: str = declare("", to_text)
     procedure: ProcedureOptions = field(default_factory=RestoreOptions)
     ask_token: bool = False
     inventories: list[str] = field(default_factory=list)
@@ -384,26 +408,3 @@ def describe_invalid_nodes(urls: Sequence[str], source: str) -> str | None:
         f"These addresses in {source} have {problem}: {', '.join(map(hide_url, invalid))}. Set the address of each "
         "node to https://HOST:PORT."
     )
-
-
-def normalize_lists(options: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the options with each list as a list. -e NAME=VALUE always sets a string. Raises RecoveryError."""
-    lists = {name: find_key_shares(options.get(name)) for name in ("key_shares", "target_key_shares")}
-    nodes = options.get("nodes")
-    if isinstance(nodes, str):
-        # The brackets of a list are not those of an IPv6 address. A comma before an @ is part of a password.
-        text = re.sub(r"^\[(?![0-9a-fA-F:]+\])(.*)\]$", r"\1", nodes.strip())
-        nodes = [text] if "@" in text else text.replace(",", " ").split()
-    if isinstance(nodes, list):
-        lists["nodes"] = [normalize_address(str(url or "")) for url in nodes]
-    for name in ("canaries", "dynamic_canaries", "drop_leases"):
-        if isinstance(path := options.get(name), str):
-            if "," in path or path.startswith("["):
-                raise RecoveryError(
-                    f"Cannot start the recovery: vault_recovery_{name} must be a list, because a path may contain a "
-                    "comma. -e NAME=VALUE always sets a string, so use a variables file or JSON. Nothing was changed."
-                )
-            lists[name] = [path] if path else []
-    if isinstance(paths := lists.get("drop_leases", options.get("drop_leases")), list):
-        lists["drop_leases"] = [str(path).strip("/ ") for path in paths]
-    return {**options, **lists}
