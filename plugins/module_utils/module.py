@@ -28,6 +28,7 @@ from .base.hiding.redaction import (
     mask_values,
 )
 from .base.hiding.secret_values import clean_secret, clean_secrets
+from .base.host.commands import NOT_STARTED, Completed
 from .base.playbooks import options_pipe
 from .base.playbooks.file_names import escape_bytes, pack_names, restore_bytes
 from .base.playbooks.module_options import empty_items, empty_options, find_yaml_mistakes
@@ -371,29 +372,22 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         """Whether the task has no_log. Only then may the result contain a secret."""
         return bool(self.no_log)
 
-    def run_program(self, command: Sequence[str]) -> tuple[int, str]:
-        """Run a program. Return its exit code (127 if it does not exist) and its output."""
-        program = self.get_bin_path(command[0])
-        if program is None:
-            return 127, ""
-        code, out, err = self.run_command([program, *command[1:]])
-        return code, out + err
-
-    def run_with(
-        self, command: Sequence[str], environment: Mapping[str, str], stdin: str | None = None
-    ) -> tuple[int, str, str]:
-        """Run a program with further variables. Return its exit code (127 if it cannot start), stdout and stderr."""
+    def run_program(
+        self, command: Sequence[str], environment: Mapping[str, str] | None = None, stdin: str | None = None
+    ) -> Completed:
+        """The `Runner` of a task. It also finds a program in an sbin directory."""
         try:
-            code, out, err = self.run_command(
-                list(command),
+            result = self.run_command(
+                [self.get_bin_path(command[0]) or command[0], *command[1:]],
                 data=stdin,
+                binary_data=True,
                 environ_update=environment,
                 handle_exceptions=False,
                 expand_user_and_vars=False,
             )
         except OSError as error:
-            return 127, "", f"{command[0]}: {error.strerror}"
-        return code, out, err
+            return Completed(NOT_STARTED, "", f"{command[0]}: {error.strerror}")
+        return Completed(*result)
 
     def run(self, action: Callable[[], Mapping[str, Any]]) -> None:
         """Run the action and exit with its result. Report a CustodesError as a module failure."""

@@ -157,7 +157,7 @@ def test_a_node_tests_the_bucket_with_its_role(user, lab, monkeypatch, tmp_path,
     }
     write_private(tmp_path / "snapshot.json", json.dumps(config).encode())
 
-    def run_agent(command, _environment):
+    def run_agent(command):
         parser, out = argparse.ArgumentParser(), io.StringIO()
         Snapshot.add_arguments(parser)
         return Snapshot.run(parser.parse_args(command[2:]), {}, out), out.getvalue(), ""

@@ -85,6 +85,7 @@ from lab.pki import write_private
 from lab.processes import wait_for
 from lab.receiver import Receiver
 from lab.restored import node_options
+from unit.fake_systemd import FakeSystemd, answer
 from unit.vault.protection.estate import carry, install
 
 
@@ -96,7 +97,9 @@ def inspect(node, name=None, **variables):
     """Return the host of a node, whose process is the main process of a simulated unit."""
     pid = find_pid(node)
     options = {"python": "python3", "service": None, "port": node.port, "name": "none", "directories": []}
-    facts = inspect_host(options, lambda command: (0, pid) if command[-1] == "vault" else (1, ""))
+    run = FakeSystemd({"vault": {"MainPID": pid}})
+    run.run_other = answer(1)
+    facts = inspect_host(options, run)
     return Host(name or node.name, variables, {**facts, "problems": []})
 
 

@@ -29,6 +29,7 @@ from lab.recovery import Killed
 from lab.recovery_settings import change_settings
 from lab.seed import seed
 from lab.vault import VaultNode
+from unit.fake_systemd import answer
 
 STEPS = [
     *(Step.LOCK_HOSTS, Step.STOP_LOST, Step.MOVE_LOST, Step.STOP_SURVIVORS, Step.COPY_SURVIVORS, Step.WRITE_PEERS),
@@ -43,7 +44,7 @@ def kill():
 def read_raft_data(directory: str, urls: Sequence[str], port: int) -> dict[str, Any]:
     """Return the answer of a host to the operation read_data."""
     try:
-        return inspect_member(Path(directory), urls, lambda _command: (127, ""), None, port)
+        return inspect_member(Path(directory), urls, answer(127, ""), None, port)
     except FileError as error:
         return {"msg": str(error)}
 

@@ -36,9 +36,7 @@ def test_stop_command_that_cannot_work_is_found_before_a_change(lab, tmp_path, r
     origin = make_origin(lab, fault.replace(" ", "-"), nodes=2, database=False)
     request.addfinalizer(origin.cluster.destroy)
     origin.cluster.wipe_and_start()
-    (systemctl := tmp_path / "systemctl").write_text(
-        f'#!/bin/sh\necho "$1" >>{tmp_path}/calls; echo LoadState=not-found\n'
-    )
+    (systemctl := tmp_path / "systemctl").write_text(f'#!/bin/sh\necho "$1" >>{tmp_path}/calls; exit 4\n')
     systemctl.chmod(0o700)
     groups = json.loads(origin.inventory.read_text())
     hosts = groups["vault"]["hosts"]
@@ -56,7 +54,7 @@ def test_stop_command_that_cannot_work_is_found_before_a_change(lab, tmp_path, r
     assert is_untouched(origin)
     assert origin.seed.recovery.secret_id not in refused.output
     if fault == "no unit":
-        assert (tmp_path / "calls").read_text().split() == ["show"]
+        assert (tmp_path / "calls").read_text().split() == ["status"]
 
 
 def test_skipped_steps_do_not_report_a_recovery(origin, tmp_path):

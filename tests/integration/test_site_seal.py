@@ -5,12 +5,13 @@
 
 from __future__ import annotations
 
+import json
 import re
-import shlex
 import subprocess
 from pathlib import Path
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import Completed
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import seal_check as seal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.check_results import (
     FAILED,
@@ -21,32 +22,34 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.se
 from lab.binaries import server
 from lab.cloud import Moto
 from lab.vault import VaultCluster
+from unit.fake_systemd import FakeSystemd, answer
 
 pytestmark = pytest.mark.both_products
 
 
-class Unit:
+class Unit(FakeSystemd):
     """The commands of systemd for a unit that runs a node, with `variables` in ``Environment=``."""
 
     def __init__(self, node, text="", **variables):
-        self.node, self.text, self.variables, self.commands = node, text, variables, []
+        super().__init__()
+        self.node, self.text, self.variables = node, text, variables
 
     def check(self, *key_ids):
         running = find_server(self.node.pid, self.node.port) if self.node.running else None
-        checked = seal.check_seal(self.run, "vault", running, key_ids)
+        checked = seal.check_seal(self, "vault", running, key_ids)
         secrets = [value for name, value in self.variables.items() if name.endswith(("KEY", "KEY_ID", "TOKEN"))]
         assert not [secret for secret in secrets if secret in str([checked, self.commands])]
         return checked["result"], checked["detail"]
 
-    def run(self, command):
-        self.commands.append(command)
-        if command[1] == "cat":
-            return 0, self.text
-        if command[1] == "show":
-            start = (
-                f"{{ path={server().path} ; argv[]={server().path} server -config={self.node.config_file} ; pid=0 }}"
-            )
-            return 0, f"ExecStart={start}\nEnvironment={shlex.join(map('='.join, self.variables.items()))}\nUser=\n"
+    def control(self, _verb, _names):
+        return Completed(0, self.text)
+
+    def describe(self, _name):
+        command = f"{server().path} server -config={self.node.config_file}"
+        start = f"{{ path={server().path} ; argv[]={command} ; ignore_errors=no ; pid=0 }}"
+        return {"ExecStart": start, "Environment": " ".join(map(json.dumps, map("=".join, self.variables.items())))}
+
+    def run_other(self, command, _environment):
         properties = dict(item.split("=", 2)[1:] for item in command if item.startswith("--property="))
         environment = dict(re.findall('(.+?)="(.*)"', Path(properties["EnvironmentFile"]).read_text()))
         try:
@@ -59,8 +62,8 @@ class Unit:
                 check=False,
             )
         except subprocess.TimeoutExpired:
-            return 1, ""
-        return done.returncode, done.stdout + done.stderr
+            return Completed(1, "")
+        return Completed(done.returncode, done.stdout, done.stderr)
 
 
 @pytest.fixture(autouse=True)
@@ -151,4 +154,4 @@ def test_static_key_must_be_readable(stopped, tmp_path):
 def test_invalid_configuration_or_unit_is_not_checked(stopped):
     stopped.nodes[0].config_file.write_text('seal "awskms" {')
     assert Unit(stopped.nodes[0]).check()[0] == NOT_CHECKED
-    assert seal.check_seal(lambda _command: (127, ""), "vault", None, [])["result"] == NOT_CHECKED
+    assert seal.check_seal(answer(127, ""), "vault", None, [])["result"] == NOT_CHECKED

@@ -15,6 +15,7 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import TlsError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import Completed, run_program
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.keystore import Keystore
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.roots import parse_roots, split_bundle
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.system_store import SystemStore
@@ -44,11 +45,10 @@ JVM_OPTIONS = (
 )
 
 
-def run(command: Sequence[str]) -> tuple[int, str]:
+def run(command: Sequence[str]) -> Completed:
     program, *arguments = command
     jvm_options = JVM_OPTIONS if program == "keytool" else ()
-    result = subprocess.run([program, *jvm_options, *arguments], capture_output=True, text=True, check=False)
-    return result.returncode, result.stdout + result.stderr
+    return run_program([program, *jvm_options, *arguments])
 
 
 @pytest.fixture(scope="module")

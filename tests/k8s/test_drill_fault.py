@@ -22,6 +22,7 @@ from lab.alertmanager import Alertmanager
 from lab.kubernetes import Kubernetes
 from lab.playbook import ROOT
 from lab.processes import wait_for
+from unit.fake_systemd import FakeSystemd
 from unit.modules.runner import Runner
 
 ROLE = yaml.safe_load((ROOT / "manifests/rbac/drill-fault.yml").read_text())
@@ -105,7 +106,7 @@ def site(
     site.target["kubeconfig"] = site.log_in("drill", ROLE["rules"])
     yield site
     for file in tmp_path.glob("state/*.json"):
-        rollback_timer.RollbackTimer(lambda _argv: (0, "")).stop("logs", json.loads(file.read_text()))
+        rollback_timer.RollbackTimer(FakeSystemd()).stop("logs", json.loads(file.read_text()))
 
 
 @pytest.mark.parametrize(

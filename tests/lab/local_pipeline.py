@@ -7,21 +7,15 @@ from __future__ import annotations
 
 import json
 import socket
-import subprocess
 from pathlib import Path
 from typing import Any
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import run_program
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import pipeline
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
 
 from .fluent_bit import FluentBit, fluent_bit_binary
 from .processes import free_port, wait_for
-
-
-def run(command: Any, environment: Any) -> tuple[int, str]:
-    """Run a program as `configure_host` does."""
-    result = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
-    return result.returncode, result.stdout + result.stderr
 
 
 class LocalPipeline:
@@ -43,7 +37,9 @@ class LocalPipeline:
         }  # fmt: skip
         (directory / "storage").mkdir(parents=True, exist_ok=True)
         self.log.touch()
-        assert pipeline.configure(self.params, run, Consent(ask=lambda _question: "yes"), check_mode=False)["validated"]
+        assert pipeline.configure(self.params, run_program, Consent(ask=lambda _question: "yes"), check_mode=False)[
+            "validated"
+        ]
         self.config = directory / ("custodes.yaml" if self.params["format"] == "yaml" else "custodes.conf")
         self.fluent_bit = FluentBit(binary, directory / "fluent-bit", "", port, self.params["secrets"])
         self.fluent_bit.command[-1] = str(self.config)

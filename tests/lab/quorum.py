@@ -18,6 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     QuorumOptions,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Host, Settings
+from unit.fake_systemd import answer
 
 from .recovery import Recovery
 from .recovery_settings import change_settings
@@ -62,7 +63,7 @@ class QuorumRecovery(Recovery):
                 lock = host["vault_recovery_lock_path"]
                 return lock_node(lock, options["holder"], options["force_unlock"], path, not check)
             if name == "read_data":
-                return inspect_member(path, options["urls"], lambda _command: (127, ""), None, options["port"])
+                return inspect_member(path, options["urls"], answer(127, ""), None, options["port"])
             if name == "await_data":
                 deadline = time.monotonic() + self.open_seconds
                 while not (data := directory.inspect_data(path))["in_use"] and time.monotonic() < deadline:

@@ -32,6 +32,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.node_tasks import Peer
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.steps import Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.server_log import search_log
+from unit.fake_systemd import answer
 
 from .playbook import Finished, Origin
 from .recovery_settings import change_settings, make_terminal
@@ -184,11 +185,9 @@ class Recovery:
                 return {"error": f"The command failed with status {status}"} if status else {}
             if name == "inspect":
                 own = {"lock_path": host["vault_recovery_lock_path"], "data_path": "/", "service": None}
-                return inspect_node(
-                    Inspection(**options, **own), lambda _command: (127, ""), terminal.report, not check
-                )
+                return inspect_node(Inspection(**options, **own), answer(127, ""), terminal.report, not check)
             if name == "check_audit":
-                return node_tasks.check_audit(mock.Mock(run_program=lambda _command: (127, "")), **options)
+                return node_tasks.check_audit(mock.Mock(run_program=answer(127, "")), **options)
             if name == "check_backup":
                 return {"has_agent": False}
             if name == "query":

@@ -18,6 +18,7 @@ from ansible.module_utils.common.parameters import PASS_VARS
 from ansible.module_utils.testing import patch_module_args
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ServiceError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding import redaction
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import Completed
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults import (
     fault,
     fault_commands,
@@ -179,9 +180,9 @@ def test_drill_fault_keeps_secrets_out_of_its_description_and_the_journal(
 ) -> None:
     calls: list[Any] = []
 
-    def simulate(argv: Any) -> tuple[int, str]:
+    def simulate(argv: Any, **_options: Any) -> Completed:
         calls.append(argv)
-        return int(argv == ["check"] and any(call[0] == "stop" for call in calls)), ""
+        return Completed(int(argv == ["check"] and any(call[0] == "stop" for call in calls)), "")
 
     injector = fault.FaultInjector(tmp_path, simulate, systemd=True)
     monkeypatch.setattr(fault_tasks, "FaultInjector", lambda _directory: injector)

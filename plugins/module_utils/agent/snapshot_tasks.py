@@ -60,16 +60,16 @@ def verify(task: HostTask, job: FirstRuns) -> Result:
     """Start the services that need a snapshot."""
     result: Result = {"changed": job.proves}
     if job.standby_service:
-        first_runs.stage(task.run_with, job.standby_service)
+        first_runs.stage(task.run_program, job.standby_service)
     if job.inspects_standby:
         result["host"] = {"directories": {STAGE_DIRECTORY: read_history(open_store(STAGE_DIRECTORY))}}
     if job.lock_config:
-        result["lock_check"] = first_runs.check_lock(task.run_with, job.host, job.lock_config)._asdict()
+        result["lock_check"] = first_runs.check_lock(task.run_program, job.host, job.lock_config)._asdict()
     if job.log_config:
-        result["log_proof"] = first_runs.prove_log(task.run_with, job.host, job.log_config)._asdict()
+        result["log_proof"] = first_runs.prove_log(task.run_program, job.host, job.log_config)._asdict()
     if job.proves:
         prove = first_runs.prove_again if job.is_forced else first_runs.prove
-        result["proof"] = prove(task.run_with, job.host)._asdict()
+        result["proof"] = prove(task.run_program, job.host)._asdict()
     return result
 
 
@@ -77,7 +77,7 @@ def _deploy(task: HostTask, step: Callable[[Deployment, _Work], None], work: _Wo
     job = work if isinstance(work, Job) else Job()
     # Otherwise Ansible would mask every path and name in the messages.
     task.mask_only(_list_secrets(job))
-    deployment = Deployment(task.run_with, zipapp.build, task.check_mode)
+    deployment = Deployment(task.run_program, zipapp.build, task.check_mode)
     try:
         step(deployment, work)
     except CustodesError as error:

@@ -43,7 +43,7 @@ def ensure_service(
     # Otherwise Ansible would mask every configuration value in the findings.
     task.mask_only([*map(str, credentials.values()), *inline_secrets(config)])
     desired = DesiredState(command, path, interpreter, config, credentials, units)
-    service = Service(desired, task.run_with, ROOT, check_mode=task.check_mode)
+    service = Service(desired, task.run_program, ROOT, check_mode=task.check_mode)
     if state == "absent":
         outcome = service.uninstall(purge=purge, job_files=records.BY_DIRECTORY)
     else:

@@ -10,8 +10,7 @@ The evidence is the scanner's own record of its last run. systemd's result is no
 from __future__ import annotations
 
 import os
-import re
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator
 from contextlib import suppress
 from functools import cached_property
 from typing import Any
@@ -22,7 +21,10 @@ from ..base.disk.job_state import JobState
 from ..base.durations import parse_duration
 from ..base.errors import DetectionError, FileError
 from ..base.host import exporter, receipts
-from ..base.times import find_times, format_time, parse_time
+from ..base.host.commands import Runner
+from ..base.host.systemd import Systemd
+from ..base.host.units import Unit
+from ..base.times import format_time, parse_time
 from .findings import POSTPONED, UNCHECKED
 from .state import records
 from .state.scan_state import ScanState
@@ -33,22 +35,20 @@ SWEEP, SWEEP_TIMER = "custodes-sweep.service", "custodes-sweep.timer"
 UNITS = (SERVICE, TIMER, SWEEP, SWEEP_TIMER, "custodes-resident.service")
 FILES = (AGENT, CONFIG, *(f"/etc/systemd/system/{name}" for name in UNITS))
 
-Run = Callable[[Sequence[str]], tuple[int, str, str]]
-"""Runs a program in the time zone UTC. Returns exit code, standard output, standard error."""
 Problem = tuple[str, str]
 """The kind of blindness, and a sentence with the details."""
 
 _DEFAULT_CALENDAR, _DEFAULT_INTERVAL = "*:0/5", 300
 _MIN_OLD_SECONDS = 180
 """With a very short interval, one slow scan must not count as an old one."""
-_PROPERTIES = "Id,ActiveState,UnitFileState,Result,ExecStart,NeedDaemonReload,InactiveExitTimestamp"
 
 
 class Scanner:
     """The installed scanner, as it is at the time `now`. `root` is the directory to use as "/"."""
 
-    def __init__(self, run: Run, now: float, root: str = "") -> None:
+    def __init__(self, run: Runner, now: float, root: str = "") -> None:
         self.run, self.now, self.root = run, now, root
+        self.systemd = Systemd(run, DetectionError)
         self.is_installed = os.path.lexists(root + CONFIG)
         self.config: dict[str, Any] = {}
         # An unreadable configuration differs from its receipt, and is reported as a change.
@@ -66,14 +66,10 @@ class Scanner:
             return ScanState(str(error))
 
     @cached_property
-    def units(self) -> dict[str, dict[str, str]]:
-        """The properties of each unit. Raises DetectionError."""
-        status, out, error = self.run(["systemctl", "show", f"--property={_PROPERTIES}", *UNITS])
-        if status:
-            raise DetectionError(f"Cannot read the scanner's units: systemctl exited with {status}: {error.strip()}")
-        blocks = [dict(re.findall(r"(?m)^(\w+)=(.*)$", block)) for block in out.split("\n\n")]
-        by_name = {block.get("Id"): block for block in blocks}
-        return {name: by_name.get(name, {}) for name in UNITS}
+    def units(self) -> dict[str, Unit]:
+        """The scanner's units. Raises DetectionError."""
+        units = self.systemd.read_all(UNITS)
+        return {name: units.get(name, Unit()) for name in UNITS}
 
     @cached_property
     def exporter_directories(self) -> list[str]:
@@ -86,8 +82,7 @@ class Scanner:
         calendar = self._read_timer("OnCalendar")
         if calendar in ("", _DEFAULT_CALENDAR):
             return _DEFAULT_INTERVAL
-        out = self.run(["systemd-analyze", "calendar", "--iterations=4", "--", calendar])[1]
-        times = find_times(out)
+        times = self.systemd.list_elapses(calendar, 4)
         pauses = [later - earlier for earlier, later in zip(times, times[1:]) if later > earlier]
         return min(pauses, default=_DEFAULT_INTERVAL)
 
@@ -141,19 +136,19 @@ class Scanner:
     def check_timers(self) -> Iterator[Problem]:
         """Check that both timers run, now and after a reboot."""
         for name in (TIMER, SWEEP_TIMER):
-            activity, enablement = self.units[name].get("ActiveState"), self.units[name].get("UnitFileState")
-            if (activity, enablement) != ("active", "enabled"):
-                yield "timer stopped", f"{name} is {activity} and {enablement or 'not installed'}."
+            timer = self.units[name]
+            if not (timer.is_active and timer.is_enabled):
+                yield "timer stopped", f"{name} is {timer.active_state} and {timer.file_state or 'not installed'}."
 
     def check_last_scan(self) -> Iterator[Problem]:
         """Check that the service runs the scanner, and that a recent run has succeeded."""
         service, report = self.units[SERVICE], self.state.last_run
-        if f"{AGENT} detect --run --config {CONFIG} ;" not in service.get("ExecStart", ""):
+        if f"{AGENT} detect --run --config {CONFIG} ;" not in service.get("ExecStart"):
             yield "scanner changed", f"{SERVICE} does not run the installed command. See: systemctl cat {SERVICE}"
         if report.get("problem"):
             yield "scan failing", str(report["problem"])
-        elif service.get("Result") != "success":
-            yield "scan failing", f"The last run of {SERVICE} ended with the result {service.get('Result')}."
+        elif service.result != "success":
+            yield "scan failing", f"The last run of {SERVICE} ended with the result {service.result}."
         started = parse_time(report.get("started"))
         if self.state.load_error:
             yield "scan failing", f"Cannot read the record of the scans: {self.state.load_error}"
@@ -163,16 +158,14 @@ class Scanner:
             yield "scan old", f"The last recorded scan is from {format_time(started)}."
         elif started - self.now > _MIN_OLD_SECONDS:
             yield "scan old", f"The last recorded scan is from {format_time(started)}, which is after the host's time."
-        elif not report.get("problem") and service.get("Result") == "success":
+        elif not report.get("problem") and service.result == "success":
             yield from self._check_later_runs(started)
 
     def _check_later_runs(self, recorded: float) -> Iterator[Problem]:
         """Check that the scan which started at the `recorded` time is the last one that the service has tried."""
         service = self.units[SERVICE]
-        timer_start, service_start = (
-            max(find_times(unit.get("InactiveExitTimestamp", "")), default=0) for unit in (self.units[TIMER], service)
-        )
-        if service.get("ActiveState") == "activating":
+        timer_start, service_start = (unit.get_time("InactiveExitTimestamp") for unit in (self.units[TIMER], service))
+        if service.active_state == "activating":
             # This run has no result yet, so the record must be that of the run before it.
             is_last = recorded >= timer_start and service_start - recorded <= self.max_pause
         else:
@@ -180,7 +173,7 @@ class Scanner:
         if is_last:
             return
         last_scan = f"The last recorded scan is from {format_time(recorded)}."
-        if service_start and service.get("ActiveState") != "activating":
+        if service_start and service.active_state != "activating":
             yield "scan failing", f"The run of {SERVICE} at {format_time(service_start)} left no record. {last_scan}"
         elif recorded < timer_start:
             yield (
@@ -201,9 +194,9 @@ class Scanner:
             yield "scan incomplete", message
         if any(one.finding.summary.endswith((POSTPONED, UNCHECKED)) for one in self.state.open_findings.values()):
             yield "scan incomplete", "Changes to system files count as low until the package database is available."
-        if (result := self.units[SWEEP].get("Result")) != "success":
+        if (result := self.units[SWEEP].result) != "success":
             yield "sweep failing", f"The last run of {SWEEP} ended with the result {result}."
-        elif self.units[SWEEP].get("ActiveState") != "activating" and self._has_unfinished_sweep():
+        elif self.units[SWEEP].active_state != "activating" and self._has_unfinished_sweep():
             yield "sweep failing", f"The last run of {SWEEP} has not stored its result."
 
     def _has_unfinished_sweep(self) -> bool:

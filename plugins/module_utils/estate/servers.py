@@ -5,30 +5,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping
 from typing import Any, Optional
 
+from ..base.host.commands import Runner
 from ..base.host.programs import find_installed
+from ..base.host.systemd import Systemd
 
 _VAULT_NAMES = ("vault", "openbao", "bao")
 _VAULT_JOBS = ("vault", "vault-health")
 _SHIPPER = "fluent-bit"
 
-Run = Callable[[Sequence[str]], tuple[int, str]]
-"""Runs a command, and returns its exit code and output."""
 
-
-def observe(run: Run) -> dict[str, bool]:
+def observe(run: Runner) -> dict[str, bool]:
     """Return the facts of this host for `may_await`."""
-
-    def show(unit: str) -> list[str]:
-        return run(["systemctl", "show", "--property=LoadState,UnitFileState,ActiveState", unit])[1].split()
-
-    shipper = show(_SHIPPER)
+    systemd = Systemd(run)
+    shipper = systemd.find(_SHIPPER)
     return {
-        "has_vault": any(find_installed(name) or "LoadState=loaded" in show(name) for name in _VAULT_NAMES),
+        "has_vault": any(find_installed(name) or systemd.find(name).load_state == "loaded" for name in _VAULT_NAMES),
         # A shipper that runs may listen only on loopback, until deploy_log_pipeline runs again.
-        "has_stopped_shipper": "UnitFileState=enabled" in shipper and "ActiveState=active" not in shipper,
+        "has_stopped_shipper": shipper.is_enabled and not shipper.is_active,
     }
 
 

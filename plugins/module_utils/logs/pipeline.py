@@ -13,6 +13,7 @@ from ..base.disk.owned_files import Change
 from ..base.errors import LogsError
 from ..base.hiding.redaction import find_inline_secrets, looks_like_token
 from ..base.hiding.secret_values import clean_secret
+from ..base.host.commands import Runner
 from ..net.addresses import format_host
 from ..report.model import Fix, Note, OpenPoint, Remark
 from ..report.risks import Consent, Risk
@@ -23,7 +24,7 @@ from .config.local_file import DIRECTORY as LOCAL_DIRECTORY
 from .config.outputs import PRIMARY, SECONDARY
 from .host import ca_files, disk, dry_run, preflight, rotation, stored_lines, takeover, unshipped
 from .host.earlier_service import EarlierService
-from .host.install import CommandRunner, File, Installation, environment_file, metrics_ready
+from .host.install import File, Installation, environment_file, metrics_ready
 from .host.installed import read_config_text
 from .pods import chart, kubernetes
 
@@ -46,7 +47,7 @@ class _Prepared(NamedTuple):
 
 
 def configure(
-    params: Mapping[str, Any], run: CommandRunner, consent: Consent, *, check_mode: bool, root: str = "/"
+    params: Mapping[str, Any], run: Runner, consent: Consent, *, check_mode: bool, root: str = "/"
 ) -> dict[str, Any]:
     """Install or remove the pipeline, and return a task's result, in which ``remarks`` has `Remark` objects.
 
@@ -122,7 +123,7 @@ def configure(
 
 
 def _list_changed_paths(
-    params: Mapping[str, Any], options: Mapping[str, Any], secrets: Mapping[str, str], run: CommandRunner, root: str
+    params: Mapping[str, Any], options: Mapping[str, Any], secrets: Mapping[str, str], run: Runner, root: str
 ) -> list[str]:
     """Return the files that these options change. Raises LogsError."""
     files = _plan_files(params, options, _render_config(params, options), secrets)
@@ -135,7 +136,7 @@ def _note_unvalidated(binary: str) -> Note:
     return Note(f"{binary} does not exist, so the configuration was not validated.", Fix(advice))
 
 
-def _uninstall(params: Mapping[str, Any], run: CommandRunner, check_mode: bool, root: str) -> dict[str, Any]:
+def _uninstall(params: Mapping[str, Any], run: Runner, check_mode: bool, root: str) -> dict[str, Any]:
     """The copies of the earlier service go last, so that the next run completes an interrupted removal."""
     service = takeover.Service(run, root)
     earlier = EarlierService(service, params["config_directory"])

@@ -52,7 +52,7 @@ class Settings:
 @on_host
 def check_service(task: HostTask, config: FilePath) -> dict[str, Any]:
     """Stop before the role changes a host that ships logs with its own Fluent Bit. Return whether one ``exists``."""
-    service = Service(lambda command, _environment: task.run_program(command), "/")
+    service = Service(task.run_program, "/")
     service.reject_drop_in(config)
     task.consent.require(*service.list_takeover_risks())
     state = service.read_state()
@@ -87,10 +87,7 @@ def write_manifest(
 
 
 def _configure(task: HostTask, params: Mapping[str, Any]) -> dict[str, Any]:
-    def run(command: Sequence[str], environment: Mapping[str, str]) -> tuple[int, str]:
-        code, output, errors = task.run_with(command, environment)
-        return code, output + errors
 
-    result = pipeline.configure(params, run, task.consent, check_mode=task.check_mode, root=ROOT)
+    result = pipeline.configure(params, task.run_program, task.consent, check_mode=task.check_mode, root=ROOT)
     task.report(*result.pop("remarks"))
     return result

@@ -32,7 +32,7 @@ def write_marker(
         file: without it, the line goes to the first destination that an input of fluent-bit.service reads.
         format: that of the line in `file`. Container logs have the format ``cri``.
     """
-    service = Service(lambda command, environment: task.run_with(command, environment)[:2], "/")
+    service = Service(task.run_program, "/")
     installed = find_installed(service)
     rows = input_rows.list_rows(installed, find_unread(installed.inputs)) if installed else []
     result = {"changed": True, "inputs": [row._asdict() for row in rows], "lossy_outputs": service.list_lossy_outputs()}

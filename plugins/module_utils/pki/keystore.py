@@ -20,8 +20,9 @@ from ..base.disk.owned_files import Content
 from ..base.disk.paths import discard_tree, make_temporary_directory
 from ..base.disk.service_paths import read, resolve
 from ..base.errors import TlsError
+from ..base.host.commands import NOT_STARTED, Runner
 from .roots import Root, split_bundle
-from .store_files import MAX_STORE_BYTES, Run, reject_unlisted, scan_certificates
+from .store_files import MAX_STORE_BYTES, reject_unlisted, scan_certificates
 
 # Force English output, because the parser matches keytool's English labels.
 _ENGLISH_LOCALE_ARGS = ("-J-Duser.language=en", "-J-Duser.country=US")
@@ -39,7 +40,7 @@ class Keystore:
     The constructor and all methods raise TlsError if keytool fails, and FileError if a file cannot be read safely.
     """
 
-    def __init__(self, path: str, password_file: str, run: Run, keytool: str = "keytool") -> None:
+    def __init__(self, path: str, password_file: str, run: Runner, keytool: str = "keytool") -> None:
         self.path = resolve(path)
         self._password_file = password_file
         self._run = run
@@ -115,9 +116,9 @@ class Keystore:
         if not _read(copy).startswith(b"\x30"):
             return
         command = ["openssl", "pkcs12", "-in", copy, "-nokeys", "-nomacver", "-passin", f"file:{copy}.password"]
-        code, output = self._run(command)
-        if code != 0:
-            output += self._run([*command, "-legacy"])[1]
+        status, output, _errors = self._run(command)
+        if status:
+            output += self._run([*command, "-legacy"]).stdout
         hidden = scan_certificates(output.encode())[0].keys() - scan_certificates(listing.encode())[0].keys()
         if hidden:
             raise TlsError(
@@ -152,17 +153,17 @@ class Keystore:
             "-storepass:file",
             f"{path}.password",
         ]
-        code, output = self._run(command)
-        if code == 127:
+        result = self._run(command)
+        if result.status == NOT_STARTED:
             raise TlsError(
                 f"Cannot find {self._keytool} for {self.path}. Install a Java runtime, or set the path in 'keytool'."
             )
-        if code != 0:
+        if result.status:
             raise TlsError(
                 f"{self._keytool} {verb} failed for {self.path} with the password in {self._password_file}: "
-                f"{output.strip()[-500:]} Nothing was changed."
+                f"{result.output.strip()[-500:]} Nothing was changed."
             )
-        return output
+        return result.stdout
 
 
 def parse_listing(text: str) -> dict[str, str]:

@@ -5,12 +5,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager
-from functools import partial
 from typing import Any, Protocol
 
 from ..base.errors import CaError
+from ..base.host.commands import Runner
 from ..report.risks import Consent
 
 
@@ -19,8 +19,9 @@ class Module(Protocol):
 
     params: Mapping[str, Any]
 
-    def run_command(self, args: Any, *, handle_exceptions: bool) -> tuple[int, str, str]:
-        """Run a program on this host."""
+    @property
+    def run_program(self) -> Runner:
+        """Runs a program on this host."""
 
     @property
     def consent(self) -> Consent:
@@ -53,7 +54,7 @@ def open_authority(module: Module) -> Iterator[Any]:
         # Only ca_issuer has these options.
         waits = {name: options.get(f"spire_{name}") for name in ("timeout", "workloads", "checked_peers")}
         clients = Clients(**{name: value for name, value in waits.items() if value is not None})
-        yield Spire(partial(_run_spire_server, module), options["spire_server"], options["spire_socket"], clients)
+        yield Spire(module.run_program, options["spire_server"], options["spire_socket"], clients)
     elif options["provider"] != "step_ca":
         raise CaError(f"Cannot open the authority: pki/providers.py has no provider {options['provider']}.")
     elif not options["validate_certs"]:
@@ -65,13 +66,3 @@ def open_authority(module: Module) -> Iterator[Any]:
         from .step_ca import StepCa  # noqa: PLC0415
 
         yield StepCa(options["url"] or "", options["ca_cert"], options["timeout"])
-
-
-def _run_spire_server(module: Module, command: Sequence[str]) -> tuple[int, str, str]:
-    try:
-        return module.run_command(command, handle_exceptions=False)
-    except OSError as error:
-        raise CaError(
-            f"Cannot run {command[0]}: {error.strerror}. Run the module on the SPIRE server's host, and set the "
-            "spire_server option to the path of spire-server."
-        ) from error

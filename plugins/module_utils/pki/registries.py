@@ -17,7 +17,8 @@ from typing import Any, Optional
 
 from ..base.disk.service_paths import read
 from ..base.errors import TlsError
-from .store_files import BundleFile, Run, identify
+from ..base.host.commands import Runner
+from .store_files import BundleFile, identify
 
 _FILE_NAME = "custodes.crt"
 _MAX_HOSTS_BYTES = 32 * 1024
@@ -27,7 +28,7 @@ _CA_SETTING = re.compile(r"""^[ \t]*ca[ \t]*=[ \t]*(\[(?:"[^"]*"|'[^']*'|[^]["']
 _CONFIG_PATH = re.compile(r"""\.registry\]\s+config_path = ["'](.*)["']""")
 
 
-def find_registry_bundle(options: Mapping[str, Any], has_roots: bool, run: Run, root: str = "/") -> BundleFile:
+def find_registry_bundle(options: Mapping[str, Any], has_roots: bool, run: Runner, root: str = "/") -> BundleFile:
     """Return the bundle for the options `name`, `runtime` and `directory`. `root` replaces "/" in tests.
 
     `has_roots` is false if the bundle will be removed. Raises TlsError if the runtime would not read the bundle, or if
@@ -49,8 +50,8 @@ def find_registry_bundle(options: Mapping[str, Any], has_roots: bool, run: Run, 
     return BundleFile(os.path.join(directory, _FILE_NAME), create_directory=True, neighbors=tuple(neighbors))
 
 
-def _check_config_path(base: str, run: Run) -> None:
-    code, output = run(["containerd", "config", "dump"])
+def _check_config_path(base: str, run: Runner) -> None:
+    code, output, _errors = run(["containerd", "config", "dump"])
     paths = [path for value in _CONFIG_PATH.findall(output) for path in value.split(":") if path]
     if code != 0 or identify(base) not in map(identify, paths):
         # The output is not quoted, because it can contain the passwords of registries.

@@ -14,12 +14,13 @@ import hashlib
 import re
 import ssl
 import tempfile
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from datetime import datetime, timezone
 from typing import Any, NamedTuple, Optional
 
 from ..base.errors import TlsError
+from ..base.host.commands import NOT_STARTED, Runner
 from ..base.text_files import UTF_16_ADVICE
 from ..base.times import parse_datetime
 
@@ -160,7 +161,7 @@ def temporary_pem(pem: bytes) -> Iterator[str]:
         ) from error
 
 
-def check_signatures(roots: Iterable[Root], run: Callable[[Sequence[str]], tuple[int, str]]) -> None:
+def check_signatures(roots: Iterable[Root], run: Runner) -> None:
     """Check that each root that must be present is signed by its own key. Raises TlsError.
 
     A cross-certificate can have the same subject and issuer. The standard library cannot verify a signature, so `run`
@@ -169,11 +170,11 @@ def check_signatures(roots: Iterable[Root], run: Callable[[Sequence[str]], tuple
     for root in (root for root in roots if root.present):
         with temporary_pem(root.pem) as path:
             options = ["-check_ss_sig", "-no_check_time", "-ignore_critical", "-trusted", path]
-            code, output = run(["openssl", "verify", *options, path])
-        if code == 127:
+            result = run(["openssl", "verify", *options, path])
+        if result.status == NOT_STARTED:
             raise TlsError(f"Cannot verify the signature of {root.name}: openssl is not on PATH. Install it.")
-        if code != 0:
-            answer = next((line for line in output.splitlines() if line.startswith("error")), output.strip())
+        if result.status:
+            answer = next((line for line in result.output.splitlines() if line.startswith("error")), result.reason)
             raise TlsError(
                 f"{root.name}, {root.subject}, does not verify with its own key. openssl verify returned: {answer}. "
                 "Nothing was changed. Check that this is not a cross-certificate, and that the OpenSSL of this host "

@@ -17,7 +17,9 @@ from typing import NamedTuple
 from ..base.disk.owned_files import Change
 from ..base.disk.service_paths import read, resolve
 from ..base.errors import TlsError
-from .store_files import HEADER, MAX_STORE_BYTES, BundleFile, Run, identify, inherit_permissions
+from ..base.host.commands import Runner
+from ..base.host.systemd import Systemd
+from .store_files import HEADER, MAX_STORE_BYTES, BundleFile, identify, inherit_permissions
 
 _VARIABLES = ("REQUESTS_CA_BUNDLE", "NODE_EXTRA_CA_CERTS")
 _ASSIGNMENT = re.compile(rf"""(?:^|[ "])({"|".join(_VARIABLES)})[ \t]*=[ \t]*["']?([^\s"']*)""", re.MULTILINE)
@@ -49,29 +51,24 @@ class Service(NamedTuple):
         return Change(path, before, inherit_permissions(data, before))
 
 
-def find_service(name: str, run: Run, root: str = "/") -> Service:
+def find_service(name: str, run: Runner, root: str = "/") -> Service:
     """Return the service with this name or alias. `root` replaces "/" in tests.
 
     Raises:
         TlsError: the service does not exist, or it sets one of the variables to another file.
         FileError: an environment file of the service cannot be read.
     """
-    properties = "--property=Id,LoadState,Environment,EnvironmentFiles,UnsetEnvironment"
-    code, output = run(["systemctl", "show", properties, "--", name])
-    if code != 0:
-        answer = "systemctl is not installed" if code == 127 else output.strip()[-300:]
-        raise TlsError(f"Cannot read the settings of {name} from systemd: {answer}. Nothing was changed.")
-    settings = dict(line.split("=", 1) for line in output.splitlines() if "=" in line)
-    unit, state = settings.get("Id", ""), settings.get("LoadState")
+    settings = Systemd(run, TlsError).read(name)
+    unit, state = settings.name, settings.load_state
     if state != "loaded" or not unit.endswith(".service") or not _UNIT.fullmatch(unit):
         raise TlsError(
             f"Cannot set the environment of {name}: systemd reports the unit {unit} as {state}. Nothing was changed. "
             "Name an installed service whose name has only letters, digits and the characters :_.@-."
         )
     bundle = os.path.join(root, "etc/ssl/custodes", f"{unit}.pem")
-    sources = {"Environment=": settings.get("Environment", "")}
-    for pattern in re.findall(r"^EnvironmentFiles=(.*) \(ignore_errors=\w+\)$", output, re.MULTILINE):
-        for path in filter(os.path.isfile, glob.glob(pattern)):
+    sources = {"Environment=": settings.get("Environment")}
+    for file in settings.list_environment_files():
+        for path in filter(os.path.isfile, glob.glob(file.path)):
             content = read(path, MAX_STORE_BYTES)
             sources[path] = re.sub(r"(?m)^[ \t]*[#;].*", "", content.data.decode(errors="replace")) if content else ""
     # The drop-in would either hide the roots in the other file, or have no effect.
@@ -81,9 +78,7 @@ def find_service(name: str, run: Run, root: str = "/") -> Service:
         for variable, value in _ASSIGNMENT.findall(text)
         if identify(value) != identify(bundle)
     ]
-    conflicts += [
-        ("UnsetEnvironment=", key) for key in _VARIABLES if key in settings.get("UnsetEnvironment", "").split()
-    ]
+    conflicts += [("UnsetEnvironment=", key) for key in _VARIABLES if key in settings.list_words("UnsetEnvironment")]
     if conflicts:
         raise TlsError(
             f"Cannot set {conflicts[0][1]} for {unit}: the service already configures it in {conflicts[0][0]}. Nothing "

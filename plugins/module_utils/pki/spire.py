@@ -13,18 +13,17 @@ from __future__ import annotations
 import base64
 import math
 import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any, Optional
 
 from ..base.errors import CaError
+from ..base.host.commands import NOT_STARTED, Runner
 from ..base.untrusted import DataError, load_json
 from .authority import NewRoot
 from .certificates import describe_issuer, describe_missing, is_signed_by, parse_certificate, subject_key_id, to_pem
 from .limits import require_limits
 from .spire_clients import Agent, Clients, Renewals, format_id, format_names, split_address
 
-Run = Callable[[Sequence[str]], tuple[int, str, str]]
-"""Function that runs a command and returns its exit code, standard output and standard error."""
 Slots = Mapping[str, Mapping[str, Any]]
 """SPIRE's description of the authority in each slot."""
 
@@ -55,7 +54,11 @@ class Spire:
     """
 
     def __init__(
-        self, run: Run, program: str = "spire-server", socket: Optional[str] = None, clients: Optional[Clients] = None
+        self,
+        run: Runner,
+        program: str = "spire-server",
+        socket: Optional[str] = None,
+        clients: Optional[Clients] = None,
     ) -> None:
         self.expired_agents: list[str] = []
         self._clients = clients or Clients()
@@ -328,6 +331,11 @@ class Spire:
     def _call(self, *args: str, schema: object = None) -> Any:
         command = [self._program, *args, "-output", "json", *self._socket]
         status, output, errors = self._run(command)
+        if status == NOT_STARTED:
+            raise CaError(
+                f"Cannot run {errors.strip()}. Run the module on the SPIRE server's host, and set the spire_server "
+                "option to the path of spire-server."
+            )
         command_line = " ".join(command)
         if status != 0:
             raise CaError(

@@ -12,7 +12,7 @@ import os
 import pwd
 import re
 import ssl
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from contextlib import nullcontext, suppress
 from dataclasses import replace
 from typing import Any, NamedTuple, Optional
@@ -30,8 +30,6 @@ MAX_PEM_BYTES = 4 * 1024 * 1024
 
 HEADER = b"# Written by custodes.security_dr.trust_store, which replaces it whole.\n"
 
-Run = Callable[[Sequence[str]], "tuple[int, str]"]
-"""Function that runs a command and returns its exit code (127 if the program does not exist) and its output."""
 
 _CERTIFICATE = re.compile(rb"-----BEGIN CERTIFICATE-----\n[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\n")
 _ANY_CERTIFICATE = re.compile(rb"-----BEGIN (|X509 |TRUSTED )CERTIFICATE-----([^-]*)(-----END )?")

@@ -18,10 +18,11 @@ from typing import NamedTuple, Optional
 from ..base.disk.directories import open_directory
 from ..base.disk.service_paths import put, read, resolve
 from ..base.errors import FileError, TlsError
+from ..base.host.commands import NOT_STARTED, Runner
 from ..base.text import count
 from ..report.model import Fix, OpenPoint, Remark
 from .roots import Root
-from .store_files import MAX_STORE_BYTES, Run, find_files_with, identify, scan_certificates
+from .store_files import MAX_STORE_BYTES, find_files_with, identify, scan_certificates
 
 _HASH_LINK = re.compile(r"[0-9a-f]{8}\.[0-9]+")
 """Name of a link that OpenSSL uses to find a root: the hash of its subject, and a number."""
@@ -97,7 +98,7 @@ def find_system_store(find_program: Callable[[str], Optional[str]], root: str = 
 class SystemUpdater:
     """Reads and updates a system trust store. The methods raise TlsError and FileError."""
 
-    def __init__(self, store: SystemStore, run: Run) -> None:
+    def __init__(self, store: SystemStore, run: Runner) -> None:
         self.store = store
         self._run = run
         self._damaged = 0
@@ -181,12 +182,12 @@ class SystemUpdater:
             )
 
     def _call(self, command: Sequence[str], label: str = "") -> str:
-        code, output = self._run(command)
-        if code == 127 and not label:
+        result = self._run(command)
+        if result.status == NOT_STARTED and not label:
             raise TlsError(f"Cannot find {command[0]} on this host: install it.")
-        if code != 0:
-            raise TlsError(f"{label or ' '.join(command)} exited with {code}: {output.strip()[-1000:]}")
-        return output
+        if result.status:
+            raise TlsError(f"{label or ' '.join(command)} exited with {result.status}: {result.output.strip()[-1000:]}")
+        return result.output
 
 
 def _list_files(path: str, levels: int = 16) -> Iterator[str]:

@@ -18,6 +18,7 @@ from ..base.disk.owned_files import Change, Content
 from ..base.disk.paths import remove_empty_directory
 from ..base.disk.service_paths import Permissions, ensure_directory, put, read, resolve
 from ..base.errors import FileError, TlsError
+from ..base.host.commands import Runner
 from ..report.model import Remark
 from .keystore import Keystore
 from .roots import Root, reject_expired, split_bundle
@@ -27,7 +28,6 @@ from .store_files import (
     MAX_PEM_BYTES,
     MAX_STORE_BYTES,
     BundleFile,
-    Run,
     find_files_with,
     format_for_diff,
     identify,
@@ -103,7 +103,7 @@ class TrustStore:
         self,
         roots: Sequence[Root],
         system: Optional[SystemStore],
-        run: Run,
+        run: Runner,
         manage_system: bool = True,
     ) -> None:
         if manage_system and system is None:

@@ -5,13 +5,10 @@
 
 from __future__ import annotations
 
-import re
-from collections.abc import Callable, Sequence
-
 from ..base.errors import ServiceError
+from ..base.host.commands import Runner
+from ..base.host.systemd import Systemd
 from .program import AGENT, HOME
-
-Run = Callable[[Sequence[str]], tuple[int, str]]
 
 _LOAD_CREDENTIAL_SINCE = 247
 
@@ -19,12 +16,6 @@ FAPOLICYD_ADVICE = (
     f"fapolicyd is running, and its default rules let only root use {AGENT} and the files in {HOME}/. Unless you have "
     "done so, allow both paths in /etc/fapolicyd/rules.d."
 )
-
-
-def read_systemd_version(run: Run) -> int | None:
-    """Return the version, or None if it is unknown."""
-    found = re.search(r"systemd (\d+)", run(["systemctl", "--version"])[1])
-    return int(found[1]) if found else None
 
 
 def check_credential_support(systemd_version: int | None, host: str) -> None:
@@ -37,6 +28,6 @@ def check_credential_support(systemd_version: int | None, host: str) -> None:
         )
 
 
-def has_fapolicyd(run: Run) -> bool:
+def has_fapolicyd(run: Runner) -> bool:
     """Return whether fapolicyd is running."""
-    return run(["systemctl", "is-active", "fapolicyd.service"])[1].strip() == "active"
+    return Systemd(run).find("fapolicyd.service").is_active

@@ -105,10 +105,10 @@ def _validate(task: HostTask, path: str, command: Sequence[str], data: bytes) ->
     with validation_directory("custodes-", FileError, f"{path} was not changed") as directory:
         copy = str(Path(directory, Path(path).name))
         put(copy, Content(data, 0o600))
-        code, output = task.run_program([*command, copy])
-    if code != 0:
-        details = shorten_output(output.replace(copy, path), 2000)
+        result = task.run_program([*command, copy])
+    if result.status:
+        details = shorten_output(result.output.replace(copy, path), 2000)
         raise FileError(
-            f"Cannot write {path}: the check with {command[0]} failed with exit code {code}. The file was not "
+            f"Cannot write {path}: the check with {command[0]} failed with exit code {result.status}. The file was not "
             f"changed. Output: {details or '(none)'}"
         )

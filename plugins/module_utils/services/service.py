@@ -32,8 +32,10 @@ from ..base.disk.paths import (
 from ..base.disk.run_lock import LOCK
 from ..base.errors import ServiceError
 from ..base.host import receipts
-from ..base.host.journal import read_last_run
+from ..base.host.commands import Runner
 from ..base.host.python_version import has_python
+from ..base.host.systemd import Systemd
+from ..base.host.units import Unit
 from ..base.times import parse_timestamp
 from ..base.untrusted import load_json
 from ..report.model import Note, Remark
@@ -53,9 +55,6 @@ from .desired_state import (
 from .metrics_directory import follow_exporter
 from .service_files import check_service_files
 
-CommandRunner = Callable[[Sequence[str], Mapping[str, str]], tuple[int, str, str]]
-"""Runs a program with additional environment variables. Returns exit code, standard output, standard error."""
-
 DIRECTORIES = {"state_directory": 0o700, "log_directory": 0o700}
 """Configuration options that specify a directory. Missing directories are created."""
 PURGE_PATTERNS = {
@@ -64,9 +63,6 @@ PURGE_PATTERNS = {
 }
 """Files that a purge deletes in these directories. Other files there are kept, unless the caller names them."""
 
-_PROPERTIES = ("Id", "LoadState", "ActiveState", "UnitFileState", "NeedDaemonReload", "Result")
-
-Units = Mapping[str, Mapping[str, str]]
 Patterns = Mapping[str, Sequence[str]]
 """Names of files, with wildcards, by the option that has their directory."""
 
@@ -101,10 +97,10 @@ class Service:
 
     _check_option = "--check-config"
 
-    def __init__(self, desired: DesiredState, run: CommandRunner, root: str = "/", *, check_mode: bool = False) -> None:
+    def __init__(self, desired: DesiredState, run: Runner, root: str = "/", *, check_mode: bool = False) -> None:
         self.desired = desired
         self.host = Host(root)
-        self._run, self._check_mode = run, check_mode
+        self._run, self._systemd, self._check_mode = run, Systemd(run), check_mode
         self._changes: list[str] = []
         self._remarks: list[Remark] = []
 
@@ -116,7 +112,7 @@ class Service:
         user = check_service_files(self.host.path(f"{UNITS_DIRECTORY}/{desired.service}"), unit, desired.config)
         # Root can read the credentials without systemd.
         if "\nLoadCredential=" in unit and user != "root":
-            agent_needs.check_credential_support(agent_needs.read_systemd_version(self._query), "this host")
+            agent_needs.check_credential_support(self._systemd.read_version(), "this host")
 
     def install(self, build_agent: program.Builder, *, verify: bool = True) -> Outcome:
         """Install, configure, start and test-run the service. Raises ServiceError and FileError."""
@@ -159,18 +155,16 @@ class Service:
         config = {**desired.config, **self.host.read_config(desired.config_file)}
         units = [f"{UNITS_DIRECTORY}/{name}" for name in sorted(desired.units, reverse=True)]
         before = {path: self.host.read(path).decode(errors="replace") for path in units}
-        loaded_units = [
-            name for name, unit in self._read_unit_properties().items() if unit.get("LoadState") != "not-found"
-        ]
+        loaded_units = [name for name, unit in self._read_units().items() if unit.load_state != "not-found"]
         if timers := [name for name in desired.timers if self._exists(f"{UNITS_DIRECTORY}/{name}")]:
-            self._apply_change("timer disabled", self._systemctl, "disable", *timers)
+            self._apply_change("timer disabled", self._systemd.require, "disable", *timers)
         # Stop the timer first, because it would start the service again.
         for name in sorted(loaded_units, reverse=True):
-            self._apply_change(f"{name} stopped", self._systemctl, "stop", name)
+            self._apply_change(f"{name} stopped", self._systemd.require, "stop", name)
         if desired.command == "restore-test" and self._exists(desired.config_file):
             # If the store is unreachable, the backup names the remedy.
             retire = [desired.path, desired.command, "--retire", "--config", desired.config_file]
-            self._apply_change("", self._run, retire, {})
+            self._apply_change("", self._run, retire)
         credentials = [
             self.desired.credential_path(name) for name in find_unused_credentials(self.host, desired, set())
         ]
@@ -189,9 +183,9 @@ class Service:
         for name in re.findall(r"(?m)^RuntimeDirectory=(custodes-[^/\s]+)$", "\n".join(before.values())):
             self._apply_change("", discard_tree, self.host.path(f"/run/{name}"))
         if loaded_units:
-            self._apply_change("", self._systemctl, "daemon-reload")
+            self._apply_change("", self._systemd.require, "daemon-reload")
             # Without reset-failed, a failed unit would remain in the list of units.
-            self._apply_change("", self._run, ["systemctl", "reset-failed", *loaded_units], {})
+            self._apply_change("", self._systemd.attempt, "reset-failed", *loaded_units)
         directories = [f"{CONFIG_DIRECTORY}/credentials", CONFIG_DIRECTORY]
         directories += [str(config[name]) for name in DIRECTORIES if purge and name in config]
         directories += [
@@ -291,7 +285,7 @@ class Service:
             if any(not file.description.startswith("unit ") for file in changed_files):
                 self._check_config(interpreter, directory / "agent" / "custodes", config, credentials)
             if any(file.description.startswith("unit ") for file in changed_files):
-                self._check_units(directory / "units")
+                self._remarks += map(Note, self._systemd.verify(str(directory / "units"), sorted(self.desired.units)))
 
     def _copy_credentials(self, directory: Path) -> None:
         """Copy the credentials that the configuration references but that this task does not manage."""
@@ -307,7 +301,7 @@ class Service:
         return file.content
 
     def _check_python(self, interpreter: str) -> None:
-        if not has_python(interpreter, lambda command: self._run(command, {})):
+        if not has_python(interpreter, self._run):
             raise ServiceError(
                 f"{interpreter} is not a working Python 3.9 or newer, which the agent needs. Install one and set "
                 "the interpreter option to its path. Nothing was changed."
@@ -321,73 +315,46 @@ class Service:
             output = output.replace(str(credentials), f"{self.desired.directory}/credentials")
             raise ServiceError(f"The configuration is invalid: {output[-1500:]} Nothing was changed.")
 
-    def _check_units(self, directory: Path) -> None:
-        names = [str(directory / name) for name in sorted(self.desired.units)]
-        code, out, err = self._run(["systemd-analyze", "verify", "--man=no", *names], {"SYSTEMD_LOG_COLOR": "0"})
-        output = [line.replace(f"{directory}/", "") for line in (out + err).splitlines() if str(directory) in line]
-        # systemd only warns about an invalid value and ignores it, which could leave a timer that never fires. Unknown
-        # directives are accepted because older systemd versions do not support all of them.
-        ignored = [line for line in output if "ignoring" in line and "Unknown" not in line]
-        if code != 0 or ignored:
-            text = "\n".join(ignored or output) or (out + err).strip()
-            raise ServiceError(f"systemd rejects these units: {text[-1500:]}\nNothing was changed.")
-        self._remarks += map(Note, output)
-
-    def _query(self, command: Sequence[str]) -> tuple[int, str]:
-        return self._run(command, {})[:2]
-
     def _describe_restrictions(self) -> str:
         """Return a line for the message about a failed run, or ""."""
-        return f"\n{agent_needs.FAPOLICYD_ADVICE}" if agent_needs.has_fapolicyd(self._query) else ""
+        return f"\n{agent_needs.FAPOLICYD_ADVICE}" if agent_needs.has_fapolicyd(self._run) else ""
 
-    def _systemctl(self, *arguments: str) -> str:
-        code, out, err = self._run(["systemctl", *arguments], {})
-        if code != 0:
-            raise ServiceError(f"systemctl {' '.join(arguments)} failed: {(err or out).strip()[-1500:]}")
-        return out
+    def _read_units(self) -> dict[str, Unit]:
+        units = self._systemd.read_all(list(self.desired.units))
+        return {name: units.get(name, Unit()) for name in self.desired.units}
 
-    def _read_unit_properties(self) -> dict[str, dict[str, str]]:
-        """Return properties of the services and the timers, by unit name."""
-        names = list(self.desired.units)
-        blocks = self._systemctl("show", f"--property={','.join(_PROPERTIES)}", *names).split("\n\n")
-        units = [dict(line.split("=", 1) for line in block.splitlines() if "=" in line) for block in blocks]
-        by_name = {unit.get("Id"): unit for unit in units}
-        return {name: by_name.get(name, {}) for name in names}
-
-    def _activate_timer(self, changed_files: Sequence[File]) -> Units:
+    def _activate_timer(self, changed_files: Sequence[File]) -> Mapping[str, Unit]:
         """Reload systemd if needed, and ensure that the timers are enabled and running."""
-        units = self._read_unit_properties()
+        units = self._read_units()
         changed = {file.description for file in changed_files}
-        stale = [name for name in units if units[name].get("NeedDaemonReload") == "yes"]
+        stale = [name for name in units if units[name].is_stale]
         if stale or any(description.startswith("unit ") for description in changed):
-            self._apply_change("" if changed else "systemd reloaded", self._systemctl, "daemon-reload")
+            self._apply_change("" if changed else "systemd reloaded", self._systemd.require, "daemon-reload")
         for name, unit in units.items():
             # A resident service would keep its old settings. The first service starts it again.
-            is_resident = name.endswith(".service") and unit.get("ActiveState") == "active"
+            is_resident = name.endswith(".service") and unit.is_active
             if is_resident and (name in stale or f"unit {name}" in changed):
-                self._apply_change("", self._systemctl, "stop", name)
+                self._apply_change("", self._systemd.require, "stop", name)
         for timer in self.desired.timers:
-            if units[timer].get("UnitFileState") != "enabled":
-                self._apply_change("timer enabled", self._systemctl, "enable", timer)
-            if units[timer].get("ActiveState") != "active":
-                self._apply_change("timer started", self._systemctl, "start", timer)
+            if not units[timer].is_enabled:
+                self._apply_change("timer enabled", self._systemd.require, "enable", timer)
+            if not units[timer].is_active:
+                self._apply_change("timer started", self._systemd.require, "start", timer)
             elif timer in stale or f"unit {timer}" in changed:
-                self._apply_change("timer restarted", self._systemctl, "restart", timer)
+                self._apply_change("timer restarted", self._systemd.require, "restart", timer)
         return units
 
     def _verify_service(
-        self, units: Units, all_files: Sequence[File], *, changed: bool
+        self, units: Mapping[str, Unit], all_files: Sequence[File], *, changed: bool
     ) -> tuple[Optional[dict[str, Any]], bool]:
         """Return the report of a run with the current files, and whether a new run was started. Raises ServiceError."""
-        state = units[self.desired.service]
+        has_failed = units[self.desired.service].result not in ("", "success")
         report = self._read_last_report()
         fresh = report is not None and not report.get("problem") and self._is_report_current(report, all_files)
-        if self._check_mode or (not changed and fresh and state.get("Result", "success") == "success"):
+        if self._check_mode or (not changed and fresh and not has_failed):
             return report, False
-        if state.get("ActiveState") == "activating":
-            # The active run started before the files were written. Wait for it to finish, then start a new run.
-            self._run(["systemctl", "start", self.desired.service], {})
-        code, _out, err = self._run(["systemctl", "start", self.desired.service], {})
+        self._systemd.await_run(self.desired.service)
+        code, _out, err = self._systemd.attempt("start", self.desired.service)
         previous, report = report, self._read_last_report()
         if code != 0 or report is None or report.get("problem"):
             # A run that fails early leaves the report of an older run.
@@ -407,7 +374,7 @@ class Service:
             "--config",
             desired.config_file,
         ]
-        _code, out, _err = self._run(command, {})
+        _code, out, _err = self._run(command)
         with suppress(ValueError):
             report = load_json(out, surrogates=True)
             return report if isinstance(report, dict) and report else None
@@ -422,7 +389,7 @@ class Service:
 
     def _describe_failure(self, err: str, report: Optional[Mapping[str, Any]]) -> str:
         service = self.desired.service
-        journal = read_last_run(self._run, service)
+        journal = self._systemd.read_last_run(service)
         problem = str((report or {}).get("problem") or "").strip()
         output = problem or err.strip() or "The run wrote no report."
         return (

@@ -35,11 +35,14 @@ _OPEN_SECONDS = 30.0
 """Seconds for Vault to open its database after its start command has returned."""
 _MAX_OUTPUT_LENGTH = 500
 _CHECK_UNIT = """
-state=$(systemctl show --property=LoadState -- {unit}) || exit
-[ "$state" != LoadState=not-found ] || {{ echo "systemd has no unit {unit}."; exit 1; }}
+systemctl status --lines=0 -- {unit} >/dev/null
+case $? in 0 | 3) ;; 4) echo "systemd has no unit {unit}."; exit 1 ;; *) exit 1 ;; esac
 [ "$(id -u)" = 0 ] || command -v pkcheck >/dev/null || {{ echo "The user $(id -un) is not root."; exit 1; }}
 """
-"""Requirements of ``systemctl stop UNIT``. With polkit, a user other than root may be allowed to stop the unit."""
+"""Requirements of ``systemctl stop UNIT``. With polkit, a user other than root may be allowed to stop the unit.
+
+The command status exits with 3 for a stopped unit, and with 4 for an unknown one.
+"""
 
 
 @dataclass(frozen=True, repr=False)

@@ -2,13 +2,10 @@
 # Check the services first. Otherwise, an unknown service would make the role fail after it has changed the trust store,
 # and again on every later run.
 - name: Check that the services exist
-  ansible.builtin.command:
-    argv: [systemctl, show, --property=LoadState, --value, "{{ item }}"]
-  loop: "{{ trust_store_reload_services }}"
-  changed_when: false
-  check_mode: false
-  register: __trust_store_unit
-  failed_when: __trust_store_unit.rc != 0 or __trust_store_unit.stdout != 'loaded'
+  custodes.security_dr._call:
+    on_host: services.unit_tasks.require_loaded
+    names: "{{ trust_store_reload_services }}"
+  when: trust_store_reload_services | length > 0
 
 - name: Check the ConfigMaps before a host is changed
   ansible.builtin.include_tasks: configmap.yml

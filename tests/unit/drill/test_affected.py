@@ -12,14 +12,16 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults import affected
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults.fault_commands import Fault
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults.vault_servers import Server
+from unit.fake_systemd import RUNNING, FakeSystemd
 
 NO_PROCESS = 2**30
 HEALTH = "curl https://vault.example.com:8200/v1/sys/health"
 PROGRAMS = {"ca": "/usr/bin/docker run image", "ssh": "/usr/sbin/sshd", "loki": "/usr/bin/loki"}
 
 
-def systemctl(argv):
-    return 0, f"Id={argv[-1]}.service\nActiveState=active\nExecStart={PROGRAMS[argv[-1]]}"
+def simulate_systemd():
+    units = {name: {"Id": f"{name}.service", "ExecStart": program, **RUNNING} for name, program in PROGRAMS.items()}
+    return FakeSystemd(units)
 
 
 @pytest.fixture
@@ -29,7 +31,8 @@ def find(monkeypatch):
     monkeypatch.setattr(affected, "why_unsafe_to_stop", lambda _server: "it has a Shamir seal")
 
     def find(inject, check):
-        return affected.find_affected(Fault("test", "", shlex.split(inject), ["true"], shlex.split(check)), systemctl)
+        fault = Fault("test", "", shlex.split(inject), ["true"], shlex.split(check))
+        return affected.find_affected(fault, simulate_systemd())
 
     return find
 

@@ -16,6 +16,7 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError, FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import Completed
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults import rollback_timer
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults.fault import FaultInjector
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults.fault_commands import (
@@ -24,6 +25,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults.
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history.signature import SshSigner
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.part import result_from_failure
+from unit.fake_systemd import answer
 
 LOKI = systemd_fault("logs", "loki.service")
 
@@ -38,18 +40,18 @@ class Host:
         self.ignored_commands: set[str] = set()
         self.time = datetime(2026, 11, 27, 9, tzinfo=timezone.utc)
 
-    def run(self, argv: Sequence[str]) -> tuple[int, str]:
+    def run(self, argv: Sequence[str], **_options: object) -> Completed:
         command = " ".join(argv[:2])
         self.commands_run.append(command)
         if command in self.failing_commands:
-            return 1, "Failed: access denied."
+            return Completed(1, "", "Failed: access denied.")
         if command == "systemctl stop" and "loki" in argv[2] and command not in self.ignored_commands:
             self.active = False
         if command == "systemctl start" and command not in self.ignored_commands:
             self.active = True
         if command == "systemctl is-active":
-            return (0 if self.active else 3), ""
-        return 0, ""
+            return Completed((0 if self.active else 3), "")
+        return Completed(0, "")
 
     def sleep(self, seconds: float) -> None:
         self.time += timedelta(seconds=seconds)
@@ -104,9 +106,9 @@ def test_the_timer_resets_the_start_limit(tmp_path: Path) -> None:
     systemctl.chmod(0o755)
     commands: list[Sequence[str]] = []
 
-    def record(argv: Sequence[str]) -> tuple[int, str]:
+    def record(argv: Sequence[str]) -> Completed:
         commands.append(argv)
-        return 0, ""
+        return Completed(0)
 
     rollback_timer.RollbackTimer(record, systemd=True).start(LOKI, 1, tmp_path / "state", tmp_path / "done")
     (argv,) = commands
@@ -218,9 +220,9 @@ def test_rollback_checks_the_injected_service(host: Host, tmp_path: Path) -> Non
 def test_reason_at_the_end_of_a_long_output_is_shown(tmp_path: Path) -> None:
     output = "first line\n" + "a warning\n" * 2000 + "the reason"
     with pytest.raises(DrillError, match=r"status 1: first line .{900,1000} the reason\."):
-        FaultInjector(tmp_path, lambda _argv: (1, output)).check(LOKI)
+        FaultInjector(tmp_path, answer(1, output)).check(LOKI)
     with pytest.raises(DrillError, match=r"first line .* the reason\."):
-        SshSigner("key", run=lambda _argv, _stdin: (1, "", output)).sign("digest")
+        SshSigner("key", run=answer(1, "", output)).sign("digest")
 
 
 def test_no_fault_is_injected_into_an_unhealthy_service(host: Host, tmp_path: Path) -> None:
@@ -325,5 +327,5 @@ class TestWithoutSystemd:
 def test_secrets_in_the_output_of_a_command_are_hidden(tmp_path: Path) -> None:
     output = "+ export PGPASSWORD=sesame\n> Authorization: Bearer sesame\nconnection refused"
     with pytest.raises(DrillError, match="connection refused") as error:
-        FaultInjector(tmp_path, lambda _argv: (1, output)).check(LOKI)
+        FaultInjector(tmp_path, answer(1, output)).check(LOKI)
     assert "sesame" not in str(error.value) + str(result_from_failure({"failed": True, "stderr": output}))

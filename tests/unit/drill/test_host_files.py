@@ -9,13 +9,14 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults import fault
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.hosts import miner, survey
+from unit.fake_systemd import FakeSystemd
 
 
 def test_the_search_lists_the_faults_that_no_timer_has_rolled_back(tmp_path, monkeypatch):
     monkeypatch.setattr(fault, "DIRECTORY", tmp_path)
     for name in ("logs.json", "logs.rolled-back", "certificates.json"):
         (tmp_path / name).touch()
-    answer = survey.survey(lambda _command: (1, "", ""), False, [], [])
+    answer = survey.survey(FakeSystemd(), False, [], [])
     assert answer["faults"] == [str(tmp_path / "certificates.json")]
 
 

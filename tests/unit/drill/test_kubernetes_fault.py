@@ -12,8 +12,10 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, DrillError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import Completed
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults.fault import FaultInjector
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults.kubernetes_fault import kubernetes_fault
+from unit.fake_systemd import answer
 
 FAULT = kubernetes_fault("logs", {"workload": "statefulset/loki", "namespace": "logging"})
 READY = {"metadata": {}, "status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}}
@@ -31,12 +33,12 @@ class Kubectl:
         self.pods = [{**pod, "metadata": {**pod["metadata"], "name": f"loki-{n}"}} for n, pod in enumerate(pods)]
         self.failing = failing
 
-    def __call__(self, argv: Sequence[str]) -> tuple[int, str]:
+    def __call__(self, argv: Sequence[str], **_options: object) -> Completed:
         if self.failing in argv:
-            return 1, "error: the reason"
+            return Completed(1, "error: the reason")
         if "config" in argv:
-            return 0, "production\n"
-        return 0, json.dumps({"items": self.pods} if "pods" in argv else self.workload)
+            return Completed(0, "production\n")
+        return Completed(0, json.dumps({"items": self.pods} if "pods" in argv else self.workload))
 
 
 @pytest.mark.parametrize(
@@ -80,7 +82,7 @@ def test_kubectl_must_work_in_the_environment_of_the_systemd_timer(tmp_path: Pat
 def test_failure_has_the_reason_without_the_noise_of_kubectl(cause, is_permission):
     empty = json.dumps({"items": [], "metadata": {"resourceVersion": ""}}, indent=4)
     reason = f"Error from server (Forbidden): pods is forbidden: {cause}"
-    message = FAULT.why_unhealthy(lambda _argv: (1, f"{empty}\nE1226 11:00:00.1 1 memcache.go:265] retry\n{reason}\n"))
+    message = FAULT.why_unhealthy(answer(1, f"{empty}\nE1226 11:00:00.1 1 memcache.go:265] retry\n{reason}\n"))
     assert f"status 1: {reason}." in message
     assert ("manifests/rbac/drill-fault.yml" in message) is is_permission
 
@@ -100,7 +102,7 @@ AUTO_UNSEAL = (0, '{"sealed": false, "recovery_seal": true, "type": "shamir"}')
 
 def simulate_server(container, seal_status):
     pod = {**READY, "spec": {"containers": [{"name": "main", **container}]}}
-    return lambda argv: seal_status if "exec" in argv else Kubectl(2, pod, pod)(argv)
+    return lambda argv: Completed(*seal_status) if "exec" in argv else Kubectl(2, pod, pod)(argv)
 
 
 @pytest.mark.parametrize("container", [CHART, {"image": "hashicorp/vault:1.21"}, {"args": ["server", "-dev"]}])

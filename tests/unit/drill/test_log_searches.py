@@ -19,6 +19,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.logs.searches
 )
 from lab.pki import Authority
 from unit.drill.samples import CONFIRMED, NOW, settings
+from unit.fake_systemd import answer
 from unit.logs.config.test_fluent_bit_config import make_options
 
 LOKI = {"type": "loki", "host": "loki-1", "port": 3100}
@@ -42,7 +43,7 @@ def install(root, config_name, text):
     (root / "proc/7").mkdir(parents=True)
     (root / "proc/7/cmdline").write_text(f"fluent-bit\0-c\0/{config_name}")
     (root / config_name).write_text(text)
-    return Service(lambda *_call: (0, "MainPID=7"), str(root))
+    return Service(answer(0, "MainPID=7"), str(root))
 
 
 def install_outputs(root, config_format, primary):
@@ -114,4 +115,4 @@ def test_a_proxy_is_found_in_the_environment(tmp_path, environment, expected):
 def test_the_program_is_that_of_the_unit_although_a_wrapper_runs_another(tmp_path):
     install_outputs(tmp_path, "yaml", LOKI)
     state = f"MainPID=7\nExecStart={{ argv[]=/opt/wrapper -c /{FILE_NAMES['yaml']} ; ignore_errors=no }}"
-    assert find_installed(Service(lambda *_call: (0, state), str(tmp_path))).binary == "/opt/wrapper"
+    assert find_installed(Service(answer(0, state), str(tmp_path))).binary == "/opt/wrapper"

@@ -16,6 +16,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill.preflig
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedure import Code, Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host.takeover import Service
 from unit.drill.samples import CONFIRMED, NOW, running, settings
+from unit.fake_systemd import answer
 
 
 @pytest.mark.parametrize(
@@ -50,7 +51,7 @@ def test_a_rehearsal_finds_an_output_with_few_retries(tmp_path, option, count):
     (tmp_path / "proc/7").mkdir(parents=True)
     (tmp_path / "proc/7/cmdline").write_text("fluent-bit\0-c\0/own.conf")
     (tmp_path / "own.conf").write_text(f"[OUTPUT]\n Name stdout\n[OUTPUT]\n Name loki\n Host loki\n {option}\n")
-    lossy = Service(lambda *_call: (0, "MainPID=7"), str(tmp_path)).list_lossy_outputs()
+    lossy = Service(answer(0, "MainPID=7"), str(tmp_path)).list_lossy_outputs()
     part = running("logs", lambda *_call: {"marker": "m", "time": NOW, "lossy_outputs": lossy}, {"dry_run": True})
     steps.run(part, Step(Code.LOG_LINE, host="app-1"), {})
     shown = judge({"name": "logs", "verdict": "passed", "measured": None}, part.result, True)

@@ -22,6 +22,7 @@ from unittest.mock import Mock
 import jsonschema
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import Completed
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults.fault import FaultInjector
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults.fault_commands import systemd_fault
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults.kubernetes_fault import kubernetes_fault
@@ -123,13 +124,13 @@ def test_crash_in_the_metrics_leaves_the_record_to_be_signed(tmp_path, monkeypat
 def test_fault_of_a_killed_drill_is_rolled_back(commit, unit, tmp_path):
     directory, commands = copy(commit, "drill-faults", tmp_path), []
 
-    def systemctl(argv):
+    def systemctl(argv, **_options):
         commands.append(" ".join(argv))
-        return (0 if "systemctl start prometheus.service" in commands else 3), ""
+        return Completed((0 if "systemctl start prometheus.service" in commands else 3), "")
 
     result = FaultInjector(directory, systemctl, systemd=True).roll_back(systemd_fault("monitoring", "prometheus"), 0)
     assert (result["fault"]["injected_at"], result["fault"]["rolled_back_by"]) == ("2026-03-01T09:00:02.000Z", "drill")
-    assert commands[-1].startswith(f"systemctl stop custodes-drill-{unit}.timer")
+    assert commands[-1].startswith(f"systemctl stop -- custodes-drill-{unit}.timer")
     assert not {"watchers.json", "monitoring.json"} & contents(directory).keys()
 
 
@@ -137,7 +138,7 @@ def test_workload_gets_its_replicas_back(tmp_path):
     directory, commands = copy("fec4a4d", "drill-faults", tmp_path), []
     scale = "kubectl --context staging --namespace logging scale statefulset/loki --replicas=2"
 
-    def kubectl(argv):
+    def kubectl(argv, **_options):
         commands.append(" ".join(argv))
         return (Kubectl(2, READY, READY) if scale in commands else Kubectl(0))(argv)
 

@@ -15,6 +15,7 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import write_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import Completed
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history import chain, signature
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history.signature import (
     SshSigner,
@@ -106,8 +107,8 @@ def test_missing_allowed_signers(tmp_path: Path) -> None:
 
 
 def test_missing_ssh_keygen(record: Path) -> None:
-    def run(_argv: Any, _stdin: bytes) -> tuple[int, str, str]:
-        return 127, "", "No such file or directory"
+    def run(_argv: Any, stdin: str) -> Completed:
+        return Completed(127, "", "No such file or directory")
 
     with pytest.raises(DrillError, match="No such file or directory"):
         signature.sign(record, SshSigner("drill", run=run))

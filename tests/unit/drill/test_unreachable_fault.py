@@ -7,10 +7,12 @@ from __future__ import annotations
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import Completed
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults import unreachable_fault as module
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults.unreachable_fault import (
     unreachable_fault,
 )
+from unit.fake_systemd import answer
 
 NFT = "/simulated/nft"
 IPS = {"loki": ["127.0.0.7", "::1"], "ca": ["127.0.0.8"]}
@@ -22,12 +24,8 @@ def _simulate_the_host(monkeypatch):
     monkeypatch.setattr(module, "resolve_name", IPS.get)
 
 
-def succeed(_argv):
-    return 0, ""
-
-
 def test_the_rules_reset_only_the_port_of_each_ip_address():
-    fault = unreachable_fault("logs", ["loki:3100", "https://ca"]).prepare(succeed, ())
+    fault = unreachable_fault("logs", ["loki:3100", "https://ca"]).prepare(answer(), ())
     statements = fault.inject[1].split("; add ")
     rules = [statement.partition(" output ")[2] for statement in statements if statement.startswith("rule")]
     assert rules == [
@@ -38,7 +36,7 @@ def test_the_rules_reset_only_the_port_of_each_ip_address():
 
 
 def test_the_rollback_deletes_the_only_table_that_the_fault_changes():
-    fault = unreachable_fault("host-detection", ["loki:3100"]).prepare(succeed, ())
+    fault = unreachable_fault("host-detection", ["loki:3100"]).prepare(answer(), ())
     table = "custodes_drill_host_detection"
     assert fault.rollback == [NFT, "delete", "table", "inet", table]
     assert all(f" inet {table}" in statement for statement in fault.inject[1].split("; add "))
@@ -49,7 +47,7 @@ def test_the_preparation_only_checks():
 
     def run(argv):
         commands.append(argv)
-        return 0, ""
+        return Completed(0, "")
 
     fault = unreachable_fault("logs", ["loki:3100"]).prepare(run, ())
     assert commands == [fault.check, [NFT, "--check", fault.inject[1]]]
@@ -57,7 +55,7 @@ def test_the_preparation_only_checks():
 
 def test_an_address_that_is_already_unreachable_is_refused():
     def run(argv):
-        return (0, "") if argv[0] == NFT else (1, "Connection refused")
+        return Completed(0, "") if argv[0] == NFT else Completed(1, "Connection refused")
 
     with pytest.raises(DrillError, match="Connection refused"):
         unreachable_fault("logs", ["loki:3100"]).prepare(run, ())
@@ -65,7 +63,7 @@ def test_an_address_that_is_already_unreachable_is_refused():
 
 def test_a_kernel_that_refuses_the_rules_is_reported():
     def run(argv):
-        return (1, "Operation not supported") if argv[0] == NFT else (0, "")
+        return Completed(1, "Operation not supported") if argv[0] == NFT else Completed(0, "")
 
     with pytest.raises(DrillError, match="Operation not supported"):
         unreachable_fault("logs", ["loki:3100"]).prepare(run, ())
@@ -74,7 +72,7 @@ def test_a_kernel_that_refuses_the_rules_is_reported():
 def test_a_host_without_nft_is_refused(monkeypatch):
     monkeypatch.setattr(module, "find_nft", lambda: "")
     with pytest.raises(DrillError, match="nftables"):
-        unreachable_fault("logs", ["loki:3100"]).prepare(succeed, ())
+        unreachable_fault("logs", ["loki:3100"]).prepare(answer(), ())
 
 
 @pytest.mark.parametrize("addresses", [[], ["loki"], ["loki:3100", "ca:port"], ["loki:3100; flush ruleset"]])

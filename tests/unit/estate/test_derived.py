@@ -15,6 +15,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.estate.invent
 from ansible_collections.custodes.security_dr.plugins.module_utils.estate.scraping import Installed, derive_scraping
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.inventory import list_unset
 from lab.documented import ROOT, commands
+from unit.fake_systemd import FakeSystemd
 
 EXAMPLE = ROOT / "docs/examples/rollout"
 GROUPS = {"vault": ["v1", "v2"], "prometheus": ["m1", "m2"], "alertmanager": ["m1", "m2"], "vault_canary": ["m1"]}
@@ -199,13 +200,13 @@ def test_the_example_has_ten_commands_and_25_variables_and_no_address_twice():
     ("units", "has_vault", "has_stopped_shipper"),
     [
         ({}, False, False),
-        ({"openbao": "LoadState=loaded\nActiveState=failed"}, True, False),
-        ({"fluent-bit": "UnitFileState=enabled\nActiveState=activating"}, False, True),
-        ({"fluent-bit": "UnitFileState=enabled\nActiveState=active"}, False, False),
-        ({"fluent-bit": "UnitFileState=disabled\nActiveState=inactive"}, False, False),
+        ({"openbao": {"ActiveState": "failed"}}, True, False),
+        ({"fluent-bit": {"UnitFileState": "enabled", "ActiveState": "activating"}}, False, True),
+        ({"fluent-bit": {"UnitFileState": "enabled", "ActiveState": "active"}}, False, False),
+        ({"fluent-bit": {"UnitFileState": "disabled", "ActiveState": "inactive"}}, False, False),
     ],
 )
 def test_a_simulated_systemd_names_the_servers_of_a_host(monkeypatch, units, has_vault, has_stopped_shipper):
     monkeypatch.setattr(servers, "find_installed", lambda _name: None)
-    seen = servers.observe(lambda command: (0, units.get(command[-1], "LoadState=not-found")))
+    seen = servers.observe(FakeSystemd(units))
     assert seen == {"has_vault": has_vault, "has_stopped_shipper": has_stopped_shipper}

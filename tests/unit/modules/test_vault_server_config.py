@@ -32,9 +32,7 @@ def run(
     capsys: pytest.CaptureFixture[str],
     diagnosed: list[tuple[int, str, str]],
 ) -> Runner:
-    monkeypatch.setattr(
-        AnsibleModule, "run_command", lambda _module, command, **_options: "</dev/null" in command[2] and diagnosed[-1]
-    )
+    monkeypatch.setattr(AnsibleModule, "run_command", lambda _module, _command, **_options: diagnosed[-1])
     owner = (os.geteuid(), os.getegid())
     monkeypatch.setattr(server_files.ServerFiles.__init__, "__defaults__", (owner,))
     # The server's group has the name of its user, but a developer's group may have any name.

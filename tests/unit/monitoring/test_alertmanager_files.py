@@ -15,6 +15,7 @@ from pathlib import Path
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.owned_files import Change, Content
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import Completed
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.files import (
     AlertmanagerServer,
     ConfigFiles,
@@ -23,6 +24,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.al
     serialize_config,
 )
 from unit.closed_port import CLOSED
+from unit.fake_systemd import answer
 
 GROUP = grp.getgrgid(os.getgid()).gr_name
 CONFIG = serialize_config({"receivers": [{"name": "first"}]})
@@ -60,9 +62,9 @@ class Site:
         self.validated_configs: list[str] = []
         self.files = ConfigFiles(str(self.dest), GROUP, self.check, self.server)
 
-    def check(self, path: str) -> tuple[int, str]:
+    def check(self, path: str) -> Completed:
         self.validated_configs.append(Path(path).read_text())
-        return self.amtool
+        return Completed(*self.amtool)
 
     def run(self, config: bytes = CONFIG, **secrets: str) -> Sequence[Change]:
         changes = self.files.plan_install(config, secrets)
@@ -216,9 +218,9 @@ def test_a_diff_shows_no_secrets() -> None:
 
 def test_a_missing_directory_or_group_is_refused(tmp_path: Path) -> None:
     with pytest.raises(AlertingError, match="The directory /nowhere does not exist"):
-        ConfigFiles("/nowhere/a.yml", GROUP, lambda _path: (0, ""), None)
+        ConfigFiles("/nowhere/a.yml", GROUP, answer(0, ""), None)
     with pytest.raises(AlertingError, match="The group no-such-group does not exist"):
-        ConfigFiles(str(tmp_path / "a.yml"), "no-such-group", lambda _path: (0, ""), None)
+        ConfigFiles(str(tmp_path / "a.yml"), "no-such-group", answer(0, ""), None)
 
 
 def test_the_module_waits_for_alertmanager_to_start_and_reports_if_it_is_down() -> None:

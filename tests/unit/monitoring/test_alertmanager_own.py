@@ -23,6 +23,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.al
     configure,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent, RiskError
+from unit.fake_systemd import answer
 
 Install = Callable[..., tuple[dict[str, Any], str]]
 KINDS = {"page": "webhook", "hook": "webhook", "beat": "heartbeat", "spare": "heartbeat"}
@@ -50,9 +51,7 @@ def install(tmp_path: Path) -> Install:
         }
         consent = Consent(read={"custodes_accept_risks": accepted}.get)
         version = (0, f"version 0.{minor}.0", "")
-        task = SimpleNamespace(
-            run_with=lambda *_command: version, report=remarks.append, consent=consent, check_mode=False
-        )
+        task = SimpleNamespace(run_program=answer(*version), report=remarks.append, consent=consent, check_mode=False)
         configure(task, Settings(**{**options, **changed}))
         return yaml.safe_load(dest.read_text()), " ".join(map(str, remarks))
 

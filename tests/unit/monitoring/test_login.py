@@ -13,6 +13,7 @@ import pytest
 from ansible.parsing.dataloader import DataLoader
 from ansible.template import Templar
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import Completed
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.api import Alertmanager
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.config import (
     describe_exposed_urls,
@@ -22,6 +23,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.lo
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.login.order import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring import login
+from unit.fake_systemd import FakeSystemd, answer
 
 PASSWORD, OTHER = "a" * 48, "b" * 48
 OPEN = {"prometheus": False, "alertmanager": False}
@@ -156,7 +158,7 @@ def test_an_old_scanner_counts_as_a_client(tmp_path, monkeypatch, agent, kinds):
     config = tmp_path / "detect.json"
     config.write_text(json.dumps({"infrastructure": {"alertmanager": [{"name": "a"}], "prometheus": []}}))
     monkeypatch.setattr(clients, "DETECTION_CONFIG", str(config))
-    assert clients.list_outdated_probes("2.1.0", lambda _command: (0, agent)) == kinds
+    assert clients.list_outdated_probes("2.1.0", answer(0, agent)) == kinds
 
 
 @pytest.mark.parametrize(("url", "is_risk"), [("https://me:sesame123@hook.example.com/", True), ("https://h/x", False)])
@@ -164,7 +166,7 @@ def test_a_password_in_a_plain_url_is_a_risk_on_a_version_that_shows_it(url, is_
     assert bool(describe_exposed_urls({"a": {"type": "webhook", "url": url}}, lambda: "version 0.25.0")) == is_risk
 
 
-class Systemd:
+class Systemd(FakeSystemd):
     """It does not start a unit with a peer named bad."""
 
     def __init__(self, directory):
@@ -172,15 +174,15 @@ class Systemd:
         self.drop_in = directory / "am.service.d" / "custodes-peers.conf"
         self.fragment.write_text("[Service]\nExecStart=/usr/bin/prometheus-alertmanager $ARGS\n")
         self.state = {"FragmentPath": self.fragment, "DropInPaths": self.drop_in, "MainPID": 0}
+        super().__init__({"am.service": self.state})
         self.restarts = 0
 
-    def run(self, command):
-        self.restarts += command[1] == "restart"
-        has_failed = command[1] == "restart" and self.drop_in.exists() and "bad" in self.drop_in.read_text()
-        return int(has_failed), "".join(f"{name}={value}\n" for name, value in self.state.items())
+    def control(self, verb, _names):
+        self.restarts += verb == "restart"
+        return Completed(int(verb == "restart" and self.drop_in.exists() and "bad" in self.drop_in.read_text()))
 
     def read(self):
-        return units.Unit(units.PACKAGES["alertmanager"], "am", self.run)
+        return units.Unit(units.PACKAGES["alertmanager"], "am", self)
 
 
 @pytest.fixture

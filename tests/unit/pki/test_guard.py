@@ -3,13 +3,14 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The comparison of a host before and after a step, and the undo. OpenSSL is real, and systemd is **simulated**."""
 
-import subprocess
 from dataclasses import replace
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import Completed, run_program
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users import follow, guard
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users.health import Scope, Server
 from lab.endpoint import TlsServer
+from unit.fake_systemd import FakeSystemd
 from unit.pki.rotations import pem
 from unit.pki.test_chain import make_cert
 
@@ -19,23 +20,24 @@ LEAF, NEW_LEAF = make_cert("leaf", SUB), make_cert("leaf", NEW_SUB)
 UNIT = "web.service"
 
 
-class Machine:
+class Machine(FakeSystemd):
     def __init__(self):
+        super().__init__()
         self.state, self.invocation, self.can_reload, self.can_start = "active", "1", "yes", True
         self.verbs = []
 
-    def run(self, command):
-        if command[0] != "systemctl":
-            finished = subprocess.run(command, capture_output=True, text=True, check=False)
-            return finished.returncode, finished.stdout + finished.stderr
-        if command[1] == "show":
-            substate = "running" if self.state == "active" else "dead"
-            values = {"Id": UNIT, "ActiveState": self.state, "SubState": substate, "InvocationID": self.invocation}
-            return 0, "".join(f"{name}={value}\n" for name, value in {**values, "CanReload": self.can_reload}.items())
-        if command[1] != "reset-failed":
-            self.verbs.append(command[1])
+    def run_other(self, command, _environment):
+        return run_program(command)
+
+    def describe(self, _name):
+        values = {"Id": UNIT, "InvocationID": self.invocation, "CanReload": self.can_reload}
+        return {**values, "ActiveState": self.state, "SubState": "running" if self.state == "active" else "dead"}
+
+    def control(self, verb, _names):
+        if verb != "reset-failed":
+            self.verbs.append(verb)
             self.state = "active" if self.can_start else "failed"
-        return 0, ""
+        return Completed(0)
 
 
 @pytest.fixture
@@ -52,7 +54,7 @@ def start(tmp_path, monkeypatch, machine):
     def record(*paths, **fields):
         names = list(map(str, paths))
         scope = Scope(str(tmp_path), pem(OLD) + pem(NEW), names, names[:1], files_by_unit={UNIT: names})
-        guards.append(guard.Guard(replace(scope, **fields), machine.run, None))
+        guards.append(guard.Guard(replace(scope, **fields), machine, None))
         guards[-1].record()
         return guards[-1], guards[-1].load()
 

@@ -9,11 +9,13 @@ from dataclasses import asdict
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import Completed
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import format_time, format_utc
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.renewals import crontabs, pauses, targets
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.renewals.host import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.renewals.renewal import AGENT, CRON, Renewal
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.renewals.search import find_renewals
+from unit.fake_systemd import FakeSystemd, answer
 
 HOUR, DAY = 3600, 86400
 CERT, SCRIPT, TABLE = "/etc/tls/web.pem", "/usr/local/bin/refresh", "/etc/cron.d/refresh"
@@ -26,12 +28,12 @@ curl https://chat.test/v1/spaces/planted
 """
 
 
-class Machine:
+class Machine(FakeSystemd):
     """A Debian host with a running cron, ten days after its files were written."""
 
     def __init__(self, root):
         self.root, self.now = root, int(time.time()) + 10 * DAY
-        self.units, self.journal = {}, []
+        super().__init__(journal=[])
         self.write("/etc/debian_version", "12\n")
         self.write(CERT, "-----BEGIN CERTIFICATE-----\n")
         self.write(SCRIPT, SCRIPT_TEXT, 0o755)
@@ -60,18 +62,16 @@ class Machine:
     def log(self, age, command):
         self.journal.append(f"{self.now - age}.000001 web CRON[7]: (root) CMD ({command})")
 
-    def run(self, argv):
+    def run_other(self, argv, _environment):
         if argv[0] == "journalctl":
-            return 0, "\n".join(self.journal), ""
-        if argv[0] == "systemd-analyze":
-            return 0, "\n".join(f"Iter: Mon {format_time(self.now + days * DAY)}" for days in (0, 1, 4)), ""
-        if argv[1] != "show":
-            return 0, "\n".join(f"{name} enabled" for name in self.units if "@" not in name), ""
-        units = [self.units[name] for name in argv if name in self.units]
-        return 0, "\n\n".join("\n".join(map("=".join, unit.items())) for unit in units), ""
+            return Completed(0, "\n".join(self.journal))
+        return Completed(0, "\n".join(f"Iter: Mon {format_time(self.now + days * DAY)}" for days in (0, 1, 4)))
+
+    def control(self, _verb, _names):
+        return Completed(0, "\n".join(f"{name} enabled" for name in self.units if "@" not in name))
 
     def find(self, *programs):
-        return find_renewals(self.run, self.now, [CERT, "/srv/other.pem"], programs, str(self.root))
+        return find_renewals(self, self.now, [CERT, "/srv/other.pem"], programs, str(self.root))
 
     def find_one(self, *programs):
         (renewal,) = self.find(*programs)
@@ -147,7 +147,7 @@ def test_service_that_cannot_write_its_certificate(machine, properties, is_broke
 
 def test_cron_file_of_another_owner(machine):
     machine.write(TABLE, LINE)
-    host = Host(machine.run, machine.now, str(machine.root))
+    host = Host(machine, machine.now, str(machine.root))
     host.root_uid += 1
     assert [job.ignored_because for job in crontabs.list_jobs(host)] == ["root does not own the file"]
 
@@ -283,7 +283,7 @@ def test_broken_agent_among_other_services(machine, change, cause):
 
 def test_failing_systemctl_is_an_error(tmp_path):
     with pytest.raises(CaError, match="no bus"):
-        find_renewals(lambda _argv: (1, "", "no bus"), 0, [], [], str(tmp_path))
+        find_renewals(answer(1, "", "no bus"), 0, [], [], str(tmp_path))
 
 
 @pytest.mark.parametrize(

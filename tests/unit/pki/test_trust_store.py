@@ -13,6 +13,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import TlsError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import Completed
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki import keystore as java
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki import system_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.chain import Bundle, verify_chain
@@ -28,6 +29,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.trust_sto
 from cryptography.hazmat.primitives import hashes
 from hypothesis import given
 from hypothesis import strategies as st
+from unit.fake_systemd import answer
 from unit.modules.runner import Runner
 from unit.pki.test_chain import DAY, NOW, CertPair, make_cert, make_namesake_cross_certificates
 
@@ -67,13 +69,13 @@ class Host:
             DISTRIBUTION.pem + b"".join(file.read_bytes() for file in sorted(self.anchors.iterdir()))
         )
 
-    def run(self, command: Sequence[str]) -> tuple[int, str]:
+    def run(self, command: Sequence[str]) -> Completed:
         self.commands_run.append(command[0])
         if command[0] == "update-ca-certificates":
             if self.update_failures:
-                return self.update_failures.pop(0)(), "no space left"
+                return Completed(self.update_failures.pop(0)(), "no space left")
             self.update()
-        return 0, ""
+        return Completed(0, "")
 
     @property
     def system(self) -> SystemStore:
@@ -487,10 +489,10 @@ class Keytool:
         self.commands: list[Sequence[str]] = []
         self.response: tuple[int, str] | None = None
 
-    def run(self, command: Sequence[str]) -> tuple[int, str]:
+    def run(self, command: Sequence[str]) -> Completed:
         self.commands.append(command)
         if self.response:
-            return self.response
+            return Completed(*self.response)
         options = dict(zip(command, command[1:], strict=False))
         path = Path(options["-keystore"])
         text = path.read_text() if path.exists() else ""
@@ -504,9 +506,9 @@ class Keytool:
                 if not part.startswith(options["-alias"].lower())
             )
         else:
-            return 0, f"Your keystore contains entries\n\n{text}"
+            return Completed(0, f"Your keystore contains entries\n\n{text}")
         path.write_text(text)
-        return 0, ""
+        return Completed(0, "")
 
 
 class TestKeystores:
@@ -520,7 +522,7 @@ class TestKeystores:
         return Keystore(str(tmp_path / "trust.p12"), str(tmp_path / "password"), keytool.run)
 
     def store(self, *roots: Options) -> TrustStore:
-        return TrustStore(parse_roots(roots, NOW), None, lambda _command: (127, ""), manage_system=False)
+        return TrustStore(parse_roots(roots, NOW), None, answer(127, ""), manage_system=False)
 
     def apply(self, keystore: Keystore, *roots: Options) -> None:
         store = self.store(*roots)

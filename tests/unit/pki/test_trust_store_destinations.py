@@ -197,7 +197,8 @@ def test_service_needs_a_restart_until_its_marker_is_removed(module: Runner, tmp
 )
 def test_service_with_other_settings_fails(module: Runner, tmp_path: Path, setting: str, reason: str) -> None:
     write(tmp_path / "app.env", b"TOKEN=s3cr3t\nNODE_EXTRA_CA_CERTS='/theirs.pem'\n")
-    write(tmp_path / "unit", (UNIT + setting.format(tmp_path)).encode())
+    unit = "Id=app.service\n" if "LoadState" in setting else UNIT
+    write(tmp_path / "unit", (unit + setting.format(tmp_path)).encode())
     assert reason in module.fails(environment_services=["app"], check=True)["msg"]
     assert SECRET.decode() not in module.output
 

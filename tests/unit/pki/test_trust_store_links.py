@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import Completed
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.keystore import Keystore
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.roots import parse_roots
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.store_files import BundleFile
@@ -107,13 +108,13 @@ def test_keytool_never_opens_a_file_of_the_application(attacker: Attacker, name:
     attacker.run("echo changeit > password; touch trust.p12")
     keytool = Keytool()
 
-    def run(command: Sequence[str]) -> tuple[int, str]:
+    def run(command: Sequence[str]) -> Completed:
         attacker.run(f"mv {name} kept; ln -s ../private/file {name}")
         password = Path(command[command.index("-storepass:file") + 1]).read_text()
-        code, output = keytool.run(command)
-        assert SECRET not in password + output
+        result = keytool.run(command)
+        assert SECRET not in password + result.output
         attacker.run(f"mv kept {name}")
-        return code, output
+        return result
 
     store = make_store()
     store.apply(store.plan((), [Keystore(str(attacker.home / "trust.p12"), str(attacker.home / "password"), run)]))

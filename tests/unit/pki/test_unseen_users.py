@@ -24,6 +24,7 @@ from cryptography.hazmat.primitives.asymmetric import rsa
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 from lab.endpoint import TlsServer
 from lab.pki import Authority
+from unit.fake_systemd import FakeSystemd
 from unit.pki.rotations import make_rotation, pem
 from unit.pki.test_chain import make_cert
 
@@ -32,7 +33,7 @@ LEAF = make_cert("leaf", ROOT)
 
 
 def search_files(tmp_path, directories):
-    return search(Request(directories, [], [], []), None, Proc(str(tmp_path / "no proc")), lambda _command: (1, ""))
+    return search(Request(directories, [], [], []), None, Proc(str(tmp_path / "no proc")), FakeSystemd())
 
 
 def serve(server, greeting, answers, context):
@@ -72,7 +73,7 @@ def test_a_listener_with_starttls_shows_its_chain(port, greeting, answers, has_t
 @pytest.mark.parametrize(("before", "after", "is_lost"), [(0o644, 0o600, True), (0o600, 0o644, False)])
 def test_a_file_must_keep_its_readers(before, after, is_lost, tmp_path):
     (key := tmp_path / "client.key").touch()
-    observer = Observer(Scope("host", "", saved=[str(key)]), lambda _command: (1, ""))
+    observer = Observer(Scope("host", "", saved=[str(key)]), FakeSystemd())
     key.chmod(before)
     recorded = observer.observe()
     key.chmod(after)
@@ -82,7 +83,7 @@ def test_a_file_must_keep_its_readers(before, after, is_lost, tmp_path):
 @pytest.mark.skipif(os.geteuid() != 0, reason="Only root can give a file away.")
 def test_a_key_must_keep_its_owner(tmp_path):
     (key := tmp_path / "client.key").touch(0o600)
-    observer = Observer(Scope("host", "", saved=[str(key)]), lambda _command: (1, ""))
+    observer = Observer(Scope("host", "", saved=[str(key)]), FakeSystemd())
     os.chown(key, 1234, 0)
     recorded = observer.observe()
     os.chown(key, 0, 0)
@@ -100,7 +101,7 @@ def test_a_listener_must_keep_its_clients_with_tls_12(tmp_path):
     (file := tmp_path / "server.pem").write_bytes(with_rsa.key_pem + with_rsa.pem)
     server = TlsServer(file, ciphers="ECDHE-RSA-AES128-GCM-SHA256")
     try:
-        observer = Observer(Scope("host", "", servers=[Server("127.0.0.1", server.port)]), lambda _command: (1, ""))
+        observer = Observer(Scope("host", "", servers=[Server("127.0.0.1", server.port)]), FakeSystemd())
         recorded = observer.observe()
         file.write_bytes(LEAF.key_pem + LEAF.pem)
         (check,) = recorded.list_lost(observer.observe())

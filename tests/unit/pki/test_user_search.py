@@ -16,6 +16,7 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import TlsError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import run_program
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.ca_files import CaFiles
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.distinguished_names import (
     normalize_name,
@@ -37,6 +38,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users imp
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users.found import Found, to_der
 from ansible_collections.custodes.security_dr.plugins.module_utils.proc.procfs import Proc
 from lab.mutual_tls import MutualTlsServer
+from unit.fake_systemd import FakeSystemd, answer
 from unit.pki.rotations import make_rotation, pem
 from unit.pki.test_chain import make_cert
 
@@ -197,8 +199,7 @@ def test_an_edit_keeps_the_other_content_and_the_mode(tmp_path):
 
 @pytest.mark.slow
 def test_a_directory_with_hash_links_follows(tmp_path):
-    def run(command):
-        return subprocess.run(command, capture_output=True, check=False).returncode, ""
+    run = run_program
 
     def rotate(*, removes_old):
         found = search.search(search.Request([str(directory)], [], [], NO_PORTS), None, Proc(str(tmp_path)), None)
@@ -230,13 +231,9 @@ def test_a_reload_is_neither_lost_nor_repeated(tmp_path, monkeypatch):
     monkeypatch.setattr(follow, "MARKERS", str(tmp_path / "markers"))
     (tmp_path / "ca.pem").write_text(OLD)
     units = {unit: [str(tmp_path / "ca.pem")] for unit in ("nginx.service", "fluent-bit.service")}
-    calls = []
-
-    def systemctl(command):
-        calls.append((command[1], command[-1]))
-        return 0, ""
-
+    systemctl = FakeSystemd()
     with pytest.raises(TlsError):
-        follow.reload_units(units, ["fluent-bit.service"], lambda _command: (1, "failed"))
+        follow.reload_units(units, ["fluent-bit.service"], answer(1, "failed"))
     assert [follow.reload_units(units, ["fluent-bit.service"], systemctl) for _run in range(2)] == [True, False]
+    calls = [(command[1], command[-1]) for command in systemctl.commands]
     assert calls == [("try-reload-or-restart", "nginx.service"), ("try-restart", "fluent-bit.service")]

@@ -12,6 +12,9 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import Completed
+from unit.fake_systemd import FakeSystemd
+
 SERVICE, TIMER = "custodes-detection.service", "custodes-detection.timer"
 UNITS = {
     SERVICE: "[Service]\nType=oneshot\nExecStart=/usr/local/bin/custodes detect --run\n",
@@ -31,21 +34,20 @@ class Killed(BaseException):
     """Simulates SIGKILL: no code catches it."""
 
 
-class FakeHost:
+class FakeHost(FakeSystemd):
     """A fake host that records the programs it runs.
 
     Attributes:
         calls: Programs that were started.
         problem: Problem that the next run reports.
-        failures: Programs that fail.
         stderr_by_program: Text that each program writes to standard error.
     """
 
     def __init__(self, root: Path) -> None:
+        super().__init__()
         self.root = root
         self.calls: list[str] = []
         self.validated_files: dict[str, str] = {}
-        self.failures: dict[str, str] = {}
         self.stderr_by_program: dict[str, str] = {}
         self.problem: str | None = None
         self.kill_at: str | None = None
@@ -59,53 +61,48 @@ class FakeHost:
     def file(self, path: str) -> Path:
         return self.root / path.lstrip("/")
 
-    def run(self, command: Sequence[str], environment: Mapping[str, str]) -> tuple[int, str, str]:
-        line = " ".join(command).replace(str(self.root), "")
+    def run(self, command: Sequence[str], environment: Mapping[str, str] | None = None) -> Completed:
+        line = " ".join(word for word in command if word != "--").replace(str(self.root), "")
         self.calls.append(line)
         if self.kill_at is not None and self.kill_at in line:
             raise Killed(line)
-        for fragment, text in self.failures.items():
-            if fragment in line:
-                return 1, "", text
+        return self(command, environment)
+
+    def run_other(self, command: Sequence[str], environment: Mapping[str, str]) -> Completed:
+        line = self.calls[-1]
         if "--check-config" in line:
             self.validated_files["config"] = Path(command[-1]).read_text()
             directory = Path(environment["CREDENTIALS_DIRECTORY"])
             self.validated_files["credentials"] = " ".join(sorted(path.name for path in directory.iterdir()))
         if line.startswith("systemd-analyze"):
             self.validated_files["service"] = Path(next(name for name in command if name.endswith(SERVICE))).read_text()
-            return 0, "", self.stderr_by_program.get("systemd-analyze", "")
+            return Completed(0, "", self.stderr_by_program.get("systemd-analyze", ""))
         if "sys.version_info" in line:
-            return 0, "True\n", ""
+            return Completed(0, "True\n", "")
         if "--last" in line:
-            return 0, json.dumps(self.report) if self.report else "", ""
-        if line.startswith("systemctl"):
-            return self._systemctl(*command[1:])
+            return Completed(0, json.dumps(self.report) if self.report else "", "")
         if line.startswith("journalctl"):
             older = "" if "_SYSTEMD_INVOCATION_ID=run-1" in command else "line of an older run\n"
-            return 0, f"{older}line of the journal\n", ""
-        return 0, "", ""
+            return Completed(0, f"{older}line of the journal\n", "")
+        return Completed(0, "", "")
 
-    def _systemctl(self, verb: str, *names: str) -> tuple[int, str, str]:
-        if verb == "show" and "--value" in names:
-            return 0, "run-1\n", ""
-        if verb == "show":
-            return 0, "\n".join(self._format_properties(name) for name in names[1:]), ""
+    def control(self, verb: str, names: Sequence[str]) -> Completed:
         if verb == "daemon-reload":
             self._load()
         if verb in ("enable", "disable") and TIMER in names:
             if not self._unit(TIMER).exists():
-                return 1, "", f"Unit file {TIMER} does not exist."
+                return Completed(1, "", f"Unit file {TIMER} does not exist.")
             self.enabled = verb == "enable"
         if verb in ("start", "restart"):
             if not self._unit(names[0]).exists():
-                return 5, "", f"Unit {names[0]} not found."
+                return Completed(5, "", f"Unit {names[0]} not found.")
             self._load(names[0])
             return self._run_service() if names[0] == SERVICE else self._activate(active=True)
-        return self._activate(active=False) if verb == "stop" and names[0] == TIMER else (0, "", "")
+        return self._activate(active=False) if verb == "stop" and names[0] == TIMER else Completed(0, "", "")
 
-    def _activate(self, *, active: bool) -> tuple[int, str, str]:
+    def _activate(self, *, active: bool) -> Completed:
         self.active = active
-        return 0, "", ""
+        return Completed(0, "", "")
 
     def _load(self, *names: str) -> None:
         for name in names or UNITS:
@@ -115,7 +112,7 @@ class FakeHost:
             elif not names:
                 self.loaded.pop(name, None)
 
-    def _run_service(self) -> tuple[int, str, str]:
+    def _run_service(self) -> Completed:
         self.activating = False
         now = datetime.now(timezone.utc).replace(microsecond=0)
         self.result = "exit-code" if self.problem else "success"
@@ -129,25 +126,24 @@ class FakeHost:
             "log_store": "unconfigured",
             "problem": self.problem,
         }
-        return (1, "", f"Job for {SERVICE} failed.") if self.problem else (0, "", "")
+        return Completed(1, "", f"Job for {SERVICE} failed.") if self.problem else Completed(0, "", "")
 
     def _unit(self, name: str) -> Path:
         return self.file(f"/etc/systemd/system/{name}")
 
-    def _format_properties(self, name: str) -> str:
+    def describe(self, name: str) -> dict[str, str]:
         exists = self._unit(name).exists()
         text = self._unit(name).read_text() if exists else ""
         stale = name in self.loaded and self.loaded[name] != text
         active = self.active if name == TIMER else False
-        properties = {
-            "Id": name,
+        return {
+            "InvocationID": "run-1",
             "LoadState": "loaded" if exists or name in self.loaded else "not-found",
             "ActiveState": "activating" if name == SERVICE and self.activating else "active" if active else "inactive",
             "UnitFileState": "enabled" if name == TIMER and self.enabled and exists else "",
             "NeedDaemonReload": "yes" if stale else "no",
             "Result": self.result if name == SERVICE else "success",
         }
-        return "".join(f"{key}={value}\n" for key, value in properties.items())
 
     def tree(self) -> dict[str, tuple[int, str]]:
         """Return every file with its mode and content, except the ones that systemd itself manages."""

@@ -17,6 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.services.serv
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.deployment import snapshot_service
 from tools.checkout import ROOT
 from unit.detection.tree import Tree
+from unit.fake_systemd import FakeSystemd
 from unit.services.fake_host import SERVICE, UNITS, FakeHost
 from unit.vault.protection import estate as simulation
 from unit.vault.protection.test_agent_settings import build_job
@@ -151,12 +152,8 @@ def test_a_directory_that_was_found_does_not_reach_another_host(estate, tmp_path
 
 @pytest.mark.parametrize(("before", "after"), [(0o755, 0o775), (0o750, 0o770), (0o775, 0o775), (0o1777, 0o1777)])
 def test_the_agent_joins_the_group_of_the_directory_and_takes_no_access_away(tmp_path, before, after):
-    commands = []
-
-    def run(command, _environment):
-        commands.append(command)
-        return 0, "", ""
-
+    run = FakeSystemd()
+    commands = run.commands
     directory = tmp_path / "metrics"
     directory.mkdir()
     gid = os.getegid() or 54321

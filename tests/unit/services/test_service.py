@@ -192,7 +192,7 @@ class TestVerify:
         host.problem = "older problem"
         with pytest.raises(ServiceError):
             make_service(host).install(build_agent)
-        host.failures[f"start {SERVICE}"] = "new problem"
+        host.failures[f"start -- {SERVICE}"] = "new problem"
         with pytest.raises(ServiceError, match="new problem") as caught:
             make_service(host).install(build_agent)
         assert "older" not in str(caught.value)
@@ -269,14 +269,14 @@ class TestRefusals:
 
     def test_units_that_systemd_rejects(self, host: FakeHost) -> None:
         host.failures["systemd-analyze"] = f"{host.root}/run/custodes-detect.new/units/{TIMER}:2: Bad value"
-        self.assert_rejected(host, f"systemd rejects these units: {TIMER}:2: Bad value")
+        self.assert_rejected(host, f"systemd rejects .*: {TIMER}:2: Bad value")
 
     def test_value_that_systemd_would_ignore(self, host: FakeHost) -> None:
         line = (
             f"{host.root}/run/custodes-detect.new/units/{TIMER}:6: Failed to parse calendar specification, ignoring: x"
         )
         host.stderr_by_program["systemd-analyze"] = f"Cannot find x.device, ignoring\n{line}\n"
-        self.assert_rejected(host, f"systemd rejects these units: {TIMER}:6: Failed to parse")
+        self.assert_rejected(host, f"systemd rejects .*: {TIMER}:6: Failed to parse")
 
     @pytest.mark.parametrize(
         ("options", "match"),
@@ -384,8 +384,8 @@ class Killer:
             monkeypatch.setattr(owner, name, self._counting(getattr(owner, name)))
 
     def _counting(self, action: Any) -> Any:
-        def wrapper(*arguments: Any) -> Any:
-            result = action(*arguments)
+        def wrapper(*arguments: Any, **options: Any) -> Any:
+            result = action(*arguments, **options)
             if self.remaining_steps is not None:
                 self.remaining_steps -= 1
                 if self.remaining_steps == 0:

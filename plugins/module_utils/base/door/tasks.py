@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable
 from contextlib import AbstractContextManager
 from typing import TYPE_CHECKING, Any, Protocol
 
@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from ...report.risks import Consent
     from ...vault_api.client import VaultClient
     from ...vault_api.connection import Connection
+    from ..host.commands import Runner
 
 
 class HostTask(Protocol):
@@ -45,13 +46,9 @@ class HostTask(Protocol):
     def get_bin_path(self, arg: str) -> str | None:
         """Return the path of a program, which may also be in an sbin directory."""
 
-    def run_program(self, command: Sequence[str]) -> tuple[int, str]:
-        """Run a program. Return its exit code (127 if it does not exist) and its output."""
-
-    def run_with(
-        self, command: Sequence[str], environment: Mapping[str, str], stdin: str | None = None
-    ) -> tuple[int, str, str]:
-        """Run a program with further variables. Return its exit code (127 if it cannot start), stdout and stderr."""
+    @property
+    def run_program(self) -> Runner:
+        """Runs a program, which may also be in an sbin directory."""
 
 
 class KubernetesTask(HostTask, Protocol):

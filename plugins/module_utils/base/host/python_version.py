@@ -5,10 +5,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from .commands import Runner
 
 
-def has_python(interpreter: str, run: Callable[[Sequence[str]], tuple[int, str, str]]) -> bool:
+def has_python(interpreter: str, run: Runner) -> bool:
     """Return whether the program is a working Python 3.9 or newer."""
     status, out, _error = run([interpreter, "-I", "-c", "import sys; print(sys.version_info >= (3, 9))"])
     return status == 0 and out.strip() == "True"

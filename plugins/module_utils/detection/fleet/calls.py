@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import os
 import time
-from functools import partial
 
 from ...base.door.tasks import HostTask
 from ...base.errors import DetectionError
@@ -18,4 +17,4 @@ def open_scanner(task: HostTask) -> Scanner:
     """Return the scanner of this host as it is now. Raises DetectionError."""
     if os.geteuid() != 0:
         raise DetectionError("This task needs root. Set `become: true`. Nothing was changed.")
-    return Scanner(partial(task.run_with, environment={"LC_ALL": "C.UTF-8", "TZ": "UTC"}), time.time())
+    return Scanner(task.run_program, time.time())

@@ -159,7 +159,7 @@ def accept(scanner: Scanner, ids: Sequence[str], operator: str, *, check_mode: b
         done = _call_scanner(scanner, f"--accept={','.join(ids)}", f"--by={operator}")["accepted"]
         if done:
             # The scan logs the acceptance, and ends the alert.
-            scanner.run(["systemctl", "start", SERVICE])
+            scanner.systemd.attempt("start", SERVICE)
     return {"accepted": done, "earlier": [one for one in ids if one in earlier and one not in done]}
 
 
@@ -175,7 +175,7 @@ def end_changes(scanner: Scanner, token: str) -> list[str]:
     lines: list[str] = _call_scanner(scanner, f"--end-changes={token}")["lines"]
     if lines:
         # The scan logs the acceptances.
-        scanner.run(["systemctl", "start", SERVICE])
+        scanner.systemd.attempt("start", SERVICE)
     return lines
 
 

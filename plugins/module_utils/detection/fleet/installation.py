@@ -62,7 +62,7 @@ def inspect(scanner: Scanner, request: str, directory: str, *, record: bool) -> 
     found = list(scanner.check_last_scan())
     problems = [message for _kind, message in found]
     result["was_failing"] = any(kind == "scan failing" for kind, _message in found) and _has_passed(scanner, path)
-    needs_reload = any(unit.get("NeedDaemonReload") == "yes" for unit in scanner.units.values())
+    needs_reload = any(unit.is_stale for unit in scanner.units.values())
     needs_repair = needs_reload or any(scanner.check_files()) or any(scanner.check_timers())
     report = {**scanner.state.last_run, "findings": scanner.state.list_open_findings()}
     is_current = current == recorded and not needs_repair and not problems and not must_move

@@ -54,7 +54,7 @@ def confirm(task: HostTask, digest: Private[str], verify: bool, directory: str =
     """Record the installation, and return the scanner's problems. With `verify`, repeat a bad scan first."""
     scanner = open_scanner(task)
     if verify and any(scanner.check_last_scan()):
-        scanner.run(["systemctl", "start", SERVICE])
+        scanner.systemd.attempt("start", SERVICE)
         scanner = open_scanner(task)
     found = installation.inspect(scanner, digest, directory, record=True)
     return {"answer": json.dumps(found)}

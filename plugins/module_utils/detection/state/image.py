@@ -13,6 +13,8 @@ import fnmatch
 import os
 from collections.abc import Iterator
 from contextlib import suppress
+from functools import partial
+from typing import TYPE_CHECKING
 
 from ...base.disk.files import explain, new_file
 from ...base.disk.paths import remove_file
@@ -20,6 +22,9 @@ from ...base.disk.run_lock import locked
 from ...base.errors import DetectionError
 from ..settings import Settings
 from . import records
+
+if TYPE_CHECKING:
+    from ...base.host.systemd import Systemd
 
 _UNITS = (
     *("custodes-detection.timer", "custodes-sweep.timer"),
@@ -30,9 +35,9 @@ _SYSTEMCTL_SECONDS = 60
 
 def prepare(settings: Settings) -> None:
     """Stop the scans until the next boot, and delete all records of this host. Raises DetectionError and FileError."""
-    status, output = _call_systemctl("stop", *_UNITS)
-    if status:
-        raise DetectionError(f"Cannot stop the scanner's units: {output} No record was deleted.")
+    stop = _connect().attempt("stop", *_UNITS)
+    if stop.status:
+        raise DetectionError(f"Cannot stop the scanner's units: {stop.reason} No record was deleted.")
     with locked(settings.state_directory, "scan"):
         with new_file(_get_mark(settings)):
             pass
@@ -63,7 +68,7 @@ def is_prepared(settings: Settings) -> bool:
 
 def is_set_up() -> bool:
     """Return whether systemd has finished all jobs of the boot, which include those of cloud-init."""
-    return _call_systemctl("is-system-running")[1] in ("running", "degraded")
+    return _connect().attempt("is-system-running").stdout.strip() in ("running", "degraded")
 
 
 def finish(settings: Settings) -> None:
@@ -77,12 +82,9 @@ def _get_mark(settings: Settings) -> str:
     return os.path.join(settings.state_directory, records.IMAGE)
 
 
-def _call_systemctl(*arguments: str) -> tuple[int, str]:
-    import subprocess  # noqa: PLC0415 - an ordinary scan does not need it
+def _connect() -> Systemd:
+    # An ordinary scan does not need these imports.
+    from ...base.host.commands import run_program  # noqa: PLC0415
+    from ...base.host.systemd import Systemd  # noqa: PLC0415
 
-    try:
-        # pylint: disable-next=ansible-bad-function
-        result = subprocess.run(["systemctl", *arguments], capture_output=True, timeout=_SYSTEMCTL_SECONDS, check=False)
-    except (OSError, subprocess.TimeoutExpired) as error:
-        return 1, f"systemctl did not answer: {error}."
-    return result.returncode, os.fsdecode(result.stdout or result.stderr).strip()
+    return Systemd(partial(run_program, timeout=_SYSTEMCTL_SECONDS))

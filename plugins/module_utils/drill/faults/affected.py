@@ -10,10 +10,12 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from ...base.errors import DrillError
+from ...base.host.commands import Runner
+from ...base.host.units import Unit
 from .command_effects import CONTAINER_PROGRAMS, Effects, list_statements, read_effects
-from .fault_commands import Fault, Run
+from .fault_commands import Fault
 from .seal_safety import make_refusal
-from .units import Unit, list_stopping_units
+from .units import has_process, list_stopping_units
 from .vault_servers import Server, find_servers, list_api_ports, why_unsafe_to_stop
 
 _CONTAINER_RUNTIMES = {*CONTAINER_PROGRAMS, "dockerd", "containerd", "crio", "k3s"}
@@ -36,7 +38,7 @@ class Affected(NamedTuple):
         return [unit.name for unit in self.units if unit.is_active and not unit.name.endswith(".scope")]
 
 
-def find_affected(fault: Fault, run: Run) -> Affected:
+def find_affected(fault: Fault, run: Runner) -> Affected:
     """Return what the fault stops, and change nothing. Raises DrillError if a server could stay sealed."""
     effects = read_effects(fault.inject, fault.rollback)
     if effects.stops_remote_vault:
@@ -65,7 +67,7 @@ def _require_auto_unseal(servers: Sequence[Server]) -> None:
 
 
 def _is_stopped(server: Server, effects: Effects, units: Sequence[Unit]) -> bool:
-    if effects.stops_unknown or any(unit.contains(server.pid) for unit in units):
+    if effects.stops_unknown or any(has_process(unit, server.pid) for unit in units):
         return True
     # A container is outside of the control group of the unit that runs it.
     stops_containers = effects.stops_containers or any(map(_runs_containers, units))
@@ -73,17 +75,18 @@ def _is_stopped(server: Server, effects: Effects, units: Sequence[Unit]) -> bool
 
 
 def _runs_containers(unit: Unit) -> bool:
-    return not _CONTAINER_RUNTIMES.isdisjoint(re.findall(r"[\w-]+", unit.commands))
+    commands = " ".join(map(unit.get, ("ExecStart", "ExecStop", "ExecStopPost")))
+    return not _CONTAINER_RUNTIMES.isdisjoint(re.findall(r"[\w-]+", commands))
 
 
-def _find_checked(check: Sequence[str], servers: Sequence[Server], run: Run) -> list[Server]:
+def _find_checked(check: Sequence[str], servers: Sequence[Server], run: Runner) -> list[Server]:
     """Return the servers that a check command asks. Raises DrillError if it asks one that is not on this host."""
     statements = list(list_statements(check))
     text = "\n".join(" ".join(statement) for statement in statements)
     ports = {int(port) for port in re.findall(r"[:/ ](\d{2,5})\b", text)}
     names = [statement[-1] for statement in statements if "is-active" in statement]
     units = list_stopping_units(run, names)
-    checked = [server for server in servers if any(unit.contains(server.pid) for unit in units)]
+    checked = [server for server in servers if any(has_process(unit, server.pid) for unit in units)]
     if ports:
         checked += [server for server in servers if ports.intersection(list_api_ports(server))]
     if checked or not _ASKS_VAULT.search(text):

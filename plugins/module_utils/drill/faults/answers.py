@@ -12,13 +12,16 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, Optional
 
+from ...base.errors import DrillError
+from ...base.host.commands import Runner
+from ...base.host.systemd import Systemd
+from ...base.host.units import Unit
 from ...net import transport
 from ...net.addresses import format_host_port
 from ...proc.sockets import parse_tcp
 from . import vault_servers
 from .affected import Affected
-from .fault_commands import Run
-from .units import Unit, list_processes, read_units
+from .units import has_process, list_processes
 
 _TIMEOUT = 3
 _READINESS_PATHS = ("/ready", "/-/ready", "/health")
@@ -36,13 +39,13 @@ def note_answers(affected: Affected) -> dict[str, Any]:
     }
 
 
-def why_different(run: Run, answers: Mapping[str, Any]) -> str:
+def why_different(run: Runner, answers: Mapping[str, Any]) -> str:
     """Return the first difference from a result of `note_answers`, or an empty string. Raises DrillError."""
     return next(filter(None, _list_differences(run, answers)), "")
 
 
-def _list_differences(run: Run, answers: Mapping[str, Any]) -> Iterator[str]:
-    units = read_units(run, answers.get("units", ()))
+def _list_differences(run: Runner, answers: Mapping[str, Any]) -> Iterator[str]:
+    units = list(Systemd(run, DrillError).read_all(answers.get("units", ())).values())
     for unit in units:
         if not unit.is_active:
             yield f"{unit.name} is not active."
@@ -57,7 +60,7 @@ def _list_differences(run: Run, answers: Mapping[str, Any]) -> Iterator[str]:
 
 
 def _list_pids(units: Sequence[Unit]) -> set[int]:
-    return {pid for pid in list_processes() if any(unit.contains(pid) for unit in units)}
+    return {pid for pid in list_processes() if any(has_process(unit, pid) for unit in units)}
 
 
 def _may_be_random(port: int) -> bool:

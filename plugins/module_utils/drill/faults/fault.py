@@ -25,6 +25,7 @@ from typing import Any, Optional
 from ...base.disk.files import damaged_file_error, explain, is_refusal, parse_json, read_at_most, write_json
 from ...base.disk.paths import open_private_directory, remove_file
 from ...base.errors import DrillError, FileError, StoppedError
+from ...base.host.commands import Runner
 from ...base.times import format_exact_time
 from ...base.untrusted import MAX_BYTES
 from ...base.waiting import attempts
@@ -32,7 +33,7 @@ from ..history import earlier
 from ..history.versions import SCHEMA_VERSION, check_version
 from . import answers, watcher
 from .affected import Affected, find_affected
-from .fault_commands import Fault, Run, run_command
+from .fault_commands import Fault, run_command
 from .kubernetes_fault import KubernetesFault, kubernetes_fault
 from .rollback_timer import RollbackTimer
 from .stop_condition import StopCondition
@@ -56,7 +57,7 @@ class FaultInjector:
     def __init__(
         self,
         directory: Path = DIRECTORY,
-        run: Run = run_command,
+        run: Runner = run_command,
         now: Callable[[], datetime] = lambda: datetime.now(timezone.utc),
         sleep: Callable[[float], None] = time.sleep,
         systemd: Optional[bool] = None,
@@ -273,7 +274,7 @@ class FaultInjector:
         except DrillError as error:
             raise DrillError(f"Cannot check the injected fault: {error} Nothing was changed.") from None
 
-    def _wait(self, find_problem: Callable[[Run], str], seconds: float, pause: float = _POLL_SECONDS) -> str:
+    def _wait(self, find_problem: Callable[[Runner], str], seconds: float, pause: float = _POLL_SECONDS) -> str:
         """Return an empty string as soon as there is no problem, or the last problem after `seconds`."""
         for _attempt in attempts(seconds, pause, self._sleep, lambda: self._now().timestamp()):
             try:

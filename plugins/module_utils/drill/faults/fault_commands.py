@@ -7,15 +7,15 @@ from __future__ import annotations
 
 import os
 import shlex
-import subprocess
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Any, ClassVar
 
-from ...base.disk.files import explain
 from ...base.errors import DrillError
 from ...base.hiding.command_output import hide_in_output
 from ...base.hiding.redaction import describe_command
+from ...base.host.commands import Runner, run_program
 from ...base.text import shorten_output
 
 FAULT_TYPES = ("unreachable", "systemd_unit", "kubernetes", "commands")
@@ -23,8 +23,8 @@ TIMEOUT = 120
 """Seconds that one command may run."""
 REPAIR_FIRST = "This check must succeed before a drill. Repair the service, then run the drill again."
 
-Run = Callable[[Sequence[str]], tuple[int, str]]
-"""Run a command and return its exit status and its output. The error output is included only after a failure."""
+
+run_command = partial(run_program, timeout=TIMEOUT)
 
 
 @dataclass(frozen=True)
@@ -47,7 +47,7 @@ class Fault:
 
     NOT_IN_EFFECT: ClassVar[str] = "The fault had no effect"
 
-    def prepare(self, run: Run, _like_timer: Sequence[str]) -> Fault:
+    def prepare(self, run: Runner, _like_timer: Sequence[str]) -> Fault:
         """Return the fault to inject, and change nothing. Raises DrillError if it cannot work, or is not safe."""
         for program in (self.inject[0], self.rollback[0]):
             if os.path.isabs(program) and not os.access(program, os.X_OK):
@@ -57,15 +57,15 @@ class Fault:
             raise DrillError(f"{problem} {REPAIR_FIRST}")
         return self
 
-    def why_unhealthy(self, run: Run) -> str:
+    def why_unhealthy(self, run: Runner) -> str:
         """Return the reason why the service is not known to be healthy, or an empty string."""
         return self.execute(run, self.check)
 
-    def why_inactive(self, run: Run) -> str:
+    def why_inactive(self, run: Runner) -> str:
         """Return the reason why the fault is not in effect, or an empty string. Raises DrillError if it is unknown."""
-        return "" if run(self.check)[0] != 0 else f"'{self.show(self.check)}' still succeeds."
+        return "" if run(self.check).status else f"'{self.show(self.check)}' still succeeds."
 
-    def undo(self, run: Run) -> str:
+    def undo(self, run: Runner) -> str:
         """Try the rollback once. Return the reason for a failure, or an empty string."""
         if reset := self._reset_command:
             run(reset)
@@ -90,10 +90,10 @@ class Fault:
         starts_unit = list(self.rollback[:2]) in (["systemctl", "start"], ["systemctl", "restart"])
         return ["systemctl", "reset-failed", *self.rollback[2:]] if starts_unit else []
 
-    def execute(self, run: Run, argv: Sequence[str]) -> str:
+    def execute(self, run: Runner, argv: Sequence[str]) -> str:
         """Run a command. Return the reason for a failure, or an empty string."""
-        status, output = run(argv)
-        return describe_failure(argv, status, output) if status != 0 else ""
+        result = run(argv)
+        return describe_failure(argv, result.status, result.output) if result.status else ""
 
     def show(self, argv: Sequence[str]) -> str:
         """Return a command for a message."""
@@ -138,22 +138,6 @@ def systemd_fault(name: str, unit: str) -> Fault:
         ["systemctl", "start", unit],
         ["systemctl", "is-active", unit],
     )
-
-
-def run_command(argv: Sequence[str]) -> tuple[int, str]:
-    """Run a command, with a timeout of two minutes."""
-    try:
-        # pylint: disable-next=ansible-bad-function
-        process = subprocess.run(
-            list(argv), stdin=subprocess.DEVNULL, capture_output=True, timeout=TIMEOUT, check=False
-        )
-    except subprocess.TimeoutExpired:
-        return 124, f"timeout after {TIMEOUT} s"
-    except OSError as error:
-        return 127, explain(error)
-    # A warning on the error output must not become a part of the data that a successful command prints.
-    output = process.stdout if process.returncode == 0 else process.stdout + b"\n" + process.stderr
-    return process.returncode, output.decode(errors="replace")
 
 
 def describe_failure(argv: Sequence[str], status: int, output: str, shown: str = "") -> str:

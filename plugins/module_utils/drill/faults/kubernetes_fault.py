@@ -13,11 +13,12 @@ from pathlib import Path
 from typing import Any, ClassVar
 
 from ...base.errors import DrillError
+from ...base.host.commands import NOT_STARTED, Completed, Runner
 from ...base.text import join_names
 from ...base.untrusted import DataError, load_json
 from ...net.kubectl import Kubectl, explain_failure
 from ...net.kubernetes_objects import get_condition, get_field, get_phase
-from .fault_commands import REPAIR_FIRST, Fault, Run, describe_failure
+from .fault_commands import REPAIR_FIRST, Fault, describe_failure
 from .pod_containers import CONTAINERS, STATUS_SCRIPT, runs_server
 from .seal_safety import SEAL_STATUS, make_refusal, why_stays_sealed
 
@@ -53,7 +54,7 @@ class KubernetesFault(Fault):
 
     NOT_IN_EFFECT: ClassVar[str] = "The fault did not take full effect"
 
-    def prepare(self, run: Run, like_timer: Sequence[str]) -> Fault:
+    def prepare(self, run: Runner, like_timer: Sequence[str]) -> Fault:
         """Return the fault with its context and its number of replicas, and change nothing.
 
         Args:
@@ -75,7 +76,7 @@ class KubernetesFault(Fault):
         problem = fault.execute(run, dry_run)
         if problem:
             raise DrillError(problem)
-        if like_timer and (problem := fault.execute(lambda argv: run([*like_timer, *argv]), dry_run)):
+        if like_timer and (problem := fault.execute(run, dry_run, like_timer)):
             raise DrillError(
                 f"kubectl fails with the rollback timer's environment (only HOME, PATH and KUBECONFIG): {problem} "
                 "Move the other settings into the kubeconfig file, for example to proxy-url or exec.env."
@@ -86,7 +87,7 @@ class KubernetesFault(Fault):
         fault._check_seals(run)  # noqa: SLF001 - same class
         return fault
 
-    def why_unhealthy(self, run: Run) -> str:
+    def why_unhealthy(self, run: Runner) -> str:
         """Return an empty string only if every desired replica is a ready pod that is not terminating.
 
         A Vault server must also be unsealed, because its readiness probe may accept a sealed one.
@@ -96,7 +97,7 @@ class KubernetesFault(Fault):
         except DrillError as error:
             return str(error)
 
-    def why_inactive(self, run: Run) -> str:
+    def why_inactive(self, run: Runner) -> str:
         """Return an empty string only if no pod is left. Raises DrillError if the API server does not confirm it."""
         workload = self._read_workload(run)
         if workload["spec"]["replicas"]:
@@ -112,7 +113,7 @@ class KubernetesFault(Fault):
             )
         return self._why_unobserved(workload)
 
-    def undo(self, run: Run) -> str:
+    def undo(self, run: Runner) -> str:
         """Restore the number of replicas, unless the workload already has at least that many."""
         try:
             is_restored = self._read_workload(run)["spec"]["replicas"] >= self.replicas
@@ -120,10 +121,10 @@ class KubernetesFault(Fault):
             is_restored = False
         return "" if is_restored else self.execute(run, self.rollback)
 
-    def execute(self, run: Run, argv: Sequence[str]) -> str:
-        """Run kubectl. Return the reason for a failure, or an empty string."""
-        status, output = run(argv)
-        return self._describe(argv, status, output) if status != 0 else ""
+    def execute(self, run: Runner, argv: Sequence[str], prefix: Sequence[str] = ()) -> str:
+        """Run kubectl, through the command `prefix`. Return the reason for a failure, or an empty string."""
+        result = run([*prefix, *argv])
+        return self._describe(argv, result) if result.status else ""
 
     def show(self, argv: Sequence[str]) -> str:
         """Return the complete command. Its arguments contain no secret."""
@@ -142,22 +143,22 @@ class KubernetesFault(Fault):
     def _label(self) -> str:
         return f"{self.target['workload']} in {self.target['namespace']}"
 
-    def _choose_options(self, run: Run) -> list[str]:
+    def _choose_options(self, run: Runner) -> list[str]:
         path = self.target.get("kubeconfig")
         kubectl = Kubectl(self.target["namespace"], path and str(Path(path).absolute()), self.target.get("context"))
         if not kubectl.context:
             # Name the context, so that the rollback reaches the same cluster after a `kubectl config use-context`.
             argv = kubectl.build("config", "current-context")
-            status, output = run(argv)
-            if status != 0 and not path and "KUBERNETES_SERVICE_HOST" in os.environ:
+            result = run(argv)
+            if result.status and not path and "KUBERNETES_SERVICE_HOST" in os.environ:
                 # With --request-timeout, kubectl ignores the pod's service account and connects to localhost:8080.
                 return kubectl.build()
-            if status != 0:
-                raise DrillError(self._describe(argv, status, output))
-            kubectl = replace(kubectl, context=output.strip())
+            if result.status:
+                raise DrillError(self._describe(argv, result))
+            kubectl = replace(kubectl, context=result.stdout.strip())
         return kubectl.build("--request-timeout=10s")
 
-    def _why_not_ready(self, run: Run) -> str:
+    def _why_not_ready(self, run: Runner) -> str:
         workload = self._read_workload(run)
         desired = workload["spec"]["replicas"]
         if not desired:
@@ -169,7 +170,7 @@ class KubernetesFault(Fault):
             return f"{self._label} has {ready} of {desired} ready replicas. Pods: {_list_pods(pods) or 'none'}."
         return self._why_unobserved(workload)
 
-    def _check_seals(self, run: Run) -> None:
+    def _check_seals(self, run: Runner) -> None:
         for pod, container in self._list_vault_containers(run):
             try:
                 reason = why_stays_sealed(self._read_seal_status(run, pod, container))
@@ -178,13 +179,13 @@ class KubernetesFault(Fault):
             if reason:
                 raise make_refusal(f"the Vault or OpenBao server in the pod {pod}", reason)
 
-    def _why_sealed(self, run: Run) -> str:
+    def _why_sealed(self, run: Runner) -> str:
         for pod, container in self._list_vault_containers(run):
             if self._read_seal_status(run, pod, container).get("sealed") is not False:
                 return f"the Vault or OpenBao server in the pod {pod} is sealed."
         return ""
 
-    def _list_vault_containers(self, run: Run) -> list[tuple[str, str]]:
+    def _list_vault_containers(self, run: Runner) -> list[tuple[str, str]]:
         """Return the names of the pod and of the container for each server."""
         return [
             (name, container["name"])
@@ -193,17 +194,12 @@ class KubernetesFault(Fault):
             if runs_server(container)
         ]
 
-    def _read_seal_status(self, run: Run, pod: str, container: str) -> Any:
+    def _read_seal_status(self, run: Runner, pod: str, container: str) -> Any:
         argv = [*self.kubectl, "exec", f"pod/{pod}", f"--container={container}", "--", "sh", "-c", STATUS_SCRIPT]
-        status, output = run(argv)
-        if status == _SEALED_EXIT_STATUS and '"sealed": true' in output:
+        result = run(argv)
+        if result.status == _SEALED_EXIT_STATUS and '"sealed": true' in result.stdout:
             return {"sealed": True}
-        if status != 0:
-            raise DrillError(self._describe(argv, status, output))
-        try:
-            return load_json(output, SEAL_STATUS) or {}
-        except DataError as error:
-            raise DrillError(f"Cannot read the output of '{self.show(argv)}': {error}.") from error
+        return self._parse(argv, result, SEAL_STATUS) or {}
 
     def _why_unobserved(self, workload: Mapping[str, Any]) -> str:
         observed = get_field(workload, "status", "observedGeneration")
@@ -211,7 +207,7 @@ class KubernetesFault(Fault):
             return f"{self._label} has a change that its controller has not processed."
         return ""
 
-    def _read_workload(self, run: Run) -> Any:
+    def _read_workload(self, run: Runner) -> Any:
         workload = self._get(run, _WORKLOAD, self.target["workload"])
         spec = workload.get("spec") or {}
         if spec.get("replicas") is None or not _format_selector(spec.get("selector") or {}):
@@ -221,31 +217,33 @@ class KubernetesFault(Fault):
             )
         return workload
 
-    def _read_pods(self, run: Run, workload: Mapping[str, Any]) -> dict[str, str]:
+    def _read_pods(self, run: Runner, workload: Mapping[str, Any]) -> dict[str, str]:
         """Return the state of each pod by name."""
         return {name: _get_state(pod) for name, pod in self._find_pods(run, workload).items()}
 
-    def _find_pods(self, run: Run, workload: Mapping[str, Any]) -> dict[str, Any]:
+    def _find_pods(self, run: Runner, workload: Mapping[str, Any]) -> dict[str, Any]:
         """Return each pod by name. Evicted and completed pods run nothing and can stay for weeks."""
         pods = self._get(run, _PODS, "pods", f"--selector={_format_selector(workload['spec']['selector'])}")
         running = [pod for pod in pods.get("items") or [] if _get_state(pod) not in ("Succeeded", "Failed")]
         return {get_field(pod, "metadata", "name") or "": pod for pod in running}
 
-    def _get(self, run: Run, schema: object, *arguments: str) -> Any:
+    def _get(self, run: Runner, schema: object, *arguments: str) -> Any:
         argv = [*self.kubectl, "get", *arguments, "--output=json"]
-        status, output = run(argv)
-        if status != 0:
-            raise DrillError(self._describe(argv, status, output))
+        return self._parse(argv, run(argv), schema)
+
+    def _parse(self, argv: Sequence[str], result: Completed, schema: object) -> Any:
+        if result.status:
+            raise DrillError(self._describe(argv, result))
         try:
-            return load_json(output, schema)
+            return load_json(result.stdout, schema)
         except DataError as error:
             raise DrillError(f"Cannot read the output of '{self.show(argv)}': {error}.") from error
 
-    def _describe(self, argv: Sequence[str], status: int, output: str) -> str:
-        text, _reason, advice = explain_failure(output, "drill-fault")
-        if status == 127:
+    def _describe(self, argv: Sequence[str], result: Completed) -> str:
+        text, _reason, advice = explain_failure(result.output, "drill-fault")
+        if result.status == NOT_STARTED:
             advice = " Install kubectl on this host, or add its directory to PATH."
-        return describe_failure(argv, status, text, self.show(argv)) + advice
+        return describe_failure(argv, result.status, text, self.show(argv)) + advice
 
 
 def kubernetes_fault(

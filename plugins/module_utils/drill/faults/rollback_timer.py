@@ -17,7 +17,9 @@ from typing import Any, Optional
 from ...base.disk.files import explain
 from ...base.errors import DrillError
 from ...base.host import receipts
-from .fault_commands import TIMEOUT, Fault, Run, describe_failure
+from ...base.host.commands import Runner
+from ...base.host.systemd import Systemd
+from .fault_commands import TIMEOUT, Fault, describe_failure
 
 SYSTEMD = Path("/run/systemd/system")
 """This directory exists if systemd is the init system. Source: sd_booted(3)."""
@@ -42,7 +44,7 @@ _ENVIRONMENT = ("HOME", "PATH", "KUBECONFIG")
 class RollbackTimer:
     """Start and stop the timers of one host. If `systemd` is None, the init system is detected."""
 
-    def __init__(self, run: Run, systemd: Optional[bool] = None) -> None:
+    def __init__(self, run: Runner, systemd: Optional[bool] = None) -> None:
         self._run = run
         self._systemd = SYSTEMD.is_dir() if systemd is None else systemd
 
@@ -61,9 +63,10 @@ class RollbackTimer:
             argv += [f"--setenv={variable}" for variable in _list_variables()]
             # systemd expands variables in the command, so each literal $ must be written as $$.
             argv += ["/bin/sh", "-c", _ROLLBACK_SCRIPT, "sh", *(word.replace("$", "$$") for word in arguments)]
-            status, output = self._run(argv)
-            if status != 0:
-                raise DrillError(f"cannot start the rollback timer. {describe_failure(argv[:4], status, output)}")
+            result = self._run(argv)
+            if result.status:
+                failure = describe_failure(argv[:4], result.status, result.output)
+                raise DrillError(f"cannot start the rollback timer. {failure}")
             for kind in ("timer", "service"):
                 receipts.record(f"/run/systemd/transient/{_get_unit_name(fault.name)}.{kind}")
             return {}
@@ -84,7 +87,7 @@ class RollbackTimer:
         """Stop the timer, also if it is already retrying the rollback."""
         if self._systemd:
             unit = state.get("timer_unit") or _get_unit_name(name)
-            self._run(["systemctl", "stop", f"{unit}.timer", f"{unit}.service"])
+            Systemd(self._run).attempt("stop", f"{unit}.timer", f"{unit}.service")
             return
         pid, started = state.get("timer_pid"), state.get("timer_started")
         if pid and started and read_start_time(pid) == started:

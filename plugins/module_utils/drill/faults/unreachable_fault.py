@@ -12,8 +12,9 @@ from dataclasses import dataclass, replace
 from typing import ClassVar
 
 from ...base.errors import DrillError
+from ...base.host.commands import Runner
 from ...net.addresses import format_host_port, resolve_name, split_host_port
-from .fault_commands import REPAIR_FIRST, Fault, Run
+from .fault_commands import REPAIR_FIRST, Fault
 
 _SYSTEM_PROGRAMS = "/usr/sbin:/sbin:/usr/bin:/usr/local/sbin"
 _BEFORE_NAT = -150
@@ -38,7 +39,7 @@ class UnreachableFault(Fault):
 
     NOT_IN_EFFECT: ClassVar[str] = "The host still reaches the address, so the fault had no effect"
 
-    def prepare(self, run: Run, _like_timer: Sequence[str]) -> Fault:
+    def prepare(self, run: Runner, _like_timer: Sequence[str]) -> Fault:
         """Return the fault with the rules for today's IP addresses. Raises DrillError."""
         nft = find_nft()
         if not nft:

@@ -83,7 +83,7 @@ def open_signer(kit: Path, passwords: Sequence[str]) -> SshSigner:
 def _find_passphrase(key: Path, passwords: Sequence[str]) -> str:
     """Return the password that opens the key, or "" if it has no passphrase."""
     for passphrase in ("", *passwords):
-        status, _output, stderr = run_command(["ssh-keygen", "-y", "-f", str(key)], f"{passphrase}\n".encode())
+        status, _output, stderr = run_command(["ssh-keygen", "-y", "-f", str(key)], stdin=f"{passphrase}\n")
         if status == 0:
             return passphrase
     raise DrillError(
@@ -93,8 +93,8 @@ def _find_passphrase(key: Path, passwords: Sequence[str]) -> str:
 
 
 def _run_keygen(key: Path, arguments: Sequence[str], answers: Sequence[str]) -> str:
-    stdin = "".join(f"{answer}\n" for answer in answers).encode()
-    status, output, stderr = run_command(["ssh-keygen", *arguments, "-f", str(key)], stdin)
+    stdin = "".join(f"{answer}\n" for answer in answers)
+    status, output, stderr = run_command(["ssh-keygen", *arguments, "-f", str(key)], stdin=stdin)
     if status != 0:
         raise DrillError(f"Cannot prepare the signing key {key} with ssh-keygen: {shorten_output(stderr)}.")
     return output

@@ -11,14 +11,14 @@ from __future__ import annotations
 import base64
 import os
 import re
-import subprocess
 import tempfile
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from ...base.disk.files import explain, read_json, write_json
+from ...base.disk.files import read_json, write_json
 from ...base.errors import DrillError
+from ...base.host.commands import NOT_STARTED, TIMED_OUT, Completed, Runner, run_program
 from ...base.text import shorten_output
 from . import chain
 from .versions import check_version
@@ -32,21 +32,13 @@ _MAX_LENGTH = 128 * 1024
 _ASKPASS_VARIABLES = ("DISPLAY", "WAYLAND_DISPLAY", "SSH_ASKPASS_REQUIRE")
 """With one of these, ssh-keygen opens a window to ask for a passphrase."""
 
-Run = Callable[[Sequence[str], bytes], tuple[int, str, str]]
-"""Run a command with this input and return its exit status, its output and its error output."""
 
-
-def run_command(argv: Sequence[str], stdin: bytes) -> tuple[int, str, str]:
-    """Run a command without a terminal, so that it reads a passphrase only from `stdin`."""
-    environment = {name: value for name, value in os.environ.items() if name not in _ASKPASS_VARIABLES}
-    try:
-        # pylint: disable-next=ansible-bad-function
-        process = subprocess.run(
-            argv, input=stdin, env=environment, capture_output=True, check=False, start_new_session=True, timeout=60
-        )
-    except (OSError, subprocess.TimeoutExpired) as error:
-        return 127, "", explain(error) if isinstance(error, OSError) else "timeout after 60 s"
-    return process.returncode, process.stdout.decode(errors="replace"), process.stderr.decode(errors="replace")
+def run_command(
+    command: Sequence[str], environment: Mapping[str, str] | None = None, stdin: str | None = None
+) -> Completed:
+    """Run a command without a terminal or a window, so that it reads a passphrase only from `stdin`."""
+    unset = [word for name in _ASKPASS_VARIABLES for word in ("-u", name)]
+    return run_program(["env", *unset, *command], environment, stdin, timeout=60, has_terminal=False)
 
 
 class SshSigner:
@@ -61,7 +53,7 @@ class SshSigner:
 
     method = "ssh"
 
-    def __init__(self, key: str, signers: str = "", run: Run = run_command, passphrase: str = "") -> None:
+    def __init__(self, key: str, signers: str = "", run: Runner = run_command, passphrase: str = "") -> None:
         self.key = key
         self._passphrase = passphrase
         self._signers = signers
@@ -78,7 +70,7 @@ class SshSigner:
             # Not through base/: the file is in that directory.
             message.write_text(digest)
             argv = ["ssh-keygen", "-q", "-Y", "sign", "-f", self.key, "-n", NAMESPACE, str(message)]
-            status, _output, stderr = self._run(argv, f"{self._passphrase}\n".encode())
+            status, _output, stderr = self._run(argv, stdin=f"{self._passphrase}\n")
             output = signature.read_text() if signature.exists() else ""
         if status != 0 or "SIGNATURE" not in output:
             raise DrillError(
@@ -109,8 +101,8 @@ class SshSigner:
             file.write(signature)
             file.flush()
             argv = ["ssh-keygen", "-Y", *arguments, "-n", NAMESPACE, "-s", file.name]
-            status, output, stderr = self._run(argv, digest.encode())
-        if status == 127:
+            status, output, stderr = self._run(argv, stdin=digest)
+        if status in (NOT_STARTED, TIMED_OUT):
             raise DrillError(f"Cannot run ssh-keygen: {stderr.strip()}.")
         return output if status == 0 else None
 

@@ -10,9 +10,10 @@ import time
 from contextlib import suppress
 from typing import Any
 
+from ...base.host.commands import Runner
 from ...base.times import parse_time
 from ...base.waiting import attempts
-from ...detection.health import Run, Scanner
+from ...detection.health import Scanner
 from ...net.addresses import format_host_port, split_host_port
 
 Json = dict[str, Any]
@@ -40,7 +41,7 @@ def _find_log_store(scanner: Scanner) -> str:
     return ""
 
 
-def await_scan(run: Run, marker: str, since: float, wait: float) -> Json:
+def await_scan(run: Runner, marker: str, since: float, wait: float) -> Json:
     """Wait for a scan that has started after the Unix time `since`, and describe it. {} means that none has come."""
     for _attempt in attempts(since + wait - time.time(), _POLL_SECONDS):
         scanner = Scanner(run, time.time())

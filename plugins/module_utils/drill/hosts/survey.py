@@ -13,8 +13,9 @@ from contextlib import suppress
 from dataclasses import asdict
 from typing import Any, Optional
 
+from ...base.host.commands import Runner
 from ...base.waiting import is_empty, poll
-from ...detection.health import Run, Scanner
+from ...detection.health import Scanner
 from ...logs.host.installed import find_installed
 from ...logs.host.takeover import Service
 from ...logs.host.unread_files import find_unread
@@ -43,7 +44,7 @@ def find_obstacle() -> str:
     return "the search needs root" if os.geteuid() else ""
 
 
-def survey(run: Run, is_whole: bool, programs: Sequence[str], further_addresses: Sequence[str]) -> Json:
+def survey(run: Runner, is_whole: bool, programs: Sequence[str], further_addresses: Sequence[str]) -> Json:
     """Return the host's answer, which plan/hosts.py reads. Raises CustodesError.
 
     Args:
@@ -72,7 +73,7 @@ def survey(run: Run, is_whole: bool, programs: Sequence[str], further_addresses:
     }
 
 
-def check_renewal(run: Run, program: str, programs: Sequence[str], files: Sequence[str]) -> Json:
+def check_renewal(run: Runner, program: str, programs: Sequence[str], files: Sequence[str]) -> Json:
     """Return whether the host has the `program` of the forced renewal, and its renewals if it can be searched."""
     answer: Json = {"has_program": not program or _is_command(run, program), "obstacle": find_obstacle()}
     renewals = [] if answer["obstacle"] else find_renewals(run, time.time(), files, programs)
@@ -85,16 +86,13 @@ def await_files(files: Sequence[str], wait: float) -> Json:
     return {"missing": missing}
 
 
-def _is_command(run: Run, program: str) -> bool:
+def _is_command(run: Runner, program: str) -> bool:
     return run(["sh", "-c", 'test -x "$(command -v "$0")" || test "$(command -v "$0")" = "${0##*/}"', program])[0] == 0
 
 
 class _Host:
-    def __init__(self, run: Run) -> None:
-        self._run_with_errors = run
-
-    def _run(self, command: Sequence[str], _environment: object = None) -> tuple[int, str]:
-        return self._run_with_errors(command)[:2]
+    def __init__(self, run: Runner) -> None:
+        self._run = run
 
     def describe_pipeline(self) -> Json:
         """Return {} without a Fluent Bit, and no ``backends`` if its configuration is the team's own."""

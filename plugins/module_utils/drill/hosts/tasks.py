@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import time
 from collections.abc import Sequence
-from functools import partial
 from typing import Any
 
 from ...base.door.marks import Seconds, WholeSeconds, on_host
@@ -23,13 +22,13 @@ def search_host(task: HostTask, is_whole: bool, programs: Sequence[str], address
     """Find the parts of a drill that this host has."""
     if obstacle := survey.find_obstacle():
         return {"answer": {"obstacle": obstacle}}
-    return {"answer": survey.survey(partial(_run, task), is_whole, programs, addresses)}
+    return {"answer": survey.survey(task.run_program, is_whole, programs, addresses)}
 
 
 @on_host
 def check_renewal(task: HostTask, programs: Sequence[str], files: Sequence[str], program: str = "") -> Json:
     """Find the `program` of the forced renewal, and the jobs that renew the `files`."""
-    return {"answer": survey.check_renewal(partial(_run, task), program, programs, files)}
+    return {"answer": survey.check_renewal(task.run_program, program, programs, files)}
 
 
 @on_host
@@ -43,13 +42,13 @@ def check_scanner(task: HostTask) -> Json:
     """Describe the scanner of host detection."""
     if obstacle := survey.find_obstacle():
         return {"answer": {"obstacle": obstacle}}
-    return {"answer": scanner.describe_scanner(Scanner(partial(_run, task), time.time()))}
+    return {"answer": scanner.describe_scanner(Scanner(task.run_program, time.time()))}
 
 
 @on_host
 def await_scan(task: HostTask, marker: str, since: float, wait: Seconds) -> Json:
     """Wait for a scan that could see the simulated miner. Call this only if `check_scanner` has found a scanner."""
-    return {"answer": scanner.await_scan(partial(_run, task), marker, since, wait)}
+    return {"answer": scanner.await_scan(task.run_program, marker, since, wait)}
 
 
 @on_host
@@ -65,10 +64,3 @@ def remove_miner(task: HostTask, directory: str, pid: int, pid_started: str | No
     if not task.check_mode:
         miner.remove_miner(directory, pid, pid_started)
     return {"changed": True}
-
-
-def _run(task: HostTask, command: Sequence[str]) -> tuple[int, str, str]:
-    program = task.get_bin_path(command[0])
-    if program is None:
-        return 127, "", ""
-    return task.run_with([program, *command[1:]], {"LC_ALL": "C.UTF-8", "TZ": "UTC"})

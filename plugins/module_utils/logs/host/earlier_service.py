@@ -17,7 +17,6 @@ from typing import NamedTuple, Optional
 
 from ...base.errors import LogsError
 from ...base.formats import check_format
-from ...base.host.journal import read_last_run
 from ...base.untrusted import load_json
 from ...report.model import Fix, Note, OpenPoint, Remark
 from ..config.inputs import UNIT
@@ -28,11 +27,7 @@ FORMAT = 1
 SETTLE_SECONDS = 3.0
 """systemd reports a start as successful before Fluent Bit has read its configuration."""
 
-_VERBS = {
-    "enabled": ["enable"],
-    "enabled-runtime": ["enable", "--runtime"],
-    "masked": ["mask"],
-}
+_VERBS = {"enabled": "enable", "enabled-runtime": "enable --runtime", "masked": "mask"}
 """By UnitFileState, the arguments of systemctl that restore it. The removal leaves the service disabled."""
 _PRIVATE = 0o600
 _USUAL_UNIT_MODE = 0o644
@@ -95,17 +90,17 @@ class EarlierService(NamedTuple):
                 return None
             text = f"The earlier {UNIT} is back, but stopped. The release that replaced it has not recorded its state."
             return Note(text, Fix("To ship its logs again, run on the host:", f"systemctl enable --now {UNIT}"))
-        commands = [["daemon-reload"]]
-        if verb := _VERBS.get(record.state.unit_file):
-            commands.append([*verb, UNIT])
-        if record.state.is_running:
-            commands.append(["start", UNIT])
-        for arguments in commands:
-            code, output = self.service.run(["systemctl", *arguments], {})
-            if code != 0:
-                return self._describe_failure(f"systemctl {arguments[0]} failed: {output.strip()[-1000:]}")
+        systemd = self.service.systemd
+        try:
+            systemd.require("daemon-reload")
+            if verb := _VERBS.get(record.state.unit_file):
+                systemd.require(verb, UNIT)
+            if record.state.is_running:
+                systemd.require("start", UNIT)
+        except LogsError as error:
+            return self._describe_failure(str(error))
         if record.state.is_running and not self._keeps_running():
-            return self._describe_failure(f"Its journal ends with: {read_last_run(self.service.run, UNIT)[-1000:]}")
+            return self._describe_failure(f"Its journal ends with: {systemd.read_last_run(UNIT)[-1000:]}")
         return None
 
     def _describe_failure(self, reason: str) -> OpenPoint:

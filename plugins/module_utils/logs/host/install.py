@@ -13,7 +13,7 @@ import os
 import re
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from typing import NamedTuple, Optional
 
 from ...base.disk.files import explain
@@ -29,14 +29,15 @@ from ...base.disk.install import (
 from ...base.disk.owned_files import Change, Content, put
 from ...base.disk.paths import make_directory
 from ...base.errors import FileError, LogsError
-from ...base.host.journal import read_last_run
+from ...base.host.commands import Runner
+from ...base.host.staging import staging_directory
+from ...base.host.systemd import Systemd
+from ...base.host.units import Unit
 from ...base.untrusted import MAX_BYTES
 from ...base.waiting import attempts
 from ...net import http_api, transport
 from ..config.outputs import PRIMARY, SECONDARY
 
-CommandRunner = Callable[[Sequence[str], Mapping[str, str]], tuple[int, str]]
-"""Runs a program with additional environment variables; returns exit code and output."""
 ReadinessProbe = Callable[[], bool]
 
 UNITS_DIRECTORY = "/etc/systemd/system"
@@ -102,7 +103,7 @@ class Installation:
         binary: str,
         secrets: Mapping[str, str],
         service: Optional[str],
-        run: CommandRunner,
+        run: Runner,
         ready: ReadinessProbe,
         root: str = "/",
         sleep: Callable[[float], None] = time.sleep,
@@ -111,7 +112,7 @@ class Installation:
         self._files = {os.path.join(root, file.path.lstrip("/")): file for file in files}
         self._files_to_validate = files_to_validate
         self._binary, self._secrets, self._service = binary, secrets, service
-        self._run, self._ready = run, ready
+        self._run, self._systemd, self._ready = run, Systemd(run, LogsError), ready
         self._sleep, self._monotonic = sleep, monotonic
 
     def plan_changes(self) -> list[Change]:
@@ -159,34 +160,27 @@ class Installation:
                     "Nothing was changed."
                 )
             return False
-        with validation_directory("custodes-fluent-bit-", LogsError) as directory:
-            copies = {f"{directory}/{os.path.basename(file.path)}": file.content for file in self._files_to_validate}
-            for path, content in copies.items():
-                put(path, Content((content or "").encode(), 0o600))
-            self._validate_units([path for path, content in copies.items() if path.endswith(".service") and content])
-            return self._dry_run(next(iter(copies)), directory)
+        copies = {os.path.basename(file.path): file.content for file in self._files_to_validate}
+        units = [name for name, content in copies.items() if name.endswith(".service") and content]
+        place = staging_directory("fluent-bit", LogsError) if units else validation_directory("custodes-", LogsError)
+        with place as directory:
+            for name, content in copies.items():
+                put(f"{directory}/{name}", Content((content or "").encode(), 0o600))
+            if units:
+                self._systemd.verify(directory, units)
+            return self._dry_run(f"{directory}/{next(iter(copies))}", directory)
 
     def _dry_run(self, config: str, directory: str) -> bool:
-        code, output = self._run([self._binary, "--dry-run", "-c", config], self._secrets)
-        messages = [match.replace(f"{directory}/", "") for match in _MESSAGE.findall(output)]
-        if code == 0 and not messages:
+        result = self._run([self._binary, "--dry-run", "-c", config], self._secrets)
+        messages = [match.replace(f"{directory}/", "") for match in _MESSAGE.findall(result.output)]
+        if result.status == 0 and not messages:
             return True
         if any("unknown configuration property 'rotate" in message for message in messages):
             messages.append("Rotation of the local file needs Fluent Bit 5.1 or newer. Upgrade Fluent Bit.")
-        reason = " ".join(messages)[-1500:] or output.strip()[-500:]
+        reason = " ".join(messages)[-1500:] or result.reason
         raise LogsError(
             f"{self._binary} --dry-run rejects {self._files_to_validate[0].path}: {reason} Nothing was changed."
         )
-
-    def _validate_units(self, units: Sequence[str]) -> None:
-        if not units:
-            return
-        code, output = self._run(["systemd-analyze", "verify", "--man=no", *units], {"SYSTEMD_LOG_COLOR": "0"})
-        ignored = [line for line in output.splitlines() if any(unit in line for unit in units) and "ignoring" in line]
-        # An older systemd ignores options that it does not know. That is not an error in the unit.
-        ignored = [line for line in ignored if "Unknown" not in line]
-        if code != 0 or ignored:
-            raise LogsError(f"systemd rejects the unit: {(' '.join(ignored) or output)[-1000:]} Nothing was changed.")
 
     def install(self, changes: Sequence[Change], *, reload_unit: bool = False) -> None:
         """Write the files, restart the service, and wait until it is up. On failure, roll back.
@@ -197,58 +191,48 @@ class Installation:
 
         Raises LogsError.
         """
-        before = self._read_unit_properties("ActiveState", "UnitFileState")
+        before = self._systemd.read(self._service) if self._service else Unit()
         try:
             with _as_logs_error():
                 for path in (change.path for change in changes if change.after):
                     _make_parent(path)
                 apply_changes(changes)
             if reload_unit:
-                self._systemctl("daemon-reload")
+                self._systemd.require("daemon-reload")
             self._restart(changes)
         except LogsError as error:
             error.args = (f"{error} The previous files were restored, and {self._roll_back(changes, before)}.",)
             raise
 
-    def _roll_back(self, changes: Sequence[Change], before: Mapping[str, str]) -> str:
+    def _roll_back(self, changes: Sequence[Change], before: Unit) -> str:
         """Restore the files and the state of the service; return what happened to the service. Raises LogsError."""
-        was_running = before.get("ActiveState") in ("active", "activating", "reloading")
-        enabled = before.get("UnitFileState") == "enabled"
+        was_running, enabled = before.is_started, before.is_enabled
         if self._service and not was_running:
-            self._try_systemctl("stop")
+            self._systemd.attempt("stop", self._service)
         if self._service and not enabled:
             # Disable the service before the files are restored, because systemctl disable needs the unit file.
-            self._try_systemctl("disable")
+            self._systemd.attempt("disable", self._service)
         with _as_logs_error():
             roll_back(changes, require_owner=False)
         if not self._service:
             return "nothing was restarted"
         # Without a daemon-reload, systemd keeps using the removed unit, even if a package's unit has the same name.
-        with suppress(LogsError):
-            self._systemctl("daemon-reload")
+        self._systemd.attempt("daemon-reload")
         if enabled and self._has_unit_change(changes):
-            self._try_systemctl("reenable")
+            self._systemd.attempt("reenable", self._service)
         if not was_running:
             return "the service, which was not running before, was stopped" + ("" if enabled else " and disabled")
-        restart_error = self._try_systemctl("restart")
-        if restart_error:
-            return f"the service, which was running before, does not start with them either. Repair it: {restart_error}"
+        result = self._systemd.attempt("restart", self._service)
+        if result.status:
+            return f"the service, which was running before, does not start with them either. Repair it: {result.reason}"
         return "the service was restarted with them"
-
-    def _try_systemctl(self, verb: str) -> str:
-        """Run systemctl for the service; return the error, or "" on success."""
-        try:
-            self._systemctl(verb, self._service or "")
-        except LogsError as error:
-            return str(error)
-        return ""
 
     def needs_restart(self) -> bool:
         """Return whether the service is not running, is disabled, or was started before its files last changed."""
         if not self._service:
             return False
-        state = self._read_unit_properties("ActiveState", "UnitFileState", "ActiveEnterTimestampMonotonic")
-        if state.get("ActiveState") != "active" or state.get("UnitFileState") != "enabled":
+        state = self._systemd.read(self._service)
+        if not (state.is_active and state.is_enabled):
             return True
         age = time.clock_gettime(time.CLOCK_MONOTONIC) - int(state.get("ActiveEnterTimestampMonotonic") or 0) / 1e6
         last_modified = max(os.stat(path).st_mtime for path, file in self._files.items() if file.content is not None)
@@ -257,8 +241,7 @@ class Installation:
     def uninstall(self, changes: Sequence[Change]) -> None:
         """Stop the service and remove the files. Keep the queues and the local log file. Raises LogsError."""
         if self._service:
-            with suppress(LogsError):
-                self._systemctl("disable", "--now", self._service)
+            self._systemd.attempt("disable --now", self._service)
         with _as_logs_error():
             apply_changes(changes)
         if self._service:
@@ -268,36 +251,24 @@ class Installation:
         if not self._service:
             return
         self._reload(changes)
-        self._systemctl("enable", self._service)
-        self._systemctl("restart", self._service)
+        self._systemd.require("enable", self._service)
+        self._systemd.require("restart", self._service)
         for _attempt in attempts(STARTUP_TIMEOUT, POLL_SECONDS, self._sleep, self._monotonic):
-            if self._ready() and self._systemctl("show", "--property=ActiveState", self._service).endswith("=active"):
+            if self._ready() and self._systemd.read(self._service).is_active:
                 return
+        journal = self._systemd.read_last_run(self._service)
         raise LogsError(
             f"{self._service} was restarted, but does not serve metrics for both outputs after "
-            f"{STARTUP_TIMEOUT:g} seconds. Its journal ends with: {read_last_run(self._run, self._service)[-1000:]}"
+            f"{STARTUP_TIMEOUT:g} seconds. Its journal ends with: {journal[-1000:]}"
         )
 
     def _reload(self, changes: Sequence[Change]) -> None:
         if self._has_unit_change(changes):
-            self._systemctl("daemon-reload")
+            self._systemd.require("daemon-reload")
 
     @staticmethod
     def _has_unit_change(changes: Sequence[Change]) -> bool:
         return any(change.path.endswith(".service") for change in changes)
-
-    def _read_unit_properties(self, *properties: str) -> dict[str, str]:
-        """Return the service's systemd properties by name, or {} if no service is managed."""
-        if not self._service:
-            return {}
-        output = self._systemctl("show", f"--property={','.join(properties)}", self._service)
-        return dict(line.split("=", 1) for line in output.splitlines() if "=" in line)
-
-    def _systemctl(self, *arguments: str) -> str:
-        code, output = self._run(["systemctl", *arguments], {})
-        if code != 0:
-            raise LogsError(f"systemctl {' '.join(arguments)} failed: {output.strip()[-1000:]}")
-        return output.strip()
 
 
 def _make_parent(path: str) -> None:

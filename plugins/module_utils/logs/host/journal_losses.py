@@ -8,11 +8,11 @@ from __future__ import annotations
 import math
 import os
 import re
-import subprocess
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from ...base.errors import LogsError
+from ...base.host.commands import run_program
 from ...base.untrusted import load_json
 from ..config.formats import Section
 from ..config.inputs import UNIT
@@ -72,13 +72,9 @@ def _query(arguments: Sequence[str], start: float, end: float) -> Iterator[tuple
     """Yield the Unix time and the message of each entry."""
     period = [f"--since=@{math.floor(start)}", f"--until=@{math.ceil(end)}"]
     command = ["journalctl", "--quiet", "--output=json", "--output-fields=MESSAGE", *period, *arguments]
-    try:
-        # pylint: disable-next=ansible-bad-function
-        result = subprocess.run(command, capture_output=True, text=True, timeout=_TIMEOUT, check=False)
-    except (OSError, subprocess.TimeoutExpired) as error:
-        raise LogsError(f"Cannot search the journal for lost lines: {error}.") from error
+    result = run_program(command, timeout=_TIMEOUT)
     # If --grep matches nothing, the status is 1 without a message.
-    if result.returncode and result.stderr:
+    if result.status and result.stderr:
         raise LogsError(f"Cannot search the journal for lost lines: {result.stderr.strip():.300}")
     for line in result.stdout.splitlines():
         entry = load_json(line, dict)

@@ -13,18 +13,20 @@ from typing import NamedTuple, Optional
 
 from ...base.disk.files import read_regular
 from ...base.errors import LogsError
+from ...base.host.commands import Runner
+from ...base.host.systemd import Systemd
+from ...base.host.units import Unit
 from ...base.untrusted import MAX_BYTES
 from ...report.model import Fix
 from ...report.risks import Risk
 from ..config.inputs import UNIT
 from . import changed_fields, other_config
-from .install import UNITS_DIRECTORY, CommandRunner
+from .install import UNITS_DIRECTORY
 
 OUR_FILES = ("custodes.yaml", "custodes.conf")
 _DROP_IN_PARENTS = ("/lib", "/usr/lib", "/usr/local/lib", "/run", "/etc")
 """A drop-in hides one of the same name below an earlier directory."""
 UNIT_FILE = f"{UNITS_DIRECTORY}/{UNIT}"
-_RUNNING = ("active", "activating", "reloading")
 _PACKAGE_EXAMPLE = (["cpu"], ["stdout"])
 """The inputs and the outputs of the configuration in Fluent Bit's packages, which ships nothing."""
 
@@ -51,8 +53,13 @@ class DropIn(NamedTuple):
 class Service(NamedTuple):
     """fluent-bit.service on this host. `run` runs a program, and `root` is used as "/"."""
 
-    run: CommandRunner
+    run: Runner
     root: str
+
+    @property
+    def systemd(self) -> Systemd:
+        """The service manager, which raises LogsError."""
+        return Systemd(self.run, LogsError)
 
     def read_pipeline(self) -> other_config.Pipeline:
         """Return the pipeline that the service runs, or would run. It is empty without such a service."""
@@ -60,21 +67,21 @@ class Service(NamedTuple):
 
     def read_command(self) -> list[str]:
         """Return the command that the service runs, or would run."""
-        state = self._show("MainPID", "ExecStart")
-        return self._read_command(state.get("MainPID", "0")) or _parse_exec_start(state)
+        unit = self.systemd.find(UNIT)
+        return self._read_command(str(unit.main_pid)) or _parse_exec_start(unit)
 
     def read_start_command(self) -> list[str]:
         """Return the command in the unit. If it is a wrapper script, the process has another command."""
-        return _parse_exec_start(self._show("ExecStart"))
+        return _parse_exec_start(self.systemd.find(UNIT))
 
     def is_running(self) -> bool:
         """Return whether the service runs now."""
-        return self._show("ActiveState").get("ActiveState") == "active"
+        return self.systemd.find(UNIT).is_active
 
     def read_state(self) -> State:
         """Return the state that the service has now."""
-        state = self._show("ActiveState", "UnitFileState")
-        return State(state.get("ActiveState") in _RUNNING, state.get("UnitFileState", ""))
+        unit = self.systemd.find(UNIT)
+        return State(unit.is_started, unit.file_state)
 
     def _find_other_pipeline(self) -> Optional[other_config.Pipeline]:
         """Return the operator's pipeline, if the service runs it now or would after the next boot.
@@ -145,7 +152,7 @@ class Service(NamedTuple):
 
     def list_processes(self) -> list[str]:
         """Return the IDs of the main process, which is 0 for a stopped service, and of its children."""
-        pid = self._show("MainPID").get("MainPID", "0")
+        pid = str(self.systemd.find(UNIT).main_pid)
         return [pid, *self.read_file(f"/proc/{pid}/task/{pid}/children").split()]
 
     def runs_other_config(self, config: str) -> bool:
@@ -186,17 +193,11 @@ class Service(NamedTuple):
             return read_regular(os.path.realpath(self.root.rstrip("/") + path), MAX_BYTES).decode(errors="replace")
         return ""
 
-    def _show(self, *properties: str) -> dict[str, str]:
-        """Return the unit's properties, or {} on a host without systemd."""
-        code, output = self.run(["systemctl", "show", f"--property={','.join(properties)}", UNIT], {})
-        return dict(line.split("=", 1) for line in output.splitlines() if "=" in line and code == 0)
-
 
 def names_our_config(text: str) -> bool:
     """Return whether a unit or a command names the configuration of this collection."""
     return any(name in text for name in OUR_FILES)
 
 
-def _parse_exec_start(state: dict[str, str]) -> list[str]:
-    configured = re.search(r"argv\[\]=(.*?) ;", state.get("ExecStart", ""))
-    return configured[1].split() if configured else []
+def _parse_exec_start(unit: Unit) -> list[str]:
+    return next(iter(unit.list_commands("ExecStart")), "").split()

@@ -114,7 +114,7 @@ def write_keys(backend: Mapping[str, Any], request: Mapping[str, Any], result_fi
 
 
 def _find_pipeline(task: HostTask) -> Optional[Installed]:
-    return find_installed(Service(lambda command, _environment: task.run_program(command), "/"))
+    return find_installed(Service(task.run_program, "/"))
 
 
 def _describe_backend(alias: str, backend: Json, installed: Installed) -> Json:

@@ -29,6 +29,7 @@ from ...base.disk.paths import remove_empty_directory, set_up_directory
 from ...base.disk.service_paths import is_exposed
 from ...base.errors import AlertingError, FileError
 from ...base.hiding.redaction import hide_url
+from ...base.host.commands import Completed
 from ...base.untrusted import load_json
 from ...base.waiting import attempts
 from ...report.model import Note
@@ -160,14 +161,14 @@ class ConfigFiles:
     Args:
         dest: path of the configuration, as in Alertmanager's --config.file.
         group: the group that Alertmanager runs as.
-        check: runs amtool on a file and returns its exit code and output.
+        check: runs amtool on a file.
         server: the Alertmanager to reload and verify; None skips both steps.
 
     Its methods raise AlertingError, and FileError if a file cannot be read or written.
     """
 
     def __init__(
-        self, dest: str, group: str, check: Callable[[str], tuple[int, str]], server: Optional[AlertmanagerServer]
+        self, dest: str, group: str, check: Callable[[str], Completed], server: Optional[AlertmanagerServer]
     ) -> None:
         self.dest = dest
         self.secrets_directory = os.path.join(os.path.dirname(dest), SECRETS_DIRECTORY)
@@ -314,9 +315,9 @@ class ConfigFiles:
         return None
 
     def _run_amtool(self, path: str, label: str, public: str = "") -> None:
-        code, output = self._check(path)
-        if code != 0:
-            output = " ".join(_hide_quotations(output.replace(path, label), public).split())[:1500]
+        result = self._check(path)
+        if result.status:
+            output = " ".join(_hide_quotations(result.output.replace(path, label), public).split())[:1500]
             raise AlertingError(f"amtool rejects {label}: {output} Nothing was changed.")
 
     def needs_reload(self, changes: Sequence[Change]) -> bool:

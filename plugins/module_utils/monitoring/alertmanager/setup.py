@@ -17,6 +17,7 @@ from ...base.disk.owned_files import Change
 from ...base.door.marks import FilePath, Flat, Secret, on_host
 from ...base.door.tasks import HostTask
 from ...base.errors import AlertingError
+from ...base.host.commands import NOT_STARTED, Completed, Runner
 from ...report.model import Fix, Note, Remark
 from ...report.risks import Risk, Setting
 from .config import (
@@ -28,11 +29,6 @@ from .config import (
 )
 from .files import AlertmanagerServer, ConfigFiles, format_for_diff, serialize_config
 from .own import check_own_values, check_receiver_types, describe_exposed_secrets, describe_narrowed_rules
-
-_CANNOT_START = 127
-
-Run = Callable[[Sequence[str]], tuple[int, str]]
-"""Runs a command, and returns its exit code and output. Raises AlertingError if the program does not exist."""
 
 
 class _Plan(NamedTuple):
@@ -78,10 +74,10 @@ def configure(task: HostTask, settings: Flat[Settings]) -> dict[str, Any]:
     """Write the configuration with its secrets, and reload Alertmanager. Restore all files if it rejects them."""
     if settings.state == "absent" and not Path(settings.dest).parent.is_dir():
         return {"changed_files": [], "reloaded": False, "diff": []}
-    run = partial(_run, task)
+    run = task.run_program
     server = AlertmanagerServer(settings.url, settings.ca_cert) if settings.reload else None
     files = ConfigFiles(
-        settings.dest, settings.group, lambda path: run([settings.amtool, "check-config", path]), server
+        settings.dest, settings.group, partial(_run_amtool, run, settings.amtool, "check-config"), server
     )
     is_present = settings.state == "present"
     changes, risks = _plan_install(settings, files, run, task.report) if is_present else _Plan(files.plan_removal())
@@ -105,18 +101,20 @@ def configure(task: HostTask, settings: Flat[Settings]) -> dict[str, Any]:
     }
 
 
-def _run(task: HostTask, command: Sequence[str]) -> tuple[int, str]:
-    code, out, err = task.run_with(command, {})
-    if code == _CANNOT_START:
-        raise AlertingError(f"Cannot run {err.strip()}. Install amtool, or set alertmanager_routes_amtool to its path.")
-    return code, out + err
+def _run_amtool(run: Runner, *command: str) -> Completed:
+    result = run(command)
+    if result.status == NOT_STARTED:
+        raise AlertingError(
+            f"Cannot run {result.reason}. Install amtool, or set alertmanager_routes_amtool to its path."
+        )
+    return result
 
 
-def _plan_install(settings: Settings, files: ConfigFiles, run: Run, report: Callable[[Remark], None]) -> _Plan:
+def _plan_install(settings: Settings, files: ConfigFiles, run: Runner, report: Callable[[Remark], None]) -> _Plan:
     secrets = Secrets(settings.secrets, files.secrets_directory)
     config = build_alertmanager_config(asdict(settings), secrets)
     check_own_values(settings.config)
-    read_version = cache(lambda: run([settings.amtool, "--version"])[1])
+    read_version = cache(lambda: _run_amtool(run, settings.amtool, "--version").output)
     own_receivers = settings.config.get("receivers") or []
     minor = read_minor_version(read_version) if own_receivers else None
     if minor:
@@ -152,12 +150,9 @@ def _describe_replacement(dest: str) -> Risk:
     )
 
 
-def _is_packaged(path: str, data: bytes, run: Run) -> bool:
+def _is_packaged(path: str, data: bytes, run: Runner) -> bool:
     """Return whether the file is the unchanged example of the Debian or Ubuntu package."""
-    try:
-        _code, output = run(["dpkg-query", "--show", "--showformat=${Conffiles}", "prometheus-alertmanager"])
-    except AlertingError:
-        return False
+    output = run(["dpkg-query", "--show", "--showformat=${Conffiles}", "prometheus-alertmanager"]).stdout
     return f" {path} {hashlib.md5(data, usedforsecurity=False).hexdigest()}" in output
 
 

@@ -8,13 +8,14 @@ from __future__ import annotations
 import os
 import re
 
+from ...base.host.commands import Runner
 from ...base.host.receipts import DETECTION_CONFIG
 from ...base.untrusted import load_json
 from ...services.config import read_config
 from ..prometheus.api import Prometheus
 from ..prometheus.logins import get_alerting, has_login, split_pools
 from .files import USERNAME, read_text
-from .units import PACKAGES, Run
+from .units import PACKAGES
 
 WATCHDOG_CONFIG = "/etc/custodes/watchdog.json"
 _AGENT = "/usr/local/bin/custodes"
@@ -45,7 +46,7 @@ def list_watchdog_passwords() -> dict[str, list[str]]:
     }
 
 
-def list_outdated_probes(version: str, run: Run) -> list[str]:
+def list_outdated_probes(version: str, run: Runner) -> list[str]:
     """Return the kinds of servers that host detection checks, if its agent is older than this version."""
     checks = load_json(read_text(DETECTION_CONFIG) or "{}", dict).get("infrastructure") or {}
     kinds = [kind for kind in PACKAGES if checks.get(kind)]

@@ -61,7 +61,7 @@ def observe(
     """
     if not task.hides_output:
         raise AlertingError("Cannot return the password of the monitoring from a task without no_log.")
-    run = partial(_run, task)
+    run = task.run_program
     units = {kind: Unit(PACKAGES[kind], service, run) for kind, service in services.items()}
     host = Host(password=files.read_password())
     host.is_guarded = {kind: unit.is_guarded for kind, unit in units.items() if unit.exists}
@@ -107,7 +107,7 @@ def set_arguments(
         password: the one that the server demands. Without it, the server is open.
         key: the certificate and the private key of an Alertmanager's cluster.
     """
-    unit = Unit(PACKAGES[server.kind], server.service, partial(_run, task))
+    unit = Unit(PACKAGES[server.kind], server.service, task.run_program)
     guards = unit.list_guards() if password else []
     has_new_key = bool(key) and files.store_gossip_key(key, check_mode=task.check_mode)
     has_new_client = bool(key) and files.configure_amtool(check_mode=task.check_mode)
@@ -148,8 +148,3 @@ def _await_status(http: Http) -> int:
         with suppress(AlertingError):
             return http("GET", "/-/ready")[0]
     return http("GET", "/-/ready")[0]
-
-
-def _run(task: HostTask, command: Sequence[str]) -> tuple[int, str]:
-    code, out, err = task.run_with(command, {})
-    return code, out + err

@@ -17,13 +17,12 @@ from typing import NamedTuple
 from ...base.disk import owned_files
 from ...base.disk.paths import set_up_directory
 from ...base.errors import AlertingError
+from ...base.host.commands import Runner
+from ...base.host.systemd import Systemd
 from .files import DIRECTORY, GOSSIP_CONFIG, WEB_CONFIG, read_text
 
 UNITS = "/etc/systemd/system"
 DEFAULTS = "/etc/default"
-
-Run = Callable[[Sequence[str]], tuple[int, str]]
-"""Runs a command, and returns its exit code and output."""
 
 
 class Package(NamedTuple):
@@ -53,16 +52,14 @@ PACKAGES = {
 class Unit:
     """The service of a package, as it is when the object is created. Raises AlertingError and FileError."""
 
-    def __init__(self, package: Package, service: str, run: Run) -> None:
+    def __init__(self, package: Package, service: str, run: Runner) -> None:
         self.name = service if service.endswith(".service") else f"{service}.service"
         self._package = package
-        self._run = run
+        self._systemd = Systemd(run, AlertingError)
         self._drop_in = Path(UNITS, f"{self.name}.d", package.drop_in)
         self._written = read_text(str(self._drop_in))
-        names = "FragmentPath,DropInPaths,NeedDaemonReload,MainPID"
-        _code, output = run(["systemctl", "show", f"--property={names}", self.name])
-        self._state = dict(re.findall(r"(?m)^(\w+)=(.*)$", output))
-        paths = [self._state.get("FragmentPath", ""), *self._state.get("DropInPaths", "").split()]
+        self._state = self._systemd.find(self.name)
+        paths = [self._state.get("FragmentPath"), *self._state.list_words("DropInPaths")]
         texts = [read_text(path) for path in paths if path and path != str(self._drop_in)]
         self._commands = re.findall(r"(?m)^ExecStart=(.*\S)", "\n".join(texts).replace("\\\n", " "))
 
@@ -90,7 +87,7 @@ class Unit:
     def differs(self, arguments: Sequence[str]) -> bool:
         """Return whether the drop-in has other arguments, or an interrupted run has not restarted the service."""
         is_written = self._format_command(arguments) in self._written if arguments else not self._written
-        if not is_written or self._state.get("NeedDaemonReload") == "yes":
+        if not is_written or self._state.is_stale:
             return True
         running = self._read_running_arguments()
         if not running or self.has_own_command:
@@ -122,16 +119,13 @@ class Unit:
     def _read_running_arguments(self) -> list[str]:
         # The process can end at any time, and /proc/0 does not exist.
         with suppress(OSError):
-            return Path(f"/proc/{self._state.get('MainPID', 0)}/cmdline").read_text(errors="replace").split("\0")
+            return Path(f"/proc/{self._state.main_pid}/cmdline").read_text(errors="replace").split("\0")
         return []
 
     def _restart(self, drop_in: str) -> None:
         if drop_in:
             set_up_directory(self._drop_in.parent, 0o755)
         owned_files.put(str(self._drop_in), owned_files.Content(drop_in.encode(), 0o644) if drop_in else None)
-        # A service that has failed repeatedly refuses the next start.
-        self._run(["systemctl", "reset-failed", self.name])
-        for command in (["daemon-reload"], ["restart", self.name]):
-            code, output = self._run(["systemctl", *command])
-            if code != 0:
-                raise AlertingError(f"systemctl {command[0]} has failed. {output.strip():.500}".strip())
+        self._systemd.lift_start_limit(self.name)
+        self._systemd.require("daemon-reload")
+        self._systemd.require("restart", self.name)

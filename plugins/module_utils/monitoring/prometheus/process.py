@@ -7,32 +7,14 @@ from __future__ import annotations
 
 import os
 import re
-import shutil
 import signal
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 
 from ...base.disk.service_paths import is_exposed
 from ...base.errors import AlertingError, FileError
-
-
-class Service(NamedTuple):
-    """A systemd service. `pid` is its main process, or None if systemd cannot reload it. `state` is for messages."""
-
-    pid: int | None
-    state: str
-
-
-def read_service(name: str, run: Callable[[list[str]], tuple[int, str]]) -> Service:
-    """Return the state of a service. `run` returns the exit code and the output of a command."""
-    if not shutil.which("systemctl"):
-        return Service(None, "systemctl is not installed")
-    _code, output = run(["systemctl", "show", "--property=CanReload,ActiveState,MainPID", name])
-    properties = dict(re.findall(r"(\w+)=(\w+)", output))
-    can_reload = properties.get("CanReload") == "yes" and properties.get("ActiveState") == "active"
-    return Service(int(properties.get("MainPID", 0)) if can_reload else None, " ".join(output.split()))
 
 
 def send_reload_signal(flags: Mapping[str, Any], check_mode: bool = False) -> None:

@@ -16,12 +16,13 @@ from typing import Any, Literal
 from ...base.door.marks import EMPTY, FilePath, Flat, on_host
 from ...base.door.tasks import HostTask
 from ...base.errors import AlertingError
+from ...base.host.systemd import Systemd
 from ...report.model import Note
 from ..endpoint import Endpoint
 from .api import Prometheus, format_lifecycle_error
 from .coverage import describe_gaps
 from .plan import Request, make_plan
-from .process import read_service, send_reload_signal
+from .process import send_reload_signal
 from .reload import Reload, get_latest_mtime
 from .rule_files import read_rules
 
@@ -34,7 +35,8 @@ def plan(
 ) -> dict[str, str]:
     """Return the plan as JSON in Base64, because a result would escape the text of the routes."""
     http = endpoint.open_locally()
-    pid = read_service(service, task.run_program).pid
+    unit = Systemd(task.run_program).find(service)
+    pid = unit.main_pid if unit.can_reload and unit.is_active else None
     found = make_plan(Prometheus(http, http.url), request, pid, task.report, check_mode=task.check_mode)
     return {"plan": base64.b64encode(json.dumps(found).encode()).decode()}
 
@@ -94,16 +96,17 @@ def reload(
 
 
 def _reload_service(task: HostTask, service: str) -> None:
-    status, out, err = task.run_with(["systemctl", "reload", service], {})
-    if status != 0:
-        raise AlertingError(f"systemctl reload {service} failed: {(err or out).strip()}. Prometheus was not reloaded.")
+    result = Systemd(task.run_program).attempt("reload", service)
+    if result.status:
+        raise AlertingError(f"systemctl reload {service} failed: {result.reason}. Prometheus was not reloaded.")
 
 
 def _check_service(task: HostTask, service: str) -> None:
     """Raise AlertingError if systemd could not reload the service."""
-    found = read_service(service, task.run_program)
-    if found.pid is None:
+    unit = Systemd(task.run_program).find(service)
+    if not (unit.can_reload and unit.is_active):
+        state = "it has no ExecReload" if unit.is_active else f"it is {unit.active_state or 'unknown to systemd'}"
         raise AlertingError(
-            f"Cannot reload the service {service}: {found.state}. Nothing was changed. Set "
+            f"Cannot reload the service {service}: {state}. Nothing was changed. Set "
             "monitoring_rules_service to a running unit with ExecReload, or monitoring_rules_reload to http."
         )

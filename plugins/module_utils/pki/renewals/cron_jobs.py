@@ -10,6 +10,7 @@ import re
 from collections.abc import Iterator, Mapping
 from functools import cached_property
 
+from ...base.host.units import Unit
 from ...base.times import format_utc
 from .commands import CLIENTS, check_programs, expand, list_programs
 from .cron_journal import CronJournal
@@ -19,7 +20,7 @@ from .pauses import compute_cron_pause
 from .renewal import CRON, Renewal
 from .signs import Signs
 from .sources import Sources, get_home, read_sources
-from .units import Unit
+from .units import check_state
 
 _DAEMONS = ("cron.service", "crond.service", "cronie.service")
 _YIELDS_TO_SYSTEMD = re.compile(r"! +-d +/run/systemd/system|-d +/run/systemd/system/? +\](?:; *then\s+| *&& *)exit")
@@ -69,7 +70,7 @@ class Cron:
     def _check_setup(self, job: CronJob) -> str:
         if self.units and not self.daemon:
             return "the host has no cron daemon"
-        if self.daemon and (state := self.daemon.check_state()):
+        if self.daemon and (state := check_state(self.daemon)):
             return f"{self.daemon.name} {state}"
         if job.ignored_because:
             return f"cron ignores it, because {job.ignored_because}"

@@ -7,14 +7,13 @@ from __future__ import annotations
 
 import glob
 import os
-from collections.abc import Callable, Sequence
 from contextlib import suppress
 from itertools import islice
 
+from ...base.errors import CaError
+from ...base.host.commands import Runner
+from ...base.host.systemd import Systemd
 from ..users.files import read_bytes
-
-Run = Callable[[Sequence[str]], tuple[int, str, str]]
-"""Runs a program in the time zone UTC. Returns exit code, standard output, standard error."""
 
 SYSTEM_DIRECTORIES = ("/usr/sbin", "/usr/bin", "/sbin", "/bin")
 
@@ -25,8 +24,9 @@ _MAX_BYTES, _MAX_MATCHES = 256 * 1024, 500
 class Host:
     """The host at the time `now`. `root` is the directory to use as "/"."""
 
-    def __init__(self, run: Run, now: float, root: str = "") -> None:
+    def __init__(self, run: Runner, now: float, root: str = "") -> None:
         self.run, self.now = run, now
+        self.systemd = Systemd(run, CaError)
         self.root = os.path.realpath(root) if root else ""
         self.root_uid = os.stat(self.root or "/").st_uid
         self.is_debian = self.stat("/etc/debian_version") is not None

@@ -11,9 +11,8 @@ from contextlib import suppress
 from datetime import date, timedelta
 
 from ...base.durations import parse_duration
-from ...base.times import find_times
+from ...base.host.units import Unit
 from .host import Host
-from .units import Unit
 
 DAY = 86400
 PERIODS = {"hourly": 3600, "daily": DAY, "midnight": DAY, "weekly": 7 * DAY, "monthly": 31 * DAY}
@@ -48,9 +47,7 @@ def compute_timer_pause(host: Host, timer: Unit) -> float:
     """Return the pause of a timer, or 0 if it is unknown."""
     intervals = re.findall(r"OnUnit(?:Active|Inactive)USec=(.*?) ;", timer.get("TimersMonotonic"))
     pauses = [parse_span(interval) for interval in intervals]
-    for calendar in re.findall(r"OnCalendar=(.*?) ;", timer.get("TimersCalendar")):
-        output = host.run(["systemd-analyze", "calendar", f"--iterations={_ITERATIONS}", "--", calendar])[1]
-        pauses.append(_find_longest_gap(find_times(output)))
+    pauses += [_find_longest_gap(host.systemd.list_elapses(one, _ITERATIONS)) for one in timer.list_calendars()]
     shortest = min(filter(None, pauses), default=0)
     if not shortest:
         return 0

@@ -11,8 +11,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from ...base.host.commands import Runner
 from .cron_jobs import Cron
-from .host import Host, Run
+from .host import Host
 from .renewal import Renewal
 from .signs import Signs
 from .unit_jobs import find_agents, find_timers
@@ -20,12 +21,12 @@ from .units import read_units
 
 
 def find_renewals(
-    run: Run, now: float, certificate_files: Iterable[str], programs: Iterable[str], root: str = ""
+    run: Runner, now: float, certificate_files: Iterable[str], programs: Iterable[str], root: str = ""
 ) -> list[Renewal]:
     """Return the cron jobs, timers and agents that renew certificates, also those that do not work.
 
     Args:
-        run: runs a program with TZ=UTC and LC_ALL=C.UTF-8. The status is 127 if the program is missing.
+        run: runs a program.
         now: the host's Unix time.
         certificate_files: the real paths of the host's leaf certificates.
         programs: the paths, program names and unit names in the operator's renewal command.

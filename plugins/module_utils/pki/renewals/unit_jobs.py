@@ -7,12 +7,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 
+from ...base.host.units import Unit
 from ...base.times import format_utc
 from .host import Host
 from .pauses import compute_timer_pause, parse_span
 from .renewal import AGENT, TIMER, Renewal
 from .signs import Signs
-from .units import Unit, get_service_name
+from .units import check_program, check_sandbox, check_state, get_service_name, read_unit_sources
 
 _OWN_PREFIX = "custodes-"
 _MANY_RESTARTS, _STABLE_SECONDS = 3, 60
@@ -25,7 +26,7 @@ def find_timers(host: Host, signs: Signs, units: Mapping[str, Unit]) -> Iterator
             continue
         service_name = get_service_name(timer)
         service = units.get(service_name, Unit(""))
-        sources = service.read_sources(host, ("ExecStartPre", "ExecStart", "ExecStartPost"))
+        sources = read_unit_sources(service, host, ("ExecStartPre", "ExecStart", "ExecStartPost"))
         renewal = signs.recognize(name, TIMER, sources, (name, service_name))
         if not renewal:
             continue
@@ -48,7 +49,7 @@ def find_agents(host: Host, signs: Signs, units: Mapping[str, Unit]) -> Iterator
         if not is_long_running or is_leftover or name.startswith(_OWN_PREFIX):
             continue
         # A server that gets a certificate in ExecStartPre does not renew it.
-        renewal = signs.recognize(name, AGENT, service.read_sources(host, ("ExecStart",)), (name,))
+        renewal = signs.recognize(name, AGENT, read_unit_sources(service, host, ("ExecStart",)), (name,))
         if not renewal:
             continue
         renewal.problem = _check_agent(host, service, renewal.files)
@@ -62,38 +63,38 @@ def find_agents(host: Host, signs: Signs, units: Mapping[str, Unit]) -> Iterator
 
 def _check_timer(host: Host, timer: Unit, service: Unit, files: Sequence[str]) -> str:
     subject = f"The timer {timer.name}"
-    if state := timer.check_state():
+    if state := check_state(timer):
         return f"{subject} {state}."
-    if service.get("LoadState") != "loaded":
+    if service.load_state != "loaded":
         return f"{subject} cannot start {get_service_name(timer)}: the service is missing, masked or invalid."
-    if cause := service.check_program(host):
+    if cause := check_program(service, host):
         return f"{subject} cannot run: {cause}."
-    if cause := service.check_sandbox(host, files):
+    if cause := check_sandbox(service, host, files):
         return f"{subject} cannot renew: {cause}."
-    if service.get("Result") not in ("success", "exec-condition"):
-        return f"{subject} starts {service.name}, and its last run failed with the result {service.get('Result')}."
-    if service.get("SubState") == "exited":
+    if service.result not in ("success", "exec-condition"):
+        return f"{subject} starts {service.name}, and its last run failed with the result {service.result}."
+    if service.sub_state == "exited":
         return f"{subject} has no next run, because {service.name} remains active after its exit."
-    if timer.get("SubState") == "elapsed":
+    if timer.sub_state == "elapsed":
         return f"{subject} has no next run."
     return ""
 
 
 def _check_agent(host: Host, service: Unit, files: Sequence[str]) -> str:
     subject = f"The agent {service.name}"
-    if cause := service.check_program(host):
+    if cause := check_program(service, host):
         return f"{subject} cannot start: {cause}."
-    if cause := service.check_sandbox(host, files):
+    if cause := check_sandbox(service, host, files):
         return f"{subject} cannot renew: {cause}."
-    awaits_restart = service.get("SubState").startswith("auto-restart")
-    is_loop = service.get("Result") == "success" and parse_span(service.get("RestartUSec")) >= _STABLE_SECONDS
+    awaits_restart = service.sub_state.startswith("auto-restart")
+    is_loop = service.result == "success" and parse_span(service.get("RestartUSec")) >= _STABLE_SECONDS
     if awaits_restart and is_loop:
         # Restart= with a long delay is the schedule of this service.
-        return f"{subject} is not enabled." if service.get("UnitFileState") == "disabled" else ""
+        return f"{subject} is not enabled." if service.file_state == "disabled" else ""
     restarts = int(service.get("NRestarts") or 0)
     is_young = host.now - service.get_time("ActiveEnterTimestamp") < _STABLE_SECONDS
     is_unstable = service.is_active and is_young and restarts >= _MANY_RESTARTS and not is_loop
     if awaits_restart or is_unstable:
         return f"{subject} does not keep running: it exits, and systemd restarts it (restarts: {restarts})."
-    state = service.check_state()
+    state = check_state(service)
     return f"{subject} {state}." if state else ""

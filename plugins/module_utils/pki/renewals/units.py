@@ -7,96 +7,69 @@ from __future__ import annotations
 
 import os
 import re
-import shlex
 from collections.abc import Iterable, Sequence
-from contextlib import suppress
 
-from ...base.errors import CaError
-from ...base.text import shorten_output
-from ...base.times import find_times
+from ...base.host.commands import NOT_STARTED
+from ...base.host.units import Unit
 from .commands import check_programs, expand_script, list_programs
 from .host import Host
 from .sources import Sources, get_home, read_sources
 
-_PROPERTIES = (
-    "Id,LoadState,ActiveState,SubState,UnitFileState,WantedBy,RequiredBy,Type,Result,NRestarts,RestartUSec,User,"
-    "WorkingDirectory,Environment,EnvironmentFiles,ExecStartPre,ExecStart,ExecStartPost,ActiveEnterTimestamp,"
-    "InactiveExitTimestamp,Unit,TimersCalendar,TimersMonotonic,RandomizedDelayUSec,AccuracyUSec,LastTriggerUSec,"
-    "Transient,ProtectSystem,ReadWritePaths,BindPaths,ConfigurationDirectory,ExecStartPreEx,ExecStartEx,ExecStartPostEx"
-)
 _NAME = re.compile(r"\w[\w:.\\-]*(?:@[\w:.\\@-]+)?\.(?:service|timer)")
 _INSTANCE_TRACES = ("/etc/systemd/system/*@*", "/etc/systemd/system/*.wants/*@*", "/var/lib/systemd/timers/stamp-*@*")
 """systemd does not list a stopped instance of a template, but these files name it."""
-_NOT_INSTALLED = 127
 _READ_ONLY = {"yes": ("/usr/",), "full": ("/usr/", "/etc/"), "strict": ("/usr/", "/etc/", "/opt/", "/srv/")}
 """The directories for certificates that each value of ProtectSystem= protects."""
 
 
-class Unit:
-    """The properties of a unit, from a block of `systemctl show`. They can contain secrets."""
+def check_state(unit: Unit) -> str:
+    """Return why the unit does not run now or after a reboot, as a predicate such as "is masked", or ""."""
+    enablement = unit.file_state
+    if unit.load_state == "masked":
+        return "is masked"
+    if not unit.is_active:
+        return f"is not running (state: {unit.active_state}, {enablement or 'no unit file'})"
+    is_wanted = bool(unit.get("WantedBy") or unit.get("RequiredBy"))
+    needs_no_enabling = enablement in ("static", "generated", "indirect") and is_wanted
+    if enablement != "enabled" and not needs_no_enabling:
+        return f"is not enabled (state: {enablement or 'no unit file'})"
+    return ""
 
-    def __init__(self, block: str) -> None:
-        self._pairs = [line.partition("=")[::2] for line in block.splitlines()]
-        self.name = self.get("Id")
-        self.is_active = self.get("ActiveState") in ("active", "reloading")
 
-    def get(self, key: str) -> str:
-        """Return a property, with one line for each of its values."""
-        return "\n".join(value for name, value in self._pairs if name == key)
+def read_unit_sources(unit: Unit, host: Host, keys: Iterable[str]) -> Sources:
+    """Return the texts of the commands in these properties."""
+    commands = unit.list_commands(*keys)
+    directory = unit.get("WorkingDirectory").lstrip("!-")
+    return read_sources(host, "\n".join(commands), _read_environment(unit, host), os.path.join("/", directory))
 
-    def get_time(self, key: str) -> float:
-        """Return a timestamp, or 0."""
-        return max(find_times(self.get(key)), default=0)
 
-    def list_commands(self, key: str) -> list[str]:
-        """Return the command lines of a property such as ExecStart. systemd prints them without their quotes."""
-        return re.findall(r"argv\[\]=(.*?) ; ignore_errors=", self.get(key))
+def check_program(unit: Unit, host: Host) -> str:
+    """Return why the service's program cannot start, or ""."""
+    # Without the quotes, a later word of the line can be a mere argument.
+    programs = [program for command in unit.list_commands("ExecStart") for program in list_programs(command)[:1]]
+    return check_programs(host, programs, _read_environment(unit, host).get("PATH", ""))
 
-    def check_state(self) -> str:
-        """Return why the unit does not run now or after a reboot, as a predicate such as "is masked", or ""."""
-        enablement = self.get("UnitFileState")
-        if self.get("LoadState") == "masked":
-            return "is masked"
-        if not self.is_active:
-            return f"is not running (state: {self.get('ActiveState')}, {enablement or 'no unit file'})"
-        is_wanted = bool(self.get("WantedBy") or self.get("RequiredBy"))
-        needs_no_enabling = enablement in ("static", "generated", "indirect") and is_wanted
-        if enablement != "enabled" and not needs_no_enabling:
-            return f"is not enabled (state: {enablement or 'no unit file'})"
+
+def check_sandbox(unit: Unit, host: Host, files: Sequence[str]) -> str:
+    """Return why the service can write none of these files, or "". It may only read some of them."""
+    commands = "".join(unit.get(f"ExecStart{kind}Ex") for kind in ("Pre", "", "Post"))
+    if not files or "privileged" in commands:
         return ""
-
-    def read_sources(self, host: Host, keys: Iterable[str]) -> Sources:
-        """Return the texts of the commands in these properties."""
-        commands = [command for key in keys for command in self.list_commands(key)]
-        directory = self.get("WorkingDirectory").lstrip("!-")
-        return read_sources(host, "\n".join(commands), self._read_environment(host), os.path.join("/", directory))
-
-    def check_program(self, host: Host) -> str:
-        """Return why the service's program cannot start, or ""."""
-        # Without the quotes, a later word of the line can be a mere argument.
-        programs = [program for command in self.list_commands("ExecStart") for program in list_programs(command)[:1]]
-        return check_programs(host, programs, self._read_environment(host).get("PATH", ""))
-
-    def check_sandbox(self, host: Host, files: Sequence[str]) -> str:
-        """Return why the service can write none of these files, or "". It may only read some of them."""
-        commands = "".join(self.get(f"ExecStart{kind}Ex") for kind in ("Pre", "", "Post"))
-        if not files or "privileged" in commands:
+    writable = re.findall(r"/[^\s:]*", f"{unit.get('ReadWritePaths')} {unit.get('BindPaths')}")
+    writable += [f"/etc/{name}" for name in unit.get("ConfigurationDirectory").split()]
+    level = unit.get("ProtectSystem")
+    for file in files:
+        if not file.startswith(_READ_ONLY.get(level, ())) or file.startswith(tuple(map(host.resolve, writable))):
             return ""
-        writable = re.findall(r"/[^\s:]*", f"{self.get('ReadWritePaths')} {self.get('BindPaths')}")
-        writable += [f"/etc/{name}" for name in self.get("ConfigurationDirectory").split()]
-        level = self.get("ProtectSystem")
-        for file in files:
-            if not file.startswith(_READ_ONLY.get(level, ())) or file.startswith(tuple(map(host.resolve, writable))):
-                return ""
-        return f"ProtectSystem={level} makes {files[0]} read-only for {self.name}, and ReadWritePaths= lacks it"
+    return f"ProtectSystem={level} makes {files[0]} read-only for {unit.name}, and ReadWritePaths= lacks it"
 
-    def _read_environment(self, host: Host) -> dict[str, str]:
-        variables = {"HOME": get_home(host, self.get("User") or "root")}
-        with suppress(ValueError):
-            variables.update(word.partition("=")[::2] for word in shlex.split(self.get("Environment")))
-        for path in re.findall(r"(?m)^(/.*) \(ignore_errors", self.get("EnvironmentFiles")):
-            expand_script(host.read(path), variables)
-        return variables
+
+def _read_environment(unit: Unit, host: Host) -> dict[str, str]:
+    variables = {"HOME": get_home(host, unit.get("User") or "root")}
+    variables.update(unit.parse_environment())
+    for file in unit.list_environment_files():
+        expand_script(host.read(file.path), variables)
+    return variables
 
 
 def get_service_name(timer: Unit) -> str:
@@ -106,9 +79,11 @@ def get_service_name(timer: Unit) -> str:
 
 def read_units(host: Host) -> dict[str, Unit]:
     """Return the services and the timers by name, or none if the host has no systemd. Raises CaError."""
+    if host.systemd.attempt("--version").status == NOT_STARTED:
+        return {}
     names = []
-    for listing in (["list-unit-files"], ["list-units", "--all", "--plain"]):
-        output = _run_systemctl(host, *listing, "--type=service,timer", "--no-legend", "--full")
+    for listing in ("list-unit-files", "list-units --all --plain"):
+        output = host.systemd.require(f"{listing} --type=service,timer --no-legend --full")
         names += re.findall(r"(?m)^\W*(\S+)", output)
     for pattern in _INSTANCE_TRACES:
         names += [os.path.basename(path).removeprefix("stamp-").removesuffix(".d") for path in host.glob(pattern)]
@@ -118,17 +93,5 @@ def read_units(host: Host) -> dict[str, Unit]:
 
 
 def _show(host: Host, names: set[str]) -> dict[str, Unit]:
-    valid_names = sorted(filter(_NAME.fullmatch, names))
-    if not valid_names:
-        return {}
-    output = _run_systemctl(host, "show", f"--property={_PROPERTIES}", "--", *valid_names)
-    units = map(Unit, output.split("\n\n"))
-    return {unit.name: unit for unit in units if unit.name and unit.get("LoadState") != "not-found"}
-
-
-def _run_systemctl(host: Host, *arguments: str) -> str:
-    status, output, error = host.run(["systemctl", *arguments])
-    if status not in (0, _NOT_INSTALLED):
-        failure = f"systemctl {arguments[0]} exited with {status}: {shorten_output(error)}"
-        raise CaError(f"Cannot search for the jobs that renew certificates: {failure} Check systemd on this host.")
-    return output
+    units = host.systemd.read_all(sorted(filter(_NAME.fullmatch, names)))
+    return {name: unit for name, unit in units.items() if unit.load_state != "not-found"}

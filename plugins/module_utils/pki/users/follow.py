@@ -14,7 +14,8 @@ from dataclasses import dataclass, replace
 from ...base.disk.owned_files import Content
 from ...base.disk.service_paths import Permissions, ensure_directory, put, read, resolve
 from ...base.errors import TlsError
-from ..store_files import Run
+from ...base.host.commands import Runner
+from ...base.host.systemd import Systemd
 from .files import BLOCK, MAX_NAMED_BYTES, normalize_block
 from .found import HASHED_COPY
 
@@ -62,7 +63,7 @@ def apply_edit(edit: Edit, *, check_mode: bool = False) -> bool:
     return after != before
 
 
-def apply_to_directory(edit: Edit, run: Run, *, check_mode: bool = False) -> bool:
+def apply_to_directory(edit: Edit, run: Runner, *, check_mode: bool = False) -> bool:
     """Give each CA and CRL its own file in a directory with hash links. Return whether that changes anything.
 
     OpenSSL links only a file with one entry. So this must precede the change to a file that such a link leads to.
@@ -77,15 +78,13 @@ def apply_to_directory(edit: Edit, run: Run, *, check_mode: bool = False) -> boo
     for path, content in changes.items():
         put(path, content)
     # An interrupted run may have written the files without their links.
-    code, output = run(["openssl", "rehash", resolve(edit.path)])
-    if code != 0:
-        raise TlsError(
-            f"openssl rehash {edit.path} exited with {code}: {output.strip()[-500:]} Its files were updated."
-        )
+    result = run(["openssl", "rehash", resolve(edit.path)])
+    if result.status:
+        raise TlsError(f"openssl rehash {edit.path} has failed: {result.reason} Its files were updated.")
     return bool(changes)
 
 
-def reload_units(files_by_unit: Mapping[str, Sequence[str]], restarted: Sequence[str], run: Run) -> bool:
+def reload_units(files_by_unit: Mapping[str, Sequence[str]], restarted: Sequence[str], run: Runner) -> bool:
     """Reload each unit whose files have changed since its last reload. Return whether there was one.
 
     The units in `restarted` are restarted instead. Raises FileError and TlsError.
@@ -96,7 +95,7 @@ def reload_units(files_by_unit: Mapping[str, Sequence[str]], restarted: Sequence
         marker, digest = f"{MARKERS}/{os.path.basename(unit)}", _digest(verb, paths)
         recorded = read(marker, len(digest))
         if recorded is None or recorded.data != digest:
-            _systemctl(run, verb, unit)
+            Systemd(run, TlsError).require(verb, unit)
             ensure_directory(MARKERS, Permissions(0o700))
             put(marker, Content(digest, 0o600))
             is_changed = True
@@ -112,9 +111,3 @@ def forget_reload(unit: str) -> None:
 def _digest(verb: str, paths: Sequence[str]) -> bytes:
     contents = filter(None, (read(path, MAX_NAMED_BYTES) for path in sorted(paths)))
     return hashlib.sha256(b"".join([verb.encode(), *(content.data for content in contents)])).hexdigest().encode()
-
-
-def _systemctl(run: Run, verb: str, unit: str) -> None:
-    code, output = run(["systemctl", verb, "--", unit])
-    if code != 0:
-        raise TlsError(f"systemctl {verb} {unit} exited with {code}: {output.strip()[-500:]}")

@@ -11,7 +11,6 @@ from __future__ import annotations
 import hashlib
 import json
 import os
-import tempfile
 import time
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict
@@ -20,13 +19,16 @@ from typing import NamedTuple, Optional
 from ...base.disk.owned_files import Content
 from ...base.disk.paths import discard_tree
 from ...base.disk.service_paths import Permissions, ensure_directory, put, read
+from ...base.host.commands import Runner
+from ...base.host.staging import get_runtime_directory
+from ...base.host.systemd import Systemd
+from ...base.host.units import Unit
 from ...base.text import join_names
 from ...base.untrusted import load_json
 from ...base.waiting import attempts
-from ..store_files import Run
 from ..system_store import SystemStore
 from .follow import forget_reload
-from .health import SILENT, Health, Observer, Scope, Unit, is_renewal_pending, read_units
+from .health import SILENT, Health, Observer, Scope, find_problem, is_renewal_pending, read_units
 from .saved_files import SavedFiles
 
 SETTLE_SECONDS = 0.7
@@ -37,10 +39,10 @@ _MAX_RECORD_BYTES = 256 * 2**20
 
 
 class Record(NamedTuple):
-    """The host before the step."""
+    """The host before the step. `units` has the invocation of each running unit."""
 
     health: Health
-    units: dict[str, Unit]
+    units: dict[str, str]
     files: SavedFiles
 
 
@@ -51,10 +53,11 @@ class Guard:
         started: the units that had ended, and that `compare` has started again.
     """
 
-    def __init__(self, scope: Scope, run: Run, store: Optional[SystemStore]) -> None:
+    def __init__(self, scope: Scope, run: Runner, store: Optional[SystemStore]) -> None:
         self._scope, self._run, self._store = scope, run, store
+        self._systemd = Systemd(run)
         self._observer = Observer(scope, run)
-        parent = tempfile.gettempdir() if os.geteuid() else "/run"
+        parent = get_runtime_directory()
         self._directory = f"{parent}/custodes-undo-{hashlib.sha256(scope.name.encode()).hexdigest()[:16]}"
         self.started: list[str] = []
 
@@ -65,7 +68,11 @@ class Guard:
         for directory in self._scope.directories:
             saved.add_directory(directory)
         units = read_units(list(self._scope.files_by_unit), self._run)
-        running = {name: unit for name, unit in units.items() if not unit.problem}
+        running = {
+            name: [unit.active_state, unit.sub_state, unit.invocation, unit.can_reload]
+            for name, unit in units.items()
+            if not find_problem(unit)
+        }
         record = {"health": asdict(self._observer.observe()), "units": running, "files": asdict(saved)}
         ensure_directory(self._directory, Permissions(0o700, os.geteuid()))
         put(f"{self._directory}/record.json", Content(json.dumps(record).encode(), 0o600))
@@ -79,7 +86,7 @@ class Guard:
         if content is None:
             return None
         values = load_json(content.data, max_bytes=_MAX_RECORD_BYTES, surrogates=True)
-        units = {name: Unit(*fields) for name, fields in values["units"].items()}
+        units = {name: invocation for name, (_state, _substate, invocation, _can_reload) in values["units"].items()}
         return Record(Health(**values["health"]), units, SavedFiles(**values["files"]))
 
     def discard(self) -> None:
@@ -111,7 +118,7 @@ class Guard:
         for name, unit in read_units(list(record.units), self._run).items():
             if unit.has_ended and name not in self.started:
                 self.started.append(name)
-                self._run(["systemctl", "start", "--no-block", "--", name])
+                self._systemd.attempt("start --no-block", name)
 
     def undo(self, record: Record, wait: float) -> str:
         """Put the files back, reload their readers, and check the host again. Return sentences about the outcome."""
@@ -126,7 +133,7 @@ class Guard:
         self.started = []
         lost = self.compare(record, wait, awaits_renewal=False)
         # Some servers have a reload, but read their certificates only at their start.
-        restarted = [name for name, unit in units.items() if unit.invocation != record.units[name].invocation]
+        restarted = [name for name, unit in units.items() if unit.invocation != record.units[name]]
         if lost and restarted:
             for name in restarted:
                 self._control("restart", name, problems)
@@ -144,18 +151,18 @@ class Guard:
         if store is None or not any(path.startswith(f"{os.path.realpath(store.anchors)}/") for path in restored):
             return []
         # Debian's command keeps the links of a deleted root, unless it starts afresh.
-        code, output = self._run([*store.update, "--fresh"] if store.links else store.update)
-        if code != 0:
-            problems.append(f"{store.update[0]} exited with {code}: {output.strip()[-300:]}")
+        result = self._run([*store.update, "--fresh"] if store.links else store.update)
+        if result.status:
+            problems.append(f"{store.update[0]} exited with {result.status}: {result.reason}")
         return [os.path.realpath(store.bundle)]
 
-    def _choose_verb(self, name: str, before: Unit, now: Unit, changed: Sequence[str]) -> str:
+    def _choose_verb(self, name: str, invocation: str, now: Unit, changed: Sequence[str]) -> str:
         """A unit is restarted only if it is down, if the step has restarted it, or if the operator allows that."""
-        if now.problem and now.substate != "reload":
+        if find_problem(now) and now.sub_state != "reload":
             return "restart"
         read_paths = self._scope.files_by_unit.get(name, ())
         reads_changed = any(path == one or path.startswith(f"{one}/") for path in read_paths for one in changed)
-        was_restarted = now.invocation != before.invocation
+        was_restarted = now.invocation != invocation
         if not changed or not (reads_changed or was_restarted):
             return ""
         if now.can_reload and not (was_restarted and name in self._scope.restarted):
@@ -164,11 +171,10 @@ class Guard:
 
     def _control(self, verb: str, name: str, problems: list[str]) -> None:
         forget_reload(name)
-        # A unit that has failed repeatedly may have reached its start limit.
-        self._run(["systemctl", "reset-failed", "--", name])
-        code, output = self._run(["systemctl", verb, "--", name])
-        if code != 0:
-            problems.append(f"systemctl {verb} {name} exited with {code}: {output.strip()[-300:]}")
+        self._systemd.lift_start_limit(name)
+        result = self._systemd.attempt(verb, name)
+        if result.status:
+            problems.append(f"systemctl {verb} {name} exited with {result.status}: {result.reason}")
 
 
 def describe(lost: Mapping[str, str]) -> str:

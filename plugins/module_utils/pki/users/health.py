@@ -19,10 +19,12 @@ from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 from functools import partial
 from pathlib import Path
-from typing import NamedTuple
 
+from ...base.errors import TlsError
+from ...base.host.commands import Completed, Runner
+from ...base.host.systemd import Systemd
+from ...base.host.units import Unit
 from ...proc.procfs import Proc
-from ..store_files import Run
 from . import files, starttls
 from .found import to_pem
 from .handshake import read_handshake, try_tls_12
@@ -33,7 +35,6 @@ SILENT = "no answer"
 
 _PARALLEL = 16
 _EVERYONE = "other users"
-_UNIT_PROPERTIES = "--property=Id,ActiveState,SubState,InvocationID,CanReload,TriggeredBy"
 _VERIFY_ERROR = re.compile(r"depth lookup: *(.+)")
 _ALT_NAME = re.compile(r"(?:DNS|IP Address|URI):([^\s,]+)")
 
@@ -80,27 +81,6 @@ class Scope:
     restarted: Sequence[str] = ()
 
 
-class Unit(NamedTuple):
-    """The state of a systemd unit. `invocation` changes with each start."""
-
-    state: str
-    substate: str
-    invocation: str
-    can_reload: bool
-
-    @property
-    def has_ended(self) -> bool:
-        """Whether it stays down until something starts it."""
-        return self.state in ("inactive", "failed")
-
-    @property
-    def problem(self) -> str:
-        """The reason why it does not run, or ""."""
-        if self.substate == "running":
-            return ""
-        return self.substate if self.has_ended or self.substate.startswith("auto-restart") else SILENT
-
-
 @dataclass
 class Health:
     """One observation.
@@ -131,30 +111,33 @@ class Health:
         return lost
 
 
-def read_units(names: Sequence[str], run: Run) -> dict[str, Unit]:
+def read_units(names: Sequence[str], run: Runner) -> dict[str, Unit]:
     """Return the units by their full names. A host without systemd has none, and the job of a timer may end."""
-    code, output = run(["systemctl", "show", _UNIT_PROPERTIES, "--", *names]) if names else (1, "")
-    units = {}
-    for block in output.strip().split("\n\n") if code == 0 else ():
-        values = dict(line.split("=", 1) for line in block.splitlines() if "=" in line)
-        states = values["ActiveState"], values["SubState"], values.get("InvocationID", "")
-        if ".timer" not in values.get("TriggeredBy", ""):
-            units[values["Id"]] = Unit(*states, values.get("CanReload") == "yes")
-    return units
+    with suppress(TlsError):
+        units = Systemd(run, TlsError).read_all(names)
+        return {name: unit for name, unit in units.items() if ".timer" not in unit.get("TriggeredBy")}
+    return {}
+
+
+def find_problem(unit: Unit) -> str:
+    """Return why a unit does not run, or ""."""
+    if unit.sub_state == "running":
+        return ""
+    return unit.sub_state if unit.has_ended or unit.sub_state.startswith("auto-restart") else SILENT
 
 
 class Observer:
     """Observes a scope. OpenSSL judges each chain once, so that repeated observations are quick."""
 
-    def __init__(self, scope: Scope, run: Run) -> None:
+    def __init__(self, scope: Scope, run: Runner) -> None:
         self._scope, self._run = scope, run
-        self._outputs: dict[tuple[str, ...], tuple[int, str]] = {}
+        self._outputs: dict[tuple[str, ...], Completed] = {}
 
     def observe(self) -> Health:
         """Return what works now."""
         scope, health = self._scope, Health()
         for name, unit in read_units(list(scope.files_by_unit), self._run).items():
-            health.problems[f"{name} runs"] = unit.problem
+            health.problems[f"{name} runs"] = find_problem(unit)
         listening = {sock.port for sock in Proc().network.list_listeners()[0] if sock.protocol == "tcp"}
         for port in scope.ports:
             health.problems[f"the port {port} is open"] = "" if port in listening else SILENT
@@ -188,16 +171,17 @@ class Observer:
 
     def _verify(self, chain: Sequence[str], purpose: str) -> str:
         arguments = ("verify", "-purpose", purpose, "-trusted", "{roots}", "-untrusted", "{chain}", "{chain}")
-        code, output = self._run_openssl("".join(chain), arguments)
-        return next(iter(_VERIFY_ERROR.findall(output)), "unreadable") if code else ""
+        result = self._run_openssl("".join(chain), arguments)
+        return next(iter(_VERIFY_ERROR.findall(result.output)), "unreadable") if result.status else ""
 
     def _describe(self, holder: str, pem: str, health: Health) -> None:
-        code, output = self._run_openssl(pem, ("x509", "-in", "{chain}", "-noout", "-serial", "-ext", "subjectAltName"))
+        arguments = ("x509", "-in", "{chain}", "-noout", "-serial", "-ext", "subjectAltName")
+        code, output, _errors = self._run_openssl(pem, arguments)
         if code == 0:
             health.names[holder] = _ALT_NAME.findall(output.replace("\r", ""))
             health.serials[holder] = "".join(re.findall(r"serial=(\S+)", output))
 
-    def _run_openssl(self, chain: str, arguments: tuple[str, ...]) -> tuple[int, str]:
+    def _run_openssl(self, chain: str, arguments: tuple[str, ...]) -> Completed:
         key = (chain, *arguments)
         if key not in self._outputs:
             # Not through base/: the directory is private to this call.

@@ -15,8 +15,9 @@ from dataclasses import dataclass
 from typing import Optional
 
 from ...base.door.marks import Seconds
+from ...base.host.commands import Runner
+from ...base.host.systemd import Systemd
 from ...proc.procfs import Proc
-from ..store_files import Run
 from ..system_store import SystemStore
 from . import connections, files, listeners
 from .found import File, Found, to_der
@@ -54,7 +55,7 @@ class Request:
     watch_seconds: Seconds = 0.0
 
 
-def search(request: Request, store: Optional[SystemStore], proc: Proc, run: Run) -> Found:
+def search(request: Request, store: Optional[SystemStore], proc: Proc, run: Runner) -> Found:
     """Return the files, the listeners and the services of this host."""
     found = Found(real_paths={path: os.path.realpath(path) for path in request.paths})
     named = set(found.real_paths.values())
@@ -85,7 +86,7 @@ def search(request: Request, store: Optional[SystemStore], proc: Proc, run: Run)
     found.services = [one.service for one in running]
     readers = {name for file in found.files for name in file.services}
     for service in (service for service in found.services if service.is_unit and service.name in readers):
-        service.can_reload = run(["systemctl", "show", "--property=CanReload", "--value", service.name])[1] == "yes\n"
+        service.can_reload = Systemd(run).find(service.name).can_reload
     service_by_pid = {pid: one.service.name for one in running for pid in one.pids}
     services = {port: service_by_pid.get(port.pid, "") for port in ports}
     certificates = {name: _list_certificates(found.files, name) for name in set(services.values())}

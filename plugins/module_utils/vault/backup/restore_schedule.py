@@ -13,13 +13,14 @@ missed run, or after eight days if it has no timer.
 
 from __future__ import annotations
 
-import re
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
 
 from ...base.errors import FileError
-from ...base.times import format_utc, parse_time
+from ...base.host.commands import Runner
+from ...base.host.systemd import Systemd
+from ...base.times import format_utc
 from ...net.deadline import run_within
 from ..catalog.trials.evidence import REPEATED, read_record, read_tallies, write_record
 from ..catalog.trials.proven import RESTORE_TEST, Trial, judge, list_own
@@ -35,13 +36,12 @@ _SECONDS = 60.0
 """The time that one store may add to a backup."""
 
 
-def find_overdue_time(run: Callable[[Sequence[str]], tuple[int, str]], timer: str, now: float) -> int:
+def find_overdue_time(run: Runner, timer: str, now: float) -> int:
     """Return the Unix time at which a timer has missed two runs."""
-    _status, shown = run(["systemctl", "show", "--property=TimersCalendar", timer])
-    if calendars := re.findall(r"OnCalendar=(.+?) ;", shown):
-        _status, elapses = run(["systemd-analyze", "calendar", "--iterations=2", *calendars])
-        if times := re.findall(r"(?m)^(?!.* form:).* (\S+) (\S+) UTC\s*$", elapses):
-            return max(parse_time(f"{day}T{clock}Z") for day, clock in times) + ROUND_SECONDS
+    systemd = Systemd(run)
+    calendars = systemd.find(timer).list_calendars()
+    if times := [time for calendar in calendars for time in systemd.list_elapses(calendar, 2, is_local=True)]:
+        return int(max(times)) + ROUND_SECONDS
     return int(now) + _UNKNOWN_SCHEDULE_SECONDS
 
 

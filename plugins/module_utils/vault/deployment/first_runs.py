@@ -13,10 +13,10 @@ from typing import Any, NamedTuple
 from ...base.disk.files import write_json
 from ...base.disk.paths import remove_file
 from ...base.errors import ServiceError
-from ...base.host.journal import read_last_run
+from ...base.host.commands import Runner
+from ...base.host.systemd import Systemd
 from ...base.untrusted import load_json
 from ...services.program import AGENT
-from ...services.service import CommandRunner
 from ..node.agent.messages import SKIPPED
 from ..node.agent.units import RESTORE_TEST, RESTORE_TEST_COMMAND, RESTORE_TEST_REQUEST
 
@@ -32,14 +32,16 @@ class Verdict(NamedTuple):
     remarks: Sequence[Mapping[str, str]] = ()
 
 
-def stage(run: CommandRunner, service: str) -> None:
+def stage(run: Runner, service: str) -> None:
     """Run the service of the standby site. On the active site, it does nothing. Raises ServiceError."""
-    status, _out, error = run(["systemctl", "start", service], {})
+    systemd = Systemd(run)
+    status, _out, error = systemd.attempt("start", service)
     if status:
-        raise ServiceError(f"The agent is installed, but {service} has failed: {read_last_run(run, service) or error}")
+        journal = systemd.read_last_run(service)
+        raise ServiceError(f"The agent is installed, but {service} has failed: {journal or error}")
 
 
-def prove_again(run: CommandRunner, host: str) -> Verdict:
+def prove_again(run: Runner, host: str) -> Verdict:
     """Run the restore test, even if a node has recently passed. Raises FileError."""
     write_json(RESTORE_TEST_REQUEST, {})
     try:
@@ -48,28 +50,27 @@ def prove_again(run: CommandRunner, host: str) -> Verdict:
         remove_file(RESTORE_TEST_REQUEST)
 
 
-def prove(run: CommandRunner, host: str) -> Verdict:
+def prove(run: Runner, host: str) -> Verdict:
     """Run the restore test as its timer does. The text is empty if another node has recently passed."""
     service = f"{RESTORE_TEST}.service"
-    if run(["systemctl", "is-active", service], {})[1].strip() == "activating":
-        # This run has started with the previous files and the previous snapshot.
-        run(["systemctl", "start", service], {})
+    systemd = Systemd(run)
+    systemd.await_run(service)
     previous = _read_report(run)
-    status, _out, error = run(["systemctl", "start", service], {})
+    status, _out, error = systemd.attempt("start", service)
     report = _read_report(run)
     if report != previous and not report.get("problem"):
         text = f"Proven: {report['snapshot']} was restored on an isolated node on {host} in {report['seconds']} s."
         return Verdict(text, remarks=report["remarks"])
-    journal = read_last_run(run, service)
+    journal = systemd.read_last_run(service)
     if not status and SKIPPED in journal:
         return Verdict("")
     problem = report["problem"] if report != previous else journal or error
     return Verdict(f"Not proven: the restore test on {host} has failed. {problem}", has_failed=True)
 
 
-def prove_log(run: CommandRunner, host: str, config_file: str) -> Verdict:
+def prove_log(run: Runner, host: str, config_file: str) -> Verdict:
     """Prove the archive of the Raft log. The text is empty if another node ships it."""
-    status, out, error = run([AGENT, "raft-log", "--config", config_file, "--prove"], {})
+    status, out, error = run([AGENT, "raft-log", "--config", config_file, "--prove"])
     try:
         answer = load_json(out, dict)
     except ValueError:
@@ -84,9 +85,9 @@ def prove_log(run: CommandRunner, host: str, config_file: str) -> Verdict:
     return Verdict(f"The log archive on {host} is not proven. {answer['problem']}", has_failed=True)
 
 
-def check_lock(run: CommandRunner, host: str, config_file: str) -> Verdict:
+def check_lock(run: Runner, host: str, config_file: str) -> Verdict:
     """Let the agent test its stores for the risk unlocked_store, because the controller has no access to them."""
-    status, out, error = run([AGENT, "snapshot", "--check-lock", "--config", config_file], {})
+    status, out, error = run([AGENT, "snapshot", "--check-lock", "--config", config_file])
     if not status:
         return Verdict(f"With its role, {host} cannot destroy the backups.")
     return Verdict(
@@ -96,8 +97,8 @@ def check_lock(run: CommandRunner, host: str, config_file: str) -> Verdict:
     )
 
 
-def _read_report(run: CommandRunner) -> dict[str, Any]:
-    status, out, _error = run([*RESTORE_TEST_COMMAND, "--last", "--json"], {})
+def _read_report(run: Runner) -> dict[str, Any]:
+    status, out, _error = run([*RESTORE_TEST_COMMAND, "--last", "--json"])
     return {} if status else dict(load_json(out, surrogates=True))
 
 

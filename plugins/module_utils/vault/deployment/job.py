@@ -7,16 +7,18 @@ from __future__ import annotations
 
 import os
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import cache
 
 from ...base.disk.install import build_diff
 from ...base.disk.paths import set_up_directory
+from ...base.host.commands import Runner
+from ...base.host.systemd import Systemd
 from ...report.model import Note, Remark
 from ...services.desired_state import CONFIG_DIRECTORY, UNITS_DIRECTORY, DesiredState, File, Host
 from ...services.program import AGENT, Builder
-from ...services.service import CommandRunner, Outcome, Service
+from ...services.service import Outcome, Service
 from ...vault_api.sites.record import write_site
 from ..backup.restore_note import RestoreNote, write_note
 from ..catalog.kit_record import OUTDATED
@@ -41,7 +43,7 @@ class Deployment:
         snapshot: the name of the snapshot that this host has stored, or "".
     """
 
-    run: CommandRunner
+    run: Runner
     build_agent: Builder
     check_mode: bool = False
     root: str = "/"
@@ -60,7 +62,7 @@ class Deployment:
     def prepare(self, job: Job) -> None:
         """Install only the packages, and compile the agent. No backup can start yet. Raises ServiceError."""
         os.nice(19)
-        environment.install_wheels(job.wheels, environment.SYSTEM_PYTHON, self._run_program)
+        environment.install_wheels(job.wheels, environment.SYSTEM_PYTHON, self.run)
         self.build_agent(environment.INTERPRETER)
 
     def install(self, job: Job) -> None:
@@ -69,7 +71,7 @@ class Deployment:
         if job.restore_note and not self.check_mode:
             write_note(RestoreNote(**job.restore_note, restored_at=int(time.time())))
         if job.wheels:
-            names = environment.install_wheels(job.wheels, job.python, self._run_program)
+            names = environment.install_wheels(job.wheels, job.python, self.run)
             self.changes += [f"package {name}" for name in names]
         self._write_public_files(job.files)
         if job.site_record and write_site(job.site_record, writes=not self.check_mode):
@@ -101,13 +103,14 @@ class Deployment:
         log_services = self._remove_new_log_services(saved)
         self.changes += restore_files(saved, self.root)
         names = [os.path.basename(path) for path in self.changes if path.endswith(".timer") and path not in saved]
+        systemd = Systemd(self.run)
         if names:
-            self._run_program(["systemctl", "disable", "--now", *names])
+            systemd.attempt("disable --now", *names)
         if self.changes:
-            self._run_program(["systemctl", "daemon-reload"])
+            systemd.attempt("daemon-reload")
         if self.changes and log_services:
-            self._run_program(["systemctl", "enable", *log_services])
-            self._run_program(["systemctl", "restart", *log_services])
+            systemd.attempt("enable", *log_services)
+            systemd.attempt("restart", *log_services)
 
     def _remove_new_log_services(self, saved: Mapping[str, SavedFile]) -> list[str]:
         """Return the services that archived the Raft log before this run, and remove the others."""
@@ -124,10 +127,6 @@ class Deployment:
     def remove(self, name: str) -> None:
         """Remove the agent with this name, which the caller has found. Raises ServiceError and FileError."""
         self.changes += ["agent removed"] if self.check_mode else remove_agent(name, self.run, self.root)
-
-    def _run_program(self, command: Sequence[str]) -> tuple[int, str]:
-        status, out, error = self.run(command, {})
-        return status, out + error
 
     def _add(self, outcome: Outcome) -> None:
         self.changes += outcome.changes

@@ -10,30 +10,29 @@ from typing import Any
 
 from ...base.disk.owned_files import put
 from ...base.disk.paths import discard_tree
-from ...base.errors import ServiceError
+from ...base.host.commands import Runner
+from ...base.host.systemd import Systemd
 from ...services.desired_state import UNITS_DIRECTORY, Host
-from ...services.service import CommandRunner
 from ..node.agent.units import name_raft_log_service
 from ..raft_log import metrics
 from ..raft_log.status import Mailbox
 
 
-def remove_log_service(config: Mapping[str, Any], run: CommandRunner, host: Host, *, writes: bool = True) -> list[str]:
+def remove_log_service(config: Mapping[str, Any], run: Runner, host: Host, *, writes: bool = True) -> list[str]:
     """Return the changes. `config` is that of the snapshot agent. Raises ServiceError and FileError."""
     service = name_raft_log_service(config.get("name") or "")
     unit = host.path(f"{UNITS_DIRECTORY}/{service}")
     if not unit.exists():
         return []
     if writes:
-        status, out, error = run(["systemctl", "disable", "--now", service], {})
-        if status:
-            raise ServiceError(f"Cannot stop {service}: {(error or out).strip()} Fix the cause, and run this again.")
+        systemd = Systemd(run)
+        systemd.require("disable --now", service)
         # The last metrics and the last status would report a lagging archive.
         if config.get("metrics_file"):
             put(str(metrics.locate(host.path(config["metrics_file"]))), None)
         if config.get("state_directory"):
             discard_tree(Mailbox(host.path(config["state_directory"])).directory)
         put(str(unit), None)
-        run(["systemctl", "daemon-reload"], {})
-        run(["systemctl", "reset-failed", service], {})
+        systemd.attempt("daemon-reload")
+        systemd.attempt("reset-failed", service)
     return [f"{service} removed"]

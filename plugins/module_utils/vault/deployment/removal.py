@@ -12,16 +12,17 @@ from contextlib import suppress
 from ...base.disk.files import explain
 from ...base.disk.paths import remove_empty_directory, remove_tree
 from ...base.errors import ServiceError
+from ...base.host.commands import Runner
 from ...services.desired_state import CONFIG_DIRECTORY, DesiredState, Host
 from ...services.program import AGENT, HOME
-from ...services.service import CommandRunner, Service
+from ...services.service import Service
 from ..backup.restore_note import NOTE_FILE
 from ..node.agent.jobs import ADDED_STORES, SECRET_ID
 from ..node.agent.units import RESTORE_TEST
 from .log_service import remove_log_service
 
 
-def remove_agent(name: str, run: CommandRunner, root: str = "/") -> list[str]:
+def remove_agent(name: str, run: Runner, root: str = "/") -> list[str]:
     """Return the changes. `name` is the value of vault_snapshot_name. Raises ServiceError and FileError."""
     host, suffix = Host(root), f"-{name}" if name else ""
     directory = f"{CONFIG_DIRECTORY}/snapshot{suffix}" if name else CONFIG_DIRECTORY

@@ -18,12 +18,12 @@ from ...base.disk.files import read_json
 from ...base.disk.job_state import JobState
 from ...base.disk.service_paths import Permissions, ensure_directory
 from ...base.errors import FileError, ServiceError
-from ...base.host.journal import read_last_run
+from ...base.host.commands import Runner, require
 from ...base.host.user import find_user
 from ...report.journal import parse_remarks
 from ...services.desired_state import DesiredState, File
 from ...services.program import AGENT, Builder
-from ...services.service import CommandRunner, Outcome, Service
+from ...services.service import Outcome, Service
 from ...vault_api.sites.record import STAGE_DIRECTORY
 from ..node.agent.environment import INTERPRETER
 from ..node.agent.jobs import SnapshotJob
@@ -38,7 +38,7 @@ _SHARED_STATE = "/var/lib/custodes"
 class SnapshotService(Service):
     """The snapshot agent on this host. `stored` names the snapshot that `deploy` has stored, if any."""
 
-    def __init__(self, job: SnapshotJob, run: CommandRunner, root: str = "/", *, check_mode: bool = False) -> None:
+    def __init__(self, job: SnapshotJob, run: Runner, root: str = "/", *, check_mode: bool = False) -> None:
         files = (job["config"], job["credentials"], job["units"], job["directory"])
         super().__init__(DesiredState("snapshot", AGENT, INTERPRETER, *files), run, root, check_mode=check_mode)
         self._job = job
@@ -63,11 +63,11 @@ class SnapshotService(Service):
             self._changes += remove_log_service(config, self._run, self.host, writes=not self._check_mode)
             return
         service = name_raft_log_service(config["name"])
-        state = self._read_unit_properties()[service]
-        if state.get("UnitFileState") != "enabled":
-            self._apply_change(f"{service} enabled", self._systemctl, "enable", service)
-        if has_changed or state.get("ActiveState") != "active":
-            self._apply_change(f"{service} started", self._systemctl, "restart", service)
+        state = self._systemd.read(service)
+        if not state.is_enabled:
+            self._apply_change(f"{service} enabled", self._systemd.require, "enable", service)
+        if has_changed or not state.is_active:
+            self._apply_change(f"{service} started", self._systemd.require, "restart", service)
 
     def _take_snapshot(self, *, has_changed: bool) -> bool:
         """Return whether the agent had to be verified."""
@@ -75,7 +75,7 @@ class SnapshotService(Service):
         if self._check_mode or not job["verify"]:
             return False
         backup = self.desired.service
-        has_failed = self._read_unit_properties()[backup].get("Result") != "success"
+        has_failed = self._systemd.read(backup).result != "success"
         runs = has_changed or has_failed or job["is_requested"]
         if runs:
             previous = self._read_last_snapshot()
@@ -92,12 +92,10 @@ class SnapshotService(Service):
         return ""
 
     def _start(self, service: str) -> None:
-        if self._read_unit_properties()[service].get("ActiveState") == "activating":
-            # This run has started with the previous files.
-            self._run(["systemctl", "start", service], {})
-        status, _out, error = self._run(["systemctl", "start", service], {})
+        self._systemd.await_run(service)
+        status, _out, error = self._systemd.attempt("start", service)
         # The remarks of a run follow its line of success, and must not push it out.
-        journal = read_last_run(self._run, service, lines=200)
+        journal = self._systemd.read_last_run(service, lines=200)
         # A run with an open point also fails, but its agent works, and must not be rolled back.
         if status and not re.search(SNAPSHOT_DONE, journal):
             raise ServiceError(
@@ -110,12 +108,7 @@ class SnapshotService(Service):
         if find_user(SNAPSHOT_USER) is None:
             options = ["--system", "--no-create-home", "--shell=/usr/sbin/nologin", f"--home-dir={self._job['home']}"]
             group = f"--gid={SNAPSHOT_USER}" if _find_group(SNAPSHOT_USER) else "--user-group"
-            self._apply_change("user created", self._require, ["useradd", *options, group, SNAPSHOT_USER])
-
-    def _require(self, command: Sequence[str]) -> None:
-        status, out, error = self._run(command, {})
-        if status:
-            raise ServiceError(f"{command[0]} has failed: {(error or out).strip()}. Fix the cause, and run this again.")
+            self._apply_change("user created", require, self._run, ["useradd", *options, group, SNAPSHOT_USER])
 
     def _build_files(self, agent: bytes, interpreter: str, build_agent: Builder) -> list[File]:
         """The service reads its configuration itself. systemd reads the credentials for it."""
@@ -176,7 +169,7 @@ class SnapshotService(Service):
             self._ensure(directory, Permissions(mode | stat.S_IRWXG))
         if gid not in os.getgrouplist(SNAPSHOT_USER, max(own_gid, 0)):
             command = ["usermod", "--append", f"--groups={gid}", SNAPSHOT_USER]
-            self._apply_change("user added to the group of the metrics", self._require, command)
+            self._apply_change("user added to the group of the metrics", require, self._run, command)
 
 
 def _find_group(name: str) -> grp.struct_group | None:

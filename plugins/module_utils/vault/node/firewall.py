@@ -11,15 +11,15 @@ from __future__ import annotations
 import ipaddress
 import shutil
 import socket
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 
 from ...base.disk import service_paths
 from ...base.disk.owned_files import Content
 from ...base.errors import RecoveryError
-
-Run = Callable[[Sequence[str]], "tuple[int, str]"]
+from ...base.host.commands import Runner, require
+from ...base.host.systemd import Systemd
 
 FENCE, CLIENTS = "custodes_fence", "custodes_clients"
 _RULES_FILE, _UNIT = "/etc/custodes/fence.nft", "custodes-fence.service"
@@ -45,21 +45,12 @@ WantedBy=multi-user.target nftables.service {service}.service
 """
 
 
-def require(run: Run, *command: str) -> str:
-    """Run a program and return its output. Raises RecoveryError."""
-    code, output = run(command)
-    if code:
-        reason = "the program is not installed" if code == 127 else " ".join(output.split())[-400:]
-        raise RecoveryError(f"'{' '.join(command)[:80]}' failed with status {code}: {reason}")
-    return output
-
-
 def find_nft() -> str | None:
     """Return the path of the program nft."""
     return shutil.which("nft") or shutil.which("nft", path="/usr/sbin:/sbin")
 
 
-def has_table(run: Run, table: str) -> bool:
+def has_table(run: Runner, table: str) -> bool:
     """Return whether the kernel has this table."""
     return run(["nft", "list", "table", "inet", table])[0] == 0
 
@@ -73,17 +64,18 @@ def _format_table(table: str, chains: Mapping[str, Sequence[str]]) -> str:
     return f"table inet {table}\ndelete table inet {table}\ntable inet {table} {{\n{''.join(hooks)}}}\n"
 
 
-def set_fence(run: Run, addresses: Sequence[str], service: str) -> None:
+def set_fence(run: Runner, addresses: Sequence[str], service: str) -> None:
     """Block these IP addresses in both directions, also after a reboot, and verify it. An empty list lifts it.
 
     Raises:
         RecoveryError, FileError: the fence is not in the requested state.
     """
+    systemd = Systemd(run, RecoveryError)
     if not addresses:
         if Path(_UNIT_FILE).exists():
-            require(run, "systemctl", "disable", "--now", _UNIT)
+            systemd.require("disable --now", _UNIT)
         if has_table(run, FENCE):
-            require(run, "nft", "delete", "table", "inet", FENCE)
+            require(run, ["nft", "delete", "table", "inet", FENCE], RecoveryError)
         for path in (_UNIT_FILE, _RULES_FILE):
             service_paths.put(path, None)
         return
@@ -95,10 +87,10 @@ def set_fence(run: Run, addresses: Sequence[str], service: str) -> None:
     service_paths.put(_RULES_FILE, Content(_format_table(FENCE, chains).encode(), 0o644))
     unit = _UNIT_TEXT.format(service=service, nft=find_nft(), rules=_RULES_FILE)
     service_paths.put(_UNIT_FILE, Content(unit.encode(), 0o644))
-    require(run, "systemctl", "enable", _UNIT)
+    systemd.require("enable", _UNIT)
     # The rules come from the unit, which shows that they also come at the next boot.
-    require(run, "systemctl", "reload-or-restart", _UNIT)
-    loaded = require(run, "nft", "list", "table", "inet", FENCE)
+    systemd.require("reload-or-restart", _UNIT)
+    loaded = require(run, ["nft", "list", "table", "inet", FENCE], RecoveryError)
     if open_addresses := [str(ip) for _family, ip in matches if "saddr" not in loaded or _can_send(ip.compressed)]:
         raise RecoveryError(f"The table {FENCE} is loaded, but packets still leave for {', '.join(open_addresses)}")
 
@@ -125,7 +117,7 @@ def is_own(address: str) -> bool:
     return False
 
 
-def block_clients(run: Run, ports: Sequence[int], own_port: int | None = None) -> None:
+def block_clients(run: Runner, ports: Sequence[int], own_port: int | None = None) -> None:
     """Close these ports, also for this host, until `unblock_clients` or a reboot. Raises RecoveryError.
 
     Args:
@@ -142,10 +134,10 @@ def block_clients(run: Run, ports: Sequence[int], own_port: int | None = None) -
             f"oif lo tcp dport {listed} reject with tcp reset",
         ],
     }
-    require(run, "nft", _format_table(CLIENTS, chains))
+    require(run, ["nft", _format_table(CLIENTS, chains)], RecoveryError)
 
 
-def unblock_clients(run: Run) -> None:
+def unblock_clients(run: Runner) -> None:
     """Undo `block_clients`. Raises RecoveryError."""
     if has_table(run, CLIENTS):
-        require(run, "nft", "delete", "table", "inet", CLIENTS)
+        require(run, ["nft", "delete", "table", "inet", CLIENTS], RecoveryError)

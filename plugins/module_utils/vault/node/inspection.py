@@ -15,6 +15,8 @@ from typing import TYPE_CHECKING, Any, TypedDict, cast
 
 from ...base.door.marks import FilePath
 from ...base.errors import RecoveryError, VaultConfigError
+from ...base.host.commands import Runner
+from ...base.host.systemd import Systemd
 from ...report.model import Remark
 from ...vault_api.configuration import is_true
 from ...vault_api.products import read_variable
@@ -25,7 +27,7 @@ from .origin_query import query_nodes
 from .raft_data import PEERS, UPLOAD_DIRECTORY
 from .server.config import read_configuration
 from .server.identity import read_identity
-from .server.process import ServerProcess, find_data_directory, find_server, read_main_pid
+from .server.process import ServerProcess, find_data_directory, find_server
 
 if TYPE_CHECKING:
     from ..snapshot.chosen import ChosenSnapshot
@@ -81,7 +83,7 @@ class Inspection:
 
 def inspect_node(
     options: Inspection,
-    run: Callable[[Sequence[str]], tuple[int, str]],
+    run: Runner,
     report: Callable[[Remark], None],
     writes: bool,
 ) -> dict[str, Any]:
@@ -89,7 +91,7 @@ def inspect_node(
     server, directory = None, None
     checks: dict[str, Any] = {}
     try:
-        server = find_server(read_main_pid(run, options.service), options.port)
+        server = find_server(Systemd(run).find(options.service).main_pid, options.port)
         directory = find_data_directory(server)
     except RecoveryError as error:
         checks = {"msg": str(error)}

@@ -5,20 +5,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
 
 from ...base.disk import owned_files
 from ...base.errors import RecoveryError, VaultConfigError
+from ...base.host.commands import Runner
+from ...base.host.systemd import Systemd
 from ...formats.hcl import MAX_LENGTH
 from ...vault_api.configuration import Configuration, parse_environment
 from .server.config import read_configuration
 from .server.identity import Identity, read_identity
-from .server.process import ServerProcess, find_server, read_main_pid
-
-Run = Callable[[Sequence[str]], tuple[int, str]]
+from .server.process import ServerProcess, find_server
 
 
 @dataclass(frozen=True)
@@ -44,7 +44,7 @@ class _Present(NamedTuple):
     process: ServerProcess
 
 
-def check(run: Run, wanted: Deployment) -> None:
+def check(run: Runner, wanted: Deployment) -> None:
     """Raise VaultConfigError if the deployment would harm the node. Raises FileError."""
     for present in _iter_present(run, wanted):
         identity = read_identity(present.process, present.config)
@@ -56,14 +56,14 @@ def check(run: Run, wanted: Deployment) -> None:
             _check_seal(present, wanted)
 
 
-def _iter_present(run: Run, wanted: Deployment) -> Iterator[_Present]:
+def _iter_present(run: Runner, wanted: Deployment) -> Iterator[_Present]:
     """The running server may have other files than those that the role replaces."""
     path = wanted.config_file
     environment = parse_environment(_read_text(wanted.environment_file) or _read_text(wanted.former_environment_file))
     stopped = ServerProcess(0, 0, [], [], environment, "/")
     yield _Present(path, Configuration.parse(_read_text(path), path), stopped)
     try:
-        process = find_server(read_main_pid(run, wanted.service), wanted.port)
+        process = find_server(Systemd(run).find(wanted.service).main_pid, wanted.port)
     except RecoveryError:
         return
     yield _Present("the running server", read_configuration(process), process)

@@ -10,21 +10,21 @@ when the server starts with other settings.
 from __future__ import annotations
 
 import ipaddress
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, TypedDict
 from urllib.parse import urlsplit
 
 from ...base.errors import RecoveryError, VaultConfigError
+from ...base.host.commands import Runner
+from ...base.host.systemd import Systemd
 from ...net.addresses import resolve_name
 from . import raft_data
 from .firewall import is_own
 from .server.config import read_configuration
 from .server.identity import Identity, read_identity
-from .server.process import find_server, read_main_pid
-
-Run = Callable[[Sequence[str]], "tuple[int, str]"]
+from .server.process import find_server
 
 
 class Place(TypedDict):
@@ -42,7 +42,7 @@ class Place(TypedDict):
     is_local: bool
 
 
-def inspect_member(path: Path, urls: Sequence[str], run: Run, service: str | None, port: int) -> dict[str, Any]:
+def inspect_member(path: Path, urls: Sequence[str], run: Runner, service: str | None, port: int) -> dict[str, Any]:
     """Return the result of `raft_data.inspect_data` with ``reachable_addresses`` and ``place``. Raises FileError.
 
     Args:
@@ -67,10 +67,10 @@ def describe_place(identity: Identity, peers: Sequence[Mapping[str, Any]]) -> Pl
     return Place(node_id=identity.node_id, address=identity.cluster_address, aliases=aliases, is_local=is_local)
 
 
-def _read_identity(path: Path, run: Run, service: str | None, port: int) -> Identity | None:
+def _read_identity(path: Path, run: Runner, service: str | None, port: int) -> Identity | None:
     """Return None unless the server that was found is the one with this data."""
     with suppress(RecoveryError, VaultConfigError, OSError):
-        server = find_server(read_main_pid(run, service), port)
+        server = find_server(Systemd(run).find(service).main_pid, port)
         identity = read_identity(server, read_configuration(server))
         if identity.open_path and path.samefile(identity.open_path):
             return identity

@@ -7,10 +7,10 @@ from __future__ import annotations
 
 import shutil
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 
 from ...base.errors import ServiceError
-from ...base.text import shorten_output
+from ...base.host.commands import Completed, Runner
 from ...base.waiting import attempts
 
 _MANAGERS = {
@@ -27,7 +27,7 @@ _LOCK_SECONDS = 300
 
 def install_package(
     name: str,
-    run: Callable[[Sequence[str], Mapping[str, str]], tuple[int, str, str]],
+    run: Runner,
     clock: Callable[[], float] = time.monotonic,
     sleep: Callable[[float], None] = time.sleep,
 ) -> None:
@@ -37,32 +37,30 @@ def install_package(
         raise ServiceError(f"Cannot install {name}: the host has none of {', '.join(_MANAGERS)}. Install it yourself.")
     deadline = clock() + _LOCK_SECONDS
 
-    def run_when_unlocked(command: Sequence[str]) -> tuple[int, str, str]:
+    def run_when_unlocked(command: Sequence[str]) -> Completed:
         # DPkg::Lock::Timeout would not cover the locks of apt's lists and downloads.
         for _attempt in attempts(deadline - clock(), 2, sleep, clock):
-            status, out, error = run(command, _ENVIRONMENT)
-            is_locked = status != 0 and "Could not get lock" in error
+            result = run(command, _ENVIRONMENT)
+            is_locked = result.status != 0 and "Could not get lock" in result.stderr
             if not is_locked:
-                return status, out, error
+                return result
         raise ServiceError(
             f"Cannot install {name} with {manager}: a lock is still held after {_LOCK_SECONDS} seconds "
-            f"({shorten_output(error)}). Nothing was installed. Run this again when that process ends."
+            f"({result.reason}). Nothing was installed. Run this again when that process ends."
         )
 
     command = [manager, *_MANAGERS[manager], name]
-    status, out, error = run_when_unlocked(command)
-    if status and manager == "apt-get":
+    result = run_when_unlocked(command)
+    if result.status and manager == "apt-get":
         # Unlike the others, apt does not refresh missing or outdated lists.
         run_when_unlocked([manager, "update"])
-        status, out, error = run_when_unlocked(command)
-    if status:
-        reason = shorten_output(error or out).rstrip(".")
+        result = run_when_unlocked(command)
+    if result.status:
+        reason = result.reason.rstrip(".")
         raise ServiceError(f"Cannot install {name} with {manager}: {reason}. Install it, and run this again.")
 
 
-def install_bubblewrap(
-    run: Callable[[Sequence[str], Mapping[str, str]], tuple[int, str, str]],
-) -> tuple[list[str], list[str]]:
+def install_bubblewrap(run: Runner) -> tuple[list[str], list[str]]:
     """Return the changes and the problems. A host may reach no mirror, and the caller then reports that."""
     if shutil.which("bwrap"):
         return [], []

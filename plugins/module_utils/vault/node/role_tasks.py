@@ -72,10 +72,6 @@ def configure(task: HostTask, server: Flat[Server], started_file: FilePath, prot
         protect_data: whether to refuse a configuration that removes the static seal key or changes an audit stanza.
     """
 
-    def run(command: Sequence[str]) -> tuple[int, str, str]:
-        # Vault's user must not inherit the terminal through which the result returns.
-        return task.run_with(["sh", "-c", 'exec "$@" </dev/null', "sh", *command], {})
-
     desired = files.DesiredState(
         program=server.program,
         user=files.account(server.user, check=task.check_mode),
@@ -94,7 +90,7 @@ def configure(task: HostTask, server: Flat[Server], started_file: FilePath, prot
         backup_directory=server.backup_directory,
         former_environment=server.former_environment_file,
     )
-    on_disk = files.ServerFiles(desired, run, check=task.check_mode)
+    on_disk = files.ServerFiles(desired, task.run_program, check=task.check_mode)
     outcome = on_disk.apply(protect_data)
     return {
         "changed": bool(outcome.changed),

@@ -11,19 +11,21 @@ from __future__ import annotations
 
 import os
 import re
-import shlex
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
 from ...base.disk.files import read_regular
-from ...base.disk.install import validation_directory
 from ...base.disk.owned_files import Content, put
 from ...base.disk.paths import set_up_directory
 from ...base.errors import CustodesError, RecoveryError, VaultConfigError
 from ...base.hiding.redaction import Redactor, hide_in_file, list_values, mask_values
+from ...base.host.commands import Runner
+from ...base.host.staging import staging_directory
+from ...base.host.systemd import Systemd
+from ...base.host.units import Unit
 from ...base.untrusted import MAX_BYTES, load_json
 from ...vault_api.configuration import Configuration, list_config_paths, parse_environment
 from ...vault_api.seal import Seal
@@ -31,9 +33,6 @@ from .check_results import FAILED, NOT_CHECKED, PASSED
 from .checks import check_kms
 from .server.config import ServerConfig, has_key, read_own_configuration, summarize
 from .server.process import ServerProcess
-from .transient_units import RUN_TRANSIENT, explain_start_failure
-
-Run = Callable[[Sequence[str]], tuple[int, str]]
 
 TIMEOUT = 5
 """Seconds that the server gets to create its seal."""
@@ -70,21 +69,22 @@ class _Unit(NamedTuple):
         return summarize(self.config, self.server.environment, self.seal_type)
 
 
-def check_seal(run: Run, service: str, server: ServerProcess | None, key_ids: Sequence[str]) -> dict[str, str]:
+def check_seal(run: Runner, service: str, server: ServerProcess | None, key_ids: Sequence[str]) -> dict[str, str]:
     """Return `result` (PASSED, FAILED or NOT_CHECKED) and `detail`, which has no secrets. Needs root; raises nothing.
 
     Args:
-        run: function that returns the exit code and the output of a program.
+        run: runs a program.
         service: the server's systemd unit.
         server: the server's process, or None if it is stopped.
         key_ids: IDs of the keys that sealed the snapshot to restore, if there is one.
     """
+    systemd = Systemd(run, RecoveryError)
     try:
-        unit = _read_unit(run, service, server)
-        result, detail = _check_access(run, unit) if unit.seals or unit.config_problem else (PASSED, "")
+        unit = _read_unit(systemd, service, server)
+        result, detail = _check_access(systemd, unit) if unit.seals or unit.config_problem else (PASSED, "")
     except (CustodesError, OSError, ValueError) as error:
         return {"result": NOT_CHECKED, "detail": f"Cannot check the seal of {service}: {str(error).rstrip('.')}"}
-    if result == FAILED and (setting := _NOT_COPIED.search(run(["systemctl", "cat", "--", service])[1])):
+    if result == FAILED and (setting := _NOT_COPIED.search(systemd.attempt("cat", service).stdout)):
         result, detail = NOT_CHECKED, f"The check lacks the setting {setting[1]} of {service}. {detail}"
     if result == PASSED and any(key_ids):
         result, detail = _compare_keys(unit, [*filter(None, key_ids)], detail)
@@ -94,18 +94,16 @@ def check_seal(run: Run, service: str, server: ServerProcess | None, key_ids: Se
     return {"result": result, "detail": detail}
 
 
-def _read_unit(run: Run, service: str, server: ServerProcess | None) -> _Unit:
-    names = ",".join((*_COPIED, "ExecStart", "Environment", "EnvironmentFiles"))
-    text = run(["systemctl", "show", f"--property={names}", "--", service])[1]
-    shown = dict(line.partition("=")[::2] for line in text.splitlines())
-    command = re.search(r"path=(\S+) ; argv\[\]=\S+ server (.*?) ;", shown.get("ExecStart", ""))
+def _read_unit(systemd: Systemd, service: str, server: ServerProcess | None) -> _Unit:
+    shown = systemd.find(service)
+    command = re.search(r"path=(\S+) ; argv\[\]=\S+ server (.*?) ;", shown.get("ExecStart"))
     if not command:
         raise RecoveryError("systemd knows no such unit whose ExecStart runs the server directly")
-    variables = dict(item.partition("=")[::2] for item in shlex.split(shown.get("Environment", "")))
-    properties = [f"{name}={shown[name].lstrip('!')}" for name in _COPIED if shown.get(name)]
+    variables = shown.parse_environment()
+    properties = [f"{name}={shown.get(name).lstrip('!')}" for name in _COPIED if shown.get(name)]
     environment = dict(variables)
-    for path, optional in re.findall(r"(?m)^EnvironmentFiles=(.+) \(ignore_errors=(yes|no)\)$", text):
-        properties.append(f"EnvironmentFile={'-' if optional == 'yes' else ''}{path}")
+    for path, is_optional in shown.list_environment_files():
+        properties.append(f"EnvironmentFile={'-' if is_optional else ''}{path}")
         # systemd reads the file for the check. These values only serve to compare key IDs and to hide secrets.
         with suppress(FileNotFoundError):
             content = read_regular(Path(path).resolve(), MAX_BYTES).decode(errors="replace")
@@ -120,20 +118,18 @@ def _read_unit(run: Run, service: str, server: ServerProcess | None) -> _Unit:
         return _Unit(process, variables, properties, Configuration([]), str(error))
 
 
-def _get_directory(shown: dict[str, str]) -> str:
-    directory = shown.get("WorkingDirectory", "").lstrip("!-")
+def _get_directory(shown: Unit) -> str:
+    directory = shown.get("WorkingDirectory").lstrip("!-")
     if directory == "~":
         return os.path.expanduser(f"~{shown.get('User') or 'root'}")
     return directory or "/"
 
 
-def _check_access(run: Run, unit: _Unit) -> tuple[str, str]:
+def _check_access(systemd: Systemd, unit: _Unit) -> tuple[str, str]:
     """Return the result and its detail, which is empty for a Shamir seal. Raises CustodesError."""
-    output = _diagnose(run, unit)
+    output = _diagnose(systemd, unit)
     if output is None:
         return _explain_timeout(unit)
-    if failure := explain_start_failure(output):
-        raise RecoveryError(failure)
     checks: dict[str, dict[str, Any]] = {}
     with suppress(ValueError):
         # The report is indented, and log lines surround it.
@@ -153,12 +149,12 @@ def _check_access(run: Run, unit: _Unit) -> tuple[str, str]:
     return PASSED, "The server loaded its seal key, as it does at a start. OpenBao cannot test more"
 
 
-def _diagnose(run: Run, unit: _Unit) -> str | None:
+def _diagnose(systemd: Systemd, unit: _Unit) -> str | None:
     """Return the output of ``operator diagnose``, or None if it took too long. Raises CustodesError."""
     configs = list_config_paths(unit.server.arguments)
     if not configs:
         raise RecoveryError("its command line has no -config")
-    with validation_directory("seal-check-", RecoveryError) as stage:
+    with staging_directory("seal-check", RecoveryError) as stage:
         set_up_directory(stage, 0o711)
         put(f"{stage}/storage.hcl", Content(b'storage "inmem" {}\ndisable_mlock = true\n', 0o644))
         # With its retries, a transit seal needs 8 s to report that its cluster is sealed.
@@ -171,15 +167,14 @@ def _diagnose(run: Run, unit: _Unit) -> str | None:
             f"RuntimeMaxSec={TIMEOUT}",
             "KillSignal=SIGKILL",
         ]
-        command = [*RUN_TRANSIENT]
-        command += [*(f"--property={item}" for item in properties), "--", unit.server.arguments[0]]
-        command += ["operator", "diagnose", "-format=json", *(f"-skip={name}" for name in _SKIPPED)]
+        command = [unit.server.arguments[0], "operator", "diagnose", "-format=json"]
+        command += [f"-skip={name}" for name in _SKIPPED]
         # The storage of the last file replaces the server's own.
         command += [f"-config={path}" for path in (*configs, f"{stage}/storage.hcl")]
         # OpenBao 2.6.2 and 2.7.2 crash in the encryption check, and print no result.
         for skip in ([], [f"-skip={_ENCRYPT}"]):
             started = time.monotonic()
-            output = run([*command, *skip])[1]
+            output = systemd.run_transient(properties, [*command, *skip]).output
             if _CREATE not in output and time.monotonic() - started >= TIMEOUT:
                 return None
             if "panic: " not in output:

@@ -20,6 +20,8 @@ from ...base.disk.paths import make_directory
 from ...base.door.marks import FilePath, Flat, Secret, on_host
 from ...base.door.tasks import HostTask
 from ...base.errors import FileError, RecoveryError, VaultConfigError
+from ...base.host.commands import Runner
+from ...base.host.systemd import Systemd
 from ...base.waiting import poll
 from ...net.addresses import resolve_name
 from ...net.ports import probe_ports
@@ -27,7 +29,6 @@ from ...report.model import Note, Remark
 from ...vault_api.configuration import Configuration
 from ...vault_api.sites.record import SiteRecord, read_site, write_site
 from . import export, firewall
-from .firewall import Run, require
 from .lock import RECOVERY_LOCK, lock_node
 from .origin_query import query_nodes
 from .peers_json import write_peers
@@ -35,7 +36,7 @@ from .raft_data import DATABASE, back_up_data, is_in_use, read_peers, wait_until
 from .seal_check import check_seal
 from .server.config import read_configuration
 from .server.identity import read_generated_id, read_identity
-from .server.process import ServerProcess, find_data_directory, find_server, find_unit, list_ports, read_main_pid
+from .server.process import ServerProcess, find_data_directory, find_server, find_unit, list_ports
 
 Action = Literal[
     "inspect",
@@ -109,8 +110,9 @@ def manage_site(task: HostTask, work: Flat[Work]) -> dict[str, Any]:
 class SiteNode:
     """A host. Each action is a method, which returns whether it has changed the host, and may add to `result`."""
 
-    def __init__(self, work: Work, run: Run, writes: bool, report: Callable[[Remark], None]) -> None:
+    def __init__(self, work: Work, run: Runner, writes: bool, report: Callable[[Remark], None]) -> None:
         self.work, self.run, self.writes, self.report = work, run, writes, report
+        self.systemd = Systemd(run, RecoveryError)
         self.result: dict[str, Any] = {}
         known: SiteRecord = {**(read_site() or {}), **cast(SiteRecord, work.record)}
         names = [
@@ -125,7 +127,7 @@ class SiteNode:
         self.data_path = Path(path or f"/opt/{self.service}/data")
 
     def _find_server(self) -> ServerProcess | None:
-        pid = next(filter(None, (read_main_pid(self.run, unit) for unit in self.units)), 0)
+        pid = next(filter(None, (self.systemd.find(unit).main_pid for unit in self.units)), 0)
         with suppress(RecoveryError):
             return find_server(pid, urlsplit(self.work.url).port or 8200)
         return None
@@ -133,10 +135,7 @@ class SiteNode:
     def _choose_unit(self) -> str:
         if not self.work.discover:
             return next(iter(self.units), "")
-        return next((unit for unit in self.units if self._show(unit, "LoadState") == "loaded"), "")
-
-    def _show(self, unit: str, name: str) -> str:
-        return self.run(["systemctl", "show", f"--property={name}", "--value", "--", unit])[1].strip()
+        return next((unit for unit in self.units if self.systemd.find(unit).load_state == "loaded"), "")
 
     @property
     def _hold_file(self) -> Path:
@@ -213,8 +212,9 @@ class SiteNode:
 
     def stop(self) -> bool:
         """Stop the server, and keep it from starting, also by a reboot or by configuration management."""
-        is_held = self._hold_file.exists() and self._show(self.service, "UnitFileState") != "enabled"
-        changed = not is_held or self._show(self.service, "ActiveState") not in ("inactive", "failed")
+        unit = self.systemd.find(self.service)
+        is_held = self._hold_file.exists() and not unit.is_enabled
+        changed = not (is_held and unit.has_ended)
         if self.writes:
             if changed:
                 make_directory(self._hold_file.parent, 0o755)
@@ -222,26 +222,23 @@ class SiteNode:
                     str(self._hold_file), Content(_HOLD_TEXT.format(path=self._hold_file).encode(), 0o644)
                 )
                 # This also makes systemd read the drop-in.
-                require(self.run, "systemctl", "disable", "--now", "--", self.service)
+                self.systemd.require("disable --now", self.service)
             if self.data_path.is_dir():
                 wait_until_closed(self.data_path, _STOP_SECONDS)
         return changed
 
     def start(self) -> bool:
         """Undo `stop`, and report the node ID and the cluster address."""
-        is_free = not self._hold_file.exists() and self._show(self.service, "UnitFileState") != "disabled"
-        changed = not is_free or self._show(self.service, "ActiveState") != "active"
+        unit = self.systemd.find(self.service)
+        is_free = not self._hold_file.exists() and unit.file_state != "disabled"
+        changed = not (is_free and unit.is_active)
         if self.writes and changed:
             service_paths.put(str(self._hold_file), None)
-            self._lift_start_limit()
-            require(self.run, "systemctl", "enable", "--now", "--", self.service)
+            self.systemd.lift_start_limit(self.service)
+            self.systemd.require("enable --now", self.service)
             poll(lambda: is_in_use(self.data_path / DATABASE), _OPEN_SECONDS, 0.05)
         self.result |= self._read_place(self._find_server())
         return changed
-
-    def _lift_start_limit(self) -> None:
-        # The packaged units allow three starts in 60 s. The command fails for a unit that systemd has not loaded.
-        self.run(["systemctl", "reset-failed", "--", self.service])
 
     def set_aside(self) -> bool:
         """Move the data of the stopped server to a subdirectory."""
@@ -253,11 +250,11 @@ class SiteNode:
     def promote(self) -> bool:
         """Restart the server with a new list of peers."""
         if self.writes:
-            require(self.run, "systemctl", "stop", "--", self.service)
+            self.systemd.require("stop", self.service)
             wait_until_closed(self.data_path, _STOP_SECONDS)
             write_peers(self.data_path, self.work.peers)
-            self._lift_start_limit()
-            require(self.run, "systemctl", "start", "--", self.service)
+            self.systemd.lift_start_limit(self.service)
+            self.systemd.require("start", self.service)
         return True
 
     def fence(self) -> bool:
@@ -300,7 +297,7 @@ class SiteNode:
     def start_agent(self) -> bool:
         """Let the snapshot agent act on the record now, if the host has one."""
         units = ("custodes-standby.service", "custodes-snapshot.service") if self.writes else ()
-        return 0 in [self.run(["systemctl", "start", "--no-block", unit])[0] for unit in units]
+        return 0 in [self.systemd.attempt("start --no-block", unit).status for unit in units]
 
 
 def _split(address: str) -> tuple[str, int]:

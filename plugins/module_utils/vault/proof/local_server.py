@@ -9,12 +9,12 @@ nodes have their timers at different times, and a node skips its run if another 
 
 from __future__ import annotations
 
-import subprocess
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from typing import Any
 
 from ...base.errors import RestoredNodeError
+from ...base.host.commands import run_program
 from ...base.settings import Kind, read
 from ...vault_api.client import VaultClient
 from ...vault_api.connection import Connection
@@ -88,13 +88,3 @@ class LocalServer:
 
     def _read_health(self) -> NodeHealth:
         return read_health(VaultClient(Connection.from_options({"proxies": {}, **self.vault})), use_token=False)
-
-
-def run_program(command: Sequence[str]) -> tuple[int, str]:
-    """Return the exit code and the output."""
-    try:
-        # pylint: disable-next=ansible-bad-function
-        finished = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
-    except OSError:
-        return 127, ""
-    return finished.returncode, finished.stdout

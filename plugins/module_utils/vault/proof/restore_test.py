@@ -36,6 +36,8 @@ from ...base.errors import (
 )
 from ...base.formats import check_format
 from ...base.host import textfile
+from ...base.host.commands import run_program
+from ...base.host.systemd import Systemd
 from ...base.settings import Kind, read
 from ...base.times import format_now
 from ...base.untrusted import sanitize
@@ -64,7 +66,7 @@ from ..state.download import download
 from ..stores import open_store
 from ..stores.base import Store, get_restore_test_name
 from ..stores.options import parse_stores
-from .local_server import LocalServer, run_program
+from .local_server import LocalServer
 from .mount_check import check_mounts
 
 STATE_FORMAT = 1
@@ -258,15 +260,9 @@ def _is_started_by_timer(environ: Mapping[str, str]) -> bool:
     Playbooks and operators start the same service, but the timer then remains in the state "waiting". The variable
     TRIGGER_UNIT would need systemd 252.
     """
-    invocation = environ.get("INVOCATION_ID")
-    is_the_service = bool(invocation) and invocation == _read_unit_property("service", "InvocationID")
-    return is_the_service and _read_unit_property("timer", "SubState") == "running"
-
-
-def _read_unit_property(unit_type: str, name: str) -> str:
-    unit = f"{agent_units.RESTORE_TEST}.{unit_type}"
-    _status, value = run_program(["systemctl", "show", f"--property={name}", "--value", unit])
-    return value.strip()
+    systemd, invocation = Systemd(run_program), environ.get("INVOCATION_ID")
+    is_the_service = bool(invocation) and invocation == systemd.find(f"{agent_units.RESTORE_TEST}.service").invocation
+    return is_the_service and systemd.find(f"{agent_units.RESTORE_TEST}.timer").sub_state == "running"
 
 
 def _restore(

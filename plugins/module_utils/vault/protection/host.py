@@ -8,7 +8,7 @@ from __future__ import annotations
 import os
 import platform
 import socket
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, TypedDict
@@ -17,13 +17,15 @@ from ...base.disk.files import read_json, read_secret
 from ...base.errors import FileError, RecoveryError, VaultConfigError
 from ...base.formats import check_format
 from ...base.host import exporter
+from ...base.host.commands import Runner
 from ...base.host.programs import find_installed
+from ...base.host.systemd import Systemd
 from ...base.text_files import select_certificates
 from ...base.untrusted import load_json
 from ...logs.host.shippers import Shippers, inspect_shippers
 from ...logs.host.takeover import Service
 from ...services.config import CREDENTIAL_SUFFIX
-from ...services.needs import has_fapolicyd, read_systemd_version
+from ...services.needs import has_fapolicyd
 from ...vault_api.configuration import Configuration, is_true, list_config_paths
 from ...vault_api.products import parse_version, read_variable
 from ...vault_api.sites.record import RECORD_FILE, STAGE_DIRECTORY
@@ -46,8 +48,6 @@ from ..snapshot.authentication import KEY_OPTION
 from ..snapshot.manifest import Manifest
 from ..stores import open_store
 from ..stores.options import parse_stores
-
-RunProgram = Callable[[Sequence[str]], tuple[int, str]]
 
 UNIT_OPTIONS = {
     "OnCalendar": "on_calendar",
@@ -165,7 +165,7 @@ def find_log_obstacle(host: str, server: Server) -> str:
     return ""
 
 
-def inspect_host(options: Mapping[str, Any], run: RunProgram) -> Facts:
+def inspect_host(options: Mapping[str, Any], run: Runner) -> Facts:
     """Return the facts. They contain the credentials of the agent."""
     python = describe_python(options["python"], run)
     suffix = f"-{options['name']}" if options["name"] else ""
@@ -176,13 +176,13 @@ def inspect_host(options: Mapping[str, Any], run: RunProgram) -> Facts:
         "machine": f"{platform.system()} {platform.machine()}",
         "addresses": list_own_addresses(),
         "python": python,
-        "systemd_version": read_systemd_version(run),
+        "systemd_version": Systemd(run).read_version(),
         "has_fapolicyd": has_fapolicyd(run),
         "has_selinux": run(["selinuxenabled"])[0] == 0,
         "has_program": any(map(find_installed, ("vault", "bao"))),
         "sandbox_obstacle": find_obstacle(),
         "server": _inspect_server(run, options["service"], options["port"]),
-        "shippers": inspect_shippers(Service(lambda command, _environment: run(command), "/")),
+        "shippers": inspect_shippers(Service(run, "/")),
         "configs": {"snapshot": {}, "restore-test": {}},
         "credentials": {},
         "timeout": units.get("TimeoutStartSec", ""),
@@ -208,7 +208,7 @@ def inspect_host(options: Mapping[str, Any], run: RunProgram) -> Facts:
     return facts
 
 
-def _ask_for_escrows(config: Mapping[str, Any], run: RunProgram) -> list[Manifest]:
+def _ask_for_escrows(config: Mapping[str, Any], run: Runner) -> list[Manifest]:
     """Ask the agent, which has the store's SDK. If the store has credentials, the controller reads it itself."""
     if not config or list_credentials(config.get("stores")):
         return []
@@ -300,7 +300,7 @@ def _read(path: Path | str) -> dict[str, Any]:
     return {}
 
 
-def _inspect_server(run: RunProgram, service: str | None, port: int) -> Server:
+def _inspect_server(run: Runner, service: str | None, port: int) -> Server:
     try:
         process, unit = find_server_unit(run, service, port)
     except RecoveryError:

@@ -73,7 +73,7 @@ def write_kit_record(task: HostTask, record: dict[str, Any], name: str = "") -> 
     command = [AGENT, "kit-record"]
     if name:
         command.append(f"--config=/etc/custodes/snapshot-{name}/snapshot.json")
-    status, out, error = task.run_with(command, {}, stdin=json.dumps(record))
+    status, out, error = task.run_program(command, stdin=json.dumps(record))
     try:
         result = dict(load_json(out))
     except DataError:

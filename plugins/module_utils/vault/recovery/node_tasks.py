@@ -14,6 +14,7 @@ from typing import Any
 from ...base.door.marks import FilePath, Flat, Seconds, on_host
 from ...base.door.tasks import HostTask
 from ...base.errors import QuorumError, RecoveryError
+from ...base.host.systemd import Systemd
 from ...vault_api.server_log import search_log
 from ..node import peers_json, raft_data
 from ..node.checks import check_node
@@ -21,7 +22,7 @@ from ..node.inspection import QUERY_SECONDS, Inspection, inspect_node
 from ..node.lock import RECOVERY_LOCK, lock_node
 from ..node.membership import inspect_member
 from ..node.origin_query import query_nodes
-from ..node.server.process import find_server, read_main_pid
+from ..node.server.process import find_server
 
 
 @dataclass(frozen=True)
@@ -57,7 +58,7 @@ def check_audit(
 ) -> dict[str, Any]:
     """Check whether the server can log to these audit devices. A server that cannot be inspected is a result."""
     try:
-        server = find_server(read_main_pid(task.run_program, service), port)
+        server = find_server(Systemd(task.run_program).find(service).main_pid, port)
         checks = check_node(server, "", {"audit_devices": devices, "plugins": []})
     except RecoveryError as error:
         return {"server": {"msg": str(error)}}

@@ -21,6 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.dir
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.owned_files import Content
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError, FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import Completed
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults.fault import FaultInjector
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.files import (
     ConfigFiles,
@@ -31,6 +32,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.ra
     delete,
     inspect_data,
 )
+from unit.fake_systemd import answer
 from unit.local_attacker import UID, Attacker, allow_by_acl, start_attacker
 
 
@@ -109,10 +111,10 @@ def test_permissions_are_changed_if_that_reveals_nothing_to_the_owner_of_the_par
 def test_amtool_reads_a_file_that_no_other_user_can_replace(attacker: Attacker) -> None:
     checked = []
 
-    def check(path: str) -> tuple[int, str]:
+    def check(path: str) -> Completed:
         checked.append(Path(path))
         assert not service_paths.is_exposed(path)
-        return 0, ""
+        return Completed(0, "")
 
     files = ConfigFiles(f"{attacker.home}/alertmanager.yml", grp.getgrgid(0).gr_name, check, None)
     files.check(files.plan_install(serialize_config({}), {}))
@@ -149,7 +151,7 @@ def test_default_acl_of_another_user_is_not_inherited(attacker: Attacker) -> Non
     config.write_text("secret")
     os.removexattr(config, "system.posix_acl_access")
     config.chmod(0o640)
-    files = ConfigFiles(str(config), "root", lambda _path: (0, ""), None)
+    files = ConfigFiles(str(config), "root", answer(0, ""), None)
     files.apply(files.plan_install(serialize_config({}), {"pager": "key"}))
     paths.make_directory(attacker.home / "a/b", 0o755)
     service_paths.put(f"{attacker.home}/a/b/key", Content(b"key", 0o640, 0, 0))
@@ -174,7 +176,7 @@ def test_default_acl_of_root_is_inherited(attacker: Attacker) -> None:
 def test_files_of_a_renamed_directory_are_not_deleted_as_secrets(attacker: Attacker, mode: int) -> None:
     create_directory(attacker.home / "keys", mode)
     attacker.run("mkdir alertmanager-secrets; touch alertmanager-secrets/x.json")
-    files = ConfigFiles(f"{attacker.home}/alertmanager.yml", "root", lambda _path: (0, ""), None)
+    files = ConfigFiles(f"{attacker.home}/alertmanager.yml", "root", answer(0, ""), None)
     earlier_plan = files.plan_removal()
     attacker.run("mv alertmanager-secrets old; mv keys alertmanager-secrets")
     for operation in (files.plan_removal, lambda: files.apply(earlier_plan)):

@@ -18,6 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.set
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.state.accept import accept
 from unit.detection.proc_tree import Tree as ProcTree
 from unit.detection.tree import Tree
+from unit.fake_systemd import FakeSystemd
 
 
 class Host(Tree):
@@ -72,11 +73,7 @@ class Host(Tree):
         return [one.id for one in accept(self.settings, ids, "ada", self.now, str(self.root))]
 
     def scanner(self):
-        def show(_command):
-            blocks = ("".join(f"{name}={value}\n" for name, value in unit.items()) for unit in self.units.values())
-            return 0, "\n".join(blocks), ""
-
-        return health.Scanner(show, self.now, str(self.root))
+        return health.Scanner(FakeSystemd(self.units), self.now, str(self.root))
 
     def reply(self, seconds=None):
         return answers.keep_reply({"answer": json.dumps(host_side.describe(self.scanner(), seconds))}, self.now)

@@ -7,8 +7,10 @@ from __future__ import annotations
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DetectionError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.systemd import Systemd
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import job
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.state import image
+from unit.fake_systemd import answer
 
 pytestmark = pytest.mark.slow
 
@@ -16,7 +18,7 @@ KEYS = "/root/.ssh/authorized_keys"
 
 
 def answer_systemctl(host, status, output):
-    host.monkeypatch.setattr(image, "_call_systemctl", lambda *_arguments: (status, output))
+    host.monkeypatch.setattr(image, "_connect", lambda: Systemd(answer(status, output)))
 
 
 def test_the_baseline_waits_for_the_end_of_the_first_boot_and_is_taken_once(host):

@@ -15,6 +15,7 @@ from types import SimpleNamespace
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.systemd import Systemd
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import Scan, create_finding
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import host as fleet_host
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import infrastructure
@@ -23,6 +24,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.notify import
 from unit.detection import proc_tree
 from unit.detection.test_detection_job import Host, get_rules
 from unit.detection.tree import Tree
+from unit.fake_systemd import FakeSystemd
 from unit.test_no_silence import PAGER, Pager
 
 pytestmark = pytest.mark.slow
@@ -186,10 +188,10 @@ def test_the_tasks_reach_the_scanner_through_its_command(site: Site, monkeypatch
 
     def run(command):
         out = io.StringIO()
-        code = 0 if command[0] == "systemctl" else cli.main([*command[1:], "--config", str(config)], {}, out)
+        code = cli.main([*command[1:], "--config", str(config)], {}, out)
         return code, out.getvalue(), ""
 
-    scanner = SimpleNamespace(check_files=list, run=run)
+    scanner = SimpleNamespace(check_files=list, run=run, systemd=Systemd(FakeSystemd()))
     token = fleet_host.begin_changes(scanner, "ada, Deploy", 900.0)
     site.files.file(JOB, "@daily root app\n")
     assert fleet_host.end_changes(scanner, token) == [f"schedule.cron, {JOB}"]

@@ -17,11 +17,13 @@ import pytest
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk import install as base_install
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, LogsError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import Completed
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import pipeline
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host import ca_files, earlier_service, install
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import ACCEPT, Consent, RiskError
 from lab.pki import Authority
+from unit.fake_systemd import RUNNING, FakeSystemd
 from unit.notify.webserver import serving
 
 SECRET = "s3cret-of-the-test"
@@ -29,12 +31,12 @@ UNIT = "[Service]\nExecStart=/bin/fluent-bit\n"
 JOURNAL = [{"type": "journal"}]
 
 
-class Host:
+class Host(FakeSystemd):
     """A simulated host: its files are real files in a directory, and its programs are stubbed."""
 
     def __init__(self, root: Path) -> None:
+        super().__init__()
         self.root = root
-        self.commands: list[list[str]] = []
         self.environment: Mapping[str, str] = {}
         self.dry_run = (0, "configuration test is successful")
         self.verify = (0, "")
@@ -64,36 +66,32 @@ class Host:
             "state": "present",
         }
 
-    def run(self, command: Sequence[str], environment: Mapping[str, str]) -> tuple[int, str]:
-        self.commands.append(list(command))
+    def run(self, command: Sequence[str], environment: Mapping[str, str] | None = None) -> Completed:
         assert not any(SECRET in word for word in command)
+        return self(command, environment)
+
+    def run_other(self, command: Sequence[str], environment: Mapping[str, str]) -> Completed:
         if "--dry-run" in command:
             self.environment = environment
-            return self.dry_run
-        if command[0] == "systemd-analyze":
-            return self.verify
-        if command[1] in self.failing_commands:
-            return 1, f"{command[1]} failed"
-        if command[1] == "restart":
+            return Completed(*self.dry_run)
+        status, text = self.verify if command[0] == "systemd-analyze" else (0, "")
+        return Completed(status, "", text.format(unit=command[-1]))
+
+    def describe(self, _name: str) -> dict[str, str]:
+        return {"InvocationID": "this-run", **self.state}
+
+    def control(self, verb: str, _names: Sequence[str]) -> Completed:
+        if verb in self.failing_commands:
+            return Completed(1, "", f"{verb} failed")
+        if verb == "restart":
             start_time = str(int(time.clock_gettime(time.CLOCK_MONOTONIC) * 1e6) + 1_000_000)
-            self.state = {
-                "ActiveState": "active",
-                "UnitFileState": "enabled",
-                "ActiveEnterTimestampMonotonic": start_time,
-            }
-        if "--property=InvocationID" in command:
-            return 0, "this-run\n"
-        if command[1] == "show":
-            return 0, "\n".join(f"{name}={value}" for name, value in self.state.items() if name in command[2])
-        return 0, ""
+            self.state = {**RUNNING, "ActiveEnterTimestampMonotonic": start_time}
+        return Completed(0)
 
     def configure(self, *, check_mode: bool = False, **overrides: Any) -> dict[str, Any]:
         self.commands = []
         options = {**self.options, **overrides}
         return pipeline.configure(options, self.run, self.consent, check_mode=check_mode, root=str(self.root))
-
-    def list_subcommands(self, program: str) -> list[str]:
-        return [command[1] for command in self.commands if command[0] == program]
 
     def files(self) -> dict[str, str]:
         directories = (self.root / "etc",)
@@ -150,7 +148,7 @@ def test_check_install_and_remove(host: Host) -> None:
     preview = host.configure(check_mode=True)
     assert (preview["changed"], preview["validated"], preview["restarted"]) == (True, True, True)
     assert host.files() == {}
-    assert set(host.list_subcommands("systemctl")) == {"show"}
+    assert set(host.list_verbs()) == {"show"}
     result = host.configure()
     assert result["changed_files"] == preview["changed_files"]
     assert set(host.files()) == {
@@ -159,13 +157,13 @@ def test_check_install_and_remove(host: Host) -> None:
         "/etc/fluent-bit/custodes.env",
         "/etc/systemd/system/fluent-bit.service",
     }
-    assert host.list_subcommands("systemctl") == [*["show"] * 3, "daemon-reload", "enable", "restart", "show"]
+    assert host.list_verbs() == [*["show"] * 3, "daemon-reload", "enable", "restart", "show"]
     for rerun in (host.configure(check_mode=True), host.configure()):
         assert (rerun["changed"], rerun["changed_files"], rerun["restarted"]) == (False, [], False)
-    assert "restart" not in host.list_subcommands("systemctl")
+    assert "restart" not in host.list_verbs()
     assert host.configure(state="absent", primary=None, secondary=None, inputs=[])["changed"]
     assert host.files() == {}
-    assert host.list_subcommands("systemctl") == ["disable", "daemon-reload"]
+    assert host.list_verbs() == ["disable", "daemon-reload"]
     assert not host.configure(state="absent")["changed"]
 
 
@@ -231,20 +229,13 @@ def test_a_configuration_that_fluent_bit_rejects_changes_nothing(
             host.configure(check_mode=check_mode, metrics_port=2021)
         assert "Nothing was changed." in str(raised.value)
     assert host.files() == before
-    assert host.list_subcommands("systemctl") == []
+    assert host.list_verbs() == []
 
 
 @pytest.mark.parametrize("verify", [(1, "bad"), (0, "{unit}:2: Failed to parse MemoryMax, ignoring: x")])
-def test_a_unit_that_systemd_rejects_changes_nothing(
-    host: Host, monkeypatch: pytest.MonkeyPatch, verify: tuple[int, str]
-) -> None:
-    def run(command: Sequence[str], environment: Mapping[str, str]) -> tuple[int, str]:
-        if command[0] == "systemd-analyze":
-            return verify[0], verify[1].format(unit=command[-1])
-        return Host.run(host, command, environment)
-
-    monkeypatch.setattr(host, "run", run)
-    with pytest.raises(LogsError, match="systemd rejects the unit"):
+def test_a_unit_that_systemd_rejects_changes_nothing(host: Host, verify: tuple[int, str]) -> None:
+    host.verify = verify
+    with pytest.raises(LogsError, match="systemd rejects fluent-bit"):
         host.configure()
     assert host.files() == {}
 
@@ -257,7 +248,7 @@ def test_a_configuration_that_does_not_start_is_rolled_back(host: Host) -> None:
         host.configure(secrets={"LOKI_TOKEN": "another"}, metrics_port=2021)
     assert "previous files were restored, and the service was restarted with them" in str(raised.value)
     assert host.files() == before
-    assert host.list_subcommands("systemctl").count("restart") == 2
+    assert host.list_verbs().count("restart") == 2
     journal = next(command for command in host.commands if command[0] == "journalctl")
     assert "_SYSTEMD_INVOCATION_ID=this-run" in journal
 
@@ -271,7 +262,7 @@ def test_a_failed_first_installation_leaves_nothing(host: Host, fails: set[str])
         host.configure()
     assert host.files() == {}
     # The service is disabled while its unit file still exists. Then systemd reloads without the file.
-    assert host.list_subcommands("systemctl")[-3:] == ["stop", "disable", "daemon-reload"]
+    assert host.list_verbs()[-3:] == ["stop", "disable", "daemon-reload"]
 
 
 def test_the_rollback_restarts_a_previous_fluent_bit_with_its_own_unit(host: Host) -> None:
@@ -281,14 +272,14 @@ def test_the_rollback_restarts_a_previous_fluent_bit_with_its_own_unit(host: Hos
     with pytest.raises(LogsError, match="files were restored, and the service was restarted with them"):
         host.configure()
     assert host.files() == {}
-    assert host.list_subcommands("systemctl")[-3:] == ["daemon-reload", "reenable", "restart"]
-    assert "disable" not in host.list_subcommands("systemctl")
+    assert host.list_verbs()[-3:] == ["daemon-reload", "reenable", "restart"]
+    assert "disable" not in host.list_verbs()
 
 
 def test_a_service_that_does_not_start_after_the_rollback_is_reported(host: Host) -> None:
     host.configure()
     host.failing_commands = {"restart"}
-    with pytest.raises(LogsError, match=r"does not start with them either\. Repair it: systemctl restart"):
+    with pytest.raises(LogsError, match=r"does not start with them either\. Repair it: restart failed"):
         host.configure(metrics_port=2021)
 
 
@@ -306,7 +297,7 @@ def test_the_rollback_restarts_nothing_if_there_is_no_unit(host: Host, monkeypat
     with pytest.raises(LogsError, match="files were restored, and nothing was restarted"):
         host.configure(unit=None, metrics_port=2021)
     assert host.files() == before
-    assert host.list_subcommands("systemctl") == []
+    assert host.list_verbs() == []
 
 
 def test_the_next_run_restarts_the_service_if_a_run_was_interrupted_before_the_restart(host: Host) -> None:
@@ -315,7 +306,7 @@ def test_the_next_run_restarts_the_service_if_a_run_was_interrupted_before_the_r
     os.utime(host.root / "etc/fluent-bit/custodes.env", (later, later))
     result = host.configure()
     assert (result["changed"], result["changed_files"], result["restarted"]) == (True, [], True)
-    assert "restart" in host.list_subcommands("systemctl")
+    assert "restart" in host.list_verbs()
 
 
 def test_a_stopped_or_disabled_service_is_started(host: Host) -> None:
@@ -337,7 +328,7 @@ def test_the_files_of_the_other_format_are_removed(host: Host) -> None:
 def test_nothing_is_restarted_if_there_is_no_unit(host: Host) -> None:
     result = host.configure(unit=None)
     assert (result["changed"], result["restarted"]) == (True, False)
-    assert host.list_subcommands("systemctl") == []
+    assert host.list_verbs() == []
 
 
 def test_a_missing_fluent_bit_binary_is_refused_except_in_check_mode(host: Host) -> None:

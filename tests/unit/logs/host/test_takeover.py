@@ -63,7 +63,7 @@ def test_the_run_stops_before_any_change_and_names_what_would_stop(host, files, 
     risk = find_risk(host, check_mode=check_mode)
     assert "These inputs stop: tail (/a.log). These outputs stop: splunk (siem)." in risk.text
     assert "fluent_bit_snippet" in risk.fix.advice
-    assert (host.files(), set(host.list_subcommands("systemctl"))) == (before, {"show"})
+    assert (host.files(), set(host.list_verbs())) == (before, {"show"})
 
 
 def test_a_stopped_service_counts_only_if_it_starts_at_boot(host):
@@ -119,7 +119,7 @@ def take_over(host, unit=OLD_UNIT, **state):
 
 
 def list_changes(host):
-    return [verb for verb in host.list_subcommands("systemctl") if verb not in ("show", "daemon-reload")]
+    return [verb for verb in host.list_verbs() if verb not in ("show", "daemon-reload")]
 
 
 @pytest.mark.parametrize("unit", [OLD_UNIT, None], ids=["own unit", "unit of the package"])
@@ -202,7 +202,7 @@ def test_a_script_in_a_drop_in_is_judged_by_its_process(host, monkeypatch):
     write(host, {DROP_IN: "[Service]\nExecStart=\nExecStart=/usr/local/bin/start-logs\n"})
     run = host.run
 
-    def run_script(command, environment):
+    def run_script(command, environment=None):
         result = run(command, environment)
         if command[1] == "restart":
             start(host, "/etc/old/main.conf")
@@ -218,7 +218,7 @@ def test_the_service_restarts_after_the_drop_in_is_removed(host):
     start(host, "/etc/old/main.conf")
     accept(host)
     assert host.configure(unit=UNIT)["restarted"]
-    commands = host.list_subcommands("systemctl")
+    commands = host.list_verbs()
     assert commands.index("daemon-reload") < commands.index("restart")
 
 

@@ -36,6 +36,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.ag
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent.units import SNAPSHOT_USER
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.agent_results import collect_hosts
+from unit.fake_systemd import FakeSystemd, answer
 from unit.vault.assessment.test_assessment import CLUSTER, DENIED, MANIFEST, NEED_SNAPSHOTS, NOW, STORE, snapshot, store
 
 AGENT, TIMER, ARCHIVER = "agent_missing", "timer_disabled", "log_archiver_missing"
@@ -180,11 +181,13 @@ def test_pods_need_their_cronjob(answers, kit, expected):
 
 @pytest.mark.parametrize("find", [find_timer_problem, find_archiver_problem])
 @pytest.mark.parametrize(
-    ("status", "state", "problem"), [(0, "enabled", ""), (0, "disabled", "disabled"), (3, "enabled", "stopped")]
+    ("status", "state", "problem"),
+    [("active", "enabled", ""), ("active", "disabled", "disabled"), ("failed", "enabled", "stopped")],
 )
 def test_a_unit_must_be_active_and_enabled(find, status, state, problem):
-    simulated_systemctl = {"is-active": (status, ""), "is-enabled": (0, state)}
-    assert find("name", lambda command: simulated_systemctl[command[1]]) == problem
+    names = ("custodes-name.timer", "custodes-raft-log-name.service")
+    units = {name: {"ActiveState": status, "UnitFileState": state} for name in names}
+    assert find("name", FakeSystemd(units)) == problem
 
 
 @pytest.mark.parametrize(
@@ -200,8 +203,10 @@ def test_a_unit_must_be_active_and_enabled(find, status, state, problem):
     ],
 )
 def test_an_agent_must_start_and_have_access(service, timer, check, words):
-    simulated = {"custodes-snapshot.service": (0, service), "custodes-snapshot.timer": (0, timer)}
-    problem = find_access_problem(Path("/etc/custodes/snapshot.json"), lambda call: simulated.get(call[-1], check))
+    shown = {"custodes-snapshot.service": service, "custodes-snapshot.timer": timer}
+    run = FakeSystemd({name: dict(line.split("=") for line in text.split()) for name, text in shown.items()})
+    run.run_other = answer(*check)
+    problem = find_access_problem(Path("/etc/custodes/snapshot.json"), run)
     assert (words in problem, bool(problem)) == (True, bool(words))
 
 
@@ -209,8 +214,8 @@ def test_an_agent_must_start_and_have_access(service, timer, check, words):
 def test_an_open_point_after_a_stored_snapshot_is_no_failed_backup(result, has_failed):
     report = Report(result, "", remarks=[OpenPoint("The heartbeat got no answer.")])
     report.snapshot = {"name": "vault.snap", "key_counts": {}, "size": 1, "index": 1}
-    simulated = {"systemctl": "Result=exit-code", "journalctl": format_report(report.to_dict())}
-    problem = find_access_problem(Path("/etc/custodes/snapshot.json"), lambda call: (0, simulated.get(call[0], "")))
+    run = FakeSystemd({"custodes-snapshot.service": {"Result": "exit-code"}}, journal=format_report(report.to_dict()))
+    problem = find_access_problem(Path("/etc/custodes/snapshot.json"), run)
     assert (report.outcome.exit_code, "last run" in problem) == (1, has_failed)
 
 

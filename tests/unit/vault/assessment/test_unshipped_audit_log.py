@@ -12,6 +12,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessm
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.facts import AuditDevice
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.hosts import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.job import conclude
+from unit.fake_systemd import answer
 from unit.vault.assessment.test_assessment import CLUSTER, NOW
 
 FILE = "/var/log/vault/audit.log"
@@ -72,5 +73,5 @@ def test_other_shippers_are_found_by_their_processes(tmp_path, maps, others):
         (process := tmp_path / "proc" / str(pid + 1)).mkdir(parents=True)
         (process / "comm").write_text(f"{name}\n")
         (process / "maps").write_text(maps)
-    shippers = inspect_shippers(Service(lambda *_arguments: (1, ""), str(tmp_path)))
+    shippers = inspect_shippers(Service(answer(1, ""), str(tmp_path)))
     assert (shippers["has_pipeline"], shippers["others"]) == (False, others)

@@ -49,6 +49,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapsho
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state.download import Downloads
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
+from unit.fake_systemd import answer
 from unit.vault.raft_log.simulated_server import Server, delete
 
 KEY = "5c" * 32
@@ -314,7 +315,7 @@ def test_a_bad_replay_fails_the_restore_test_but_not_its_snapshot(cluster, tmp_p
     node = NodeOptions(work_directory=str(tmp_path / "work"))
     settings = restore_test.Settings([cluster.store], node, ["canary"], 50, tmp_path / "state", None)
     restore = mock.Mock(side_effect=[ContentError("damaged"), {}])
-    with mock.patch.multiple(restore_test, _restore=restore, run_program=lambda _command: (127, "")):
+    with mock.patch.multiple(restore_test, _restore=restore, run_program=answer(127, "")):
         report = restore_test.run(settings, {})
     assert [call.args[1].info.index for call in restore.call_args_list] == [103, 100]
     assert (report["result"], cluster.fetch().restore_test["result"]) == ("failed", "passed")

@@ -15,6 +15,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.agent.snapsho
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.paths import set_up_directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ServiceError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.host import programs
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import Completed
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import OpenPoint
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.deployment.snapshot_service import (
     SnapshotService,
@@ -26,13 +27,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.se
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node import find_program
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.configuration import Configuration
 from tools.checkout import ROOT
+from unit.fake_systemd import FakeSystemd
 from unit.vault.protection.test_agent_settings import FACTS, VARIABLES, build_job, specify
 
 
-def make_service(root, answers):
-    def run(command, _environment):
-        return int(command[1] == "start"), answers.get(command[1], ""), ""
-
+def make_service(root, **state):
+    run = FakeSystemd(**state)
+    run.failures["systemctl start"] = "The job has failed."
     (root / "run/systemd/system").mkdir(parents=True, exist_ok=True)
     return SnapshotService(build_job(), run, str(root))
 
@@ -45,15 +46,15 @@ def test_the_plan_refuses_an_old_systemd_only_for_an_agent_with_secrets():
 
 
 def test_the_host_refuses_an_old_systemd(tmp_path):
-    make_service(tmp_path, {"--version": "systemd 247 (247.3-7)"}).check()
+    make_service(tmp_path, version=247).check()
     with pytest.raises(ServiceError, match="systemd 239"):
-        make_service(tmp_path, {"--version": "systemd 239 (239-82.el8)"}).check()
+        make_service(tmp_path, version=239).check()
 
 
 @pytest.mark.parametrize("state", ["active", "inactive"])
 def test_a_failed_run_names_a_running_fapolicyd(tmp_path, state):
     with pytest.raises(ServiceError) as caught:
-        make_service(tmp_path, {"is-active": state})._start("custodes-snapshot.service")
+        make_service(tmp_path, units={"fapolicyd.service": {"ActiveState": state}})._start("custodes-snapshot.service")
     assert ("fapolicyd" in str(caught.value)) == (state == "active")
 
 
@@ -62,7 +63,7 @@ def test_a_failed_run_names_a_running_fapolicyd(tmp_path, state):
 def test_only_a_failed_snapshot_stops_the_installation(tmp_path, result, point):
     report = {"snapshot": None, "result": result, "duration": 1, "destinations": [], "skipped": None, "problem": None}
     journal = format_report({**report, "remarks": [OpenPoint(point).to_dict()]})
-    service = make_service(tmp_path, {"--lines=200": journal})
+    service = make_service(tmp_path, journal=journal)
     with pytest.raises(ServiceError) if result == "failed" else nullcontext():
         service._start("custodes-snapshot.service")
     assert (OpenPoint(point) in service._remarks) == (result == "success" and OTHER_JOB not in point)
@@ -81,7 +82,7 @@ def test_apt_updates_its_lists_and_suspends_needrestart(monkeypatch, last_status
 
     def run(command, environment):
         calls.append((command[1], environment.get("NEEDRESTART_SUSPEND")))
-        return statuses.pop(0), "", "E: Unable to locate"
+        return Completed(statuses.pop(0), "", "E: Unable to locate")
 
     monkeypatch.setattr(shutil, "which", lambda name: name == "apt-get")
     changes, warnings = install_bubblewrap(run)
@@ -118,9 +119,12 @@ def test_new_parents_are_open_with_a_strict_umask(tmp_path):
 
 def test_a_refused_transient_unit_is_explained(monkeypatch):
     refusal = "Failed to start transient service unit: Connection reset by peer\n"
-    monkeypatch.setattr(seal_check, "_read_unit", lambda *_arguments: SimpleNamespace(seals=["awskms"]))
-    monkeypatch.setattr(seal_check, "_diagnose", lambda *_arguments: refusal)
-    result = seal_check.check_seal(None, "vault", None, [])
+    server = SimpleNamespace(arguments=["vault", "server", "-config=/etc/vault.hcl"])
+    unit = SimpleNamespace(seals=["awskms"], server=server, variables={}, properties=[])
+    monkeypatch.setattr(seal_check, "_read_unit", lambda *_arguments: unit)
+    run = FakeSystemd()
+    run.failures["systemd-run"] = refusal
+    result = seal_check.check_seal(run, "vault", None, [])
     assert result["result"] == seal_check.NOT_CHECKED
     assert re.search(r"reset by peer.*SELinux", result["detail"])
 

@@ -10,23 +10,20 @@ import fcntl
 import os
 import socket
 import struct
-import subprocess
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import Completed, run_program
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import export, firewall
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.site_tasks import SiteNode, Work
 
 CLONE_NEWNET, SIOCSIFFLAGS, IFF_UP = 0x40000000, 0x8914, 1
 
 
-def run(command: Sequence[str]) -> tuple[int, str]:
-    if command[0] != "nft":
-        return 1, ""
-    process = subprocess.run([str(firewall.find_nft()), *command[1:]], capture_output=True, text=True, check=False)
-    return process.returncode, process.stdout + process.stderr
+def run(command: Sequence[str], **_options: object) -> Completed:
+    return run_program([str(firewall.find_nft()), *command[1:]]) if command[0] == "nft" else Completed(1)
 
 
 def enter_own_network() -> None:

@@ -7,10 +7,10 @@ import fcntl
 import hashlib
 import os
 import shutil
-import subprocess
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ServiceError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import run_program
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.packages import install_package
 
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(not shutil.which("apt-get"), reason="needs apt-get")]
@@ -34,9 +34,7 @@ def run(tmp_path):
     (tmp_path / "apt.conf").write_text("".join(f'{name} "{value}";\n' for name, value in settings.items()))
 
     def run(command, environment):
-        variables = {"PATH": os.environ["PATH"], "APT_CONFIG": str(tmp_path / "apt.conf"), **environment}
-        finished = subprocess.run(command, env=variables, capture_output=True, text=True, check=False)
-        return finished.returncode, finished.stdout, finished.stderr
+        return run_program(command, {"APT_CONFIG": str(tmp_path / "apt.conf"), **environment})
 
     return run
 

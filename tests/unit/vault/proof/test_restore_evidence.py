@@ -16,6 +16,7 @@ from types import SimpleNamespace
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli, snapshot
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ContentError, RestoredNodeError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import run_program
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import job
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.restore_schedule import (
     ROUND_SECONDS,
@@ -39,7 +40,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.deployment import first_runs
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent import units as agent_units
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import restore_test
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.local_server import run_program
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.proving import proof
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
@@ -47,6 +47,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapsho
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from lab import archives
 from lab.receiver import Receiver
+from unit.fake_systemd import FakeSystemd, answer
 
 DAY = 86400
 
@@ -92,7 +93,7 @@ class Standbys:
 def hosts(tmp_path, monkeypatch):
     hosts = Standbys(tmp_path)
     monkeypatch.setattr(restore_test, "restored_node", hosts.restore)
-    monkeypatch.setattr(restore_test, "run_program", lambda _command: (127, ""))
+    monkeypatch.setattr(restore_test, "run_program", answer(127, ""))
     monkeypatch.setattr(restore_test, "_check_content", lambda *_arguments: None)
     monkeypatch.setattr(restore_test.secrets_objects, "Cluster", str)
     monkeypatch.setattr(restore_test, "_count_secrets", lambda *_arguments: {"kv/": hosts.secrets})
@@ -136,11 +137,11 @@ def test_a_requested_test_is_not_skipped(hosts, monkeypatch):
     ],
 )
 def test_only_a_test_of_the_timer_is_counted(hosts, monkeypatch, environ, timer_state, counted):
-    shown = {
-        "systemctl show --property=InvocationID --value custodes-restore-test.service": "test\n",
-        "systemctl show --property=SubState --value custodes-restore-test.timer": f"{timer_state}\n",
+    units = {
+        "custodes-restore-test.service": {"InvocationID": "test"},
+        "custodes-restore-test.timer": {"SubState": timer_state},
     }
-    monkeypatch.setattr(restore_test, "run_program", lambda command: (0, shown.get(" ".join(command), "")))
+    monkeypatch.setattr(restore_test, "run_program", FakeSystemd(units))
     restore_test.run(hosts.settings(), environ)
     assert [tally["passed"] for tally in read_tallies(hosts.store)] == counted
     assert len(read_record(hosts.store)) == 2
@@ -201,11 +202,8 @@ def test_a_stopped_test_is_reported_unless_it_was_removed(hosts):
 @pytest.mark.skipif(not shutil.which("systemd-analyze"), reason="needs systemd-analyze")
 @pytest.mark.parametrize(("calendar", "days", "zone"), [("*-*-* 04:00:00", 1, "UTC"), ("Sun 04:00 UTC", 7, "JST-9")])
 def test_a_timer_is_overdue_after_two_of_its_own_periods(monkeypatch, calendar, days, zone):
-    def run(command):
-        if command[0] == "systemctl":
-            return 0, f"TimersCalendar={{ OnCalendar={calendar} ; next_elapse=n/a }}\n"
-        return run_program(command)
-
+    run = FakeSystemd({"test.timer": {"TimersCalendar": f"{{ OnCalendar={calendar} ; next_elapse=n/a }}"}})
+    run.run_other = run_program
     monkeypatch.setenv("TZ", zone)
     second_run = find_overdue_time(run, "test.timer", 0) - ROUND_SECONDS
     assert days * DAY - 60 < second_run - time.time() <= 2 * days * DAY

@@ -10,6 +10,7 @@ from types import SimpleNamespace
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import StoreError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import Redactor
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import Completed
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import heartbeat
 from ansible_collections.custodes.security_dr.plugins.module_utils.services.config import read_config
 from ansible_collections.custodes.security_dr.plugins.module_utils.services.desired_state import format_for_diff
@@ -126,7 +127,7 @@ MARKS = {"root_key_mark": "root", "recovery_key_mark": "shares"}
 @pytest.mark.usefixtures("answers")
 def test_a_node_reports_the_escrow_that_the_controller_cannot_read(answer, prefix, fit):
     config = {"stores": [f"s3://b/{prefix}"]}
-    reported = host._ask_for_escrows(config, lambda _command: (0, json.dumps(answer)))
+    reported = host._ask_for_escrows(config, lambda _command: Completed(0, json.dumps(answer)))
     node = SimpleNamespace(facts={"configs": {"restore-test": config}, "escrows": reported})
     site, reader = SimpleNamespace(agents=[node], testers=[]), SimpleNamespace(read=lambda _keys: MARKS)
     cluster = SimpleNamespace(health=SimpleNamespace(cluster_id="id"))

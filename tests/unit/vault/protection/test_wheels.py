@@ -6,11 +6,11 @@
 from __future__ import annotations
 
 import hashlib
-import subprocess
 import sys
 import zipfile
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import run_program
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent.environment import (
     describe_python,
@@ -77,20 +77,15 @@ def publish(tmp_path, monkeypatch):
     return publish
 
 
-def run(command):
-    finished = subprocess.run(command, capture_output=True, text=True, check=False)
-    return finished.returncode, finished.stdout + finished.stderr
-
-
 @pytest.mark.slow
 def test_a_host_without_pip_gets_a_package_and_its_upgrade(publish, tmp_path):
     home, source = str(tmp_path / "home"), wheels.Source(True, False, pytest.fail)
     for version in (1, 2):
         publish(version)
-        plan = source.plan(HOST, describe_python(sys.executable, run, home), LOCKED)
-        install_wheels(plan.wheels, sys.executable, run, home)
-    assert [run([f"{home}/venv/bin/python", "-Ic", f"import only_{one}"])[0] for one in (1, 2)] == [1, 0]
-    assert source.plan(HOST, describe_python(sys.executable, run, home), LOCKED) == Packages()
+        plan = source.plan(HOST, describe_python(sys.executable, run_program, home), LOCKED)
+        install_wheels(plan.wheels, sys.executable, run_program, home)
+    assert [run_program([f"{home}/venv/bin/python", "-Ic", f"import only_{one}"])[0] for one in (1, 2)] == [1, 0]
+    assert source.plan(HOST, describe_python(sys.executable, run_program, home), LOCKED) == Packages()
 
 
 @pytest.mark.slow

@@ -12,6 +12,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.succession import (
     request_backups,
 )
+from unit.fake_systemd import RUNNING, FakeSystemd
 from unit.vault.recovery.forms import screen
 from unit.vault.recovery.test_report import make_record
 from unit.vault_api.fake import HEALTH, URL
@@ -80,5 +81,7 @@ def test_the_agent_of_the_own_cluster_needs_its_timer_and_its_login(tmp_path, mo
     for name in ("another", "own"):
         (directory := tmp_path / f"snapshot-{name}").mkdir()
         (directory / "snapshot.json").write_text(json.dumps({"name": name, "only_on_leader": name == "own"}))
-    problem = backup_agent.find_problem(backup_agent.find_agent(), lambda command: (failing in command, ""), True)
+    run = FakeSystemd({"custodes-snapshot-own.timer": RUNNING})
+    run.failures = {failing: ""} if failing else {}
+    problem = backup_agent.find_problem(backup_agent.find_agent(), run, True)
     assert (bool(problem), failing in problem) == (bool(failing), True)

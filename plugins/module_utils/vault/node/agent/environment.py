@@ -14,7 +14,6 @@ import io
 import os
 import re
 import zipfile
-from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import TypedDict
@@ -23,9 +22,8 @@ from ....base.disk.directories import open_directory
 from ....base.disk.files import explain
 from ....base.disk.paths import remove_file, remove_tree, set_up_directory
 from ....base.errors import ServiceError
-from ....base.text import shorten_output
+from ....base.host.commands import Runner, require
 from ....base.untrusted import load_json
-from ....services.needs import Run
 from ....services.program import HOME
 
 INTERPRETER = f"{HOME}/venv/bin/python"
@@ -45,10 +43,10 @@ class Python(TypedDict):
     packages: dict[str, str]
 
 
-def describe_python(python: str, run: Run, home: str = HOME) -> Python | None:
+def describe_python(python: str, run: Runner, home: str = HOME) -> Python | None:
     """Return the facts of the virtual environment, or of `python` if there is none. None if Python does not run."""
     installed = f"{home}/venv/bin/python"
-    status, output = run([installed if os.path.exists(installed) else python, "-I", "-S", "-c", _DESCRIBE])
+    status, output, _errors = run([installed if os.path.exists(installed) else python, "-I", "-S", "-c", _DESCRIBE])
     if status:
         return None
     found = load_json(output.splitlines()[0])
@@ -58,7 +56,7 @@ def describe_python(python: str, run: Run, home: str = HOME) -> Python | None:
     return {"version": found["version"], "machine": found["machine"], "glibc": glibc, "packages": packages}
 
 
-def install_wheels(bundle: str, python: str, run: Run, home: str = HOME) -> list[str]:
+def install_wheels(bundle: str, python: str, run: Runner, home: str = HOME) -> list[str]:
     """Install the wheels of a ZIP file that the controller has verified. Return their names. Raises ServiceError."""
     interpreter, previous_umask = f"{home}/venv/bin/python", os.umask(0o022)
     try:
@@ -69,8 +67,8 @@ def install_wheels(bundle: str, python: str, run: Run, home: str = HOME) -> list
             fcntl.flock(directory.handle, fcntl.LOCK_EX)
             if not os.path.exists(interpreter):
                 # Debian has the part of venv that installs pip in a separate package.
-                _require(run, [python, "-I", "-m", "venv", "--without-pip", f"{home}/venv"])
-            version = _require(run, [interpreter, "-I", "-c", "import platform; print(platform.python_version())"])
+                require(run, [python, "-I", "-m", "venv", "--without-pip", f"{home}/venv"])
+            version = require(run, [interpreter, "-I", "-c", "import platform; print(platform.python_version())"])
             site_packages = _get_site_packages(home, version.strip())
             with zipfile.ZipFile(bundle) as wheels:
                 names = wheels.namelist()
@@ -83,13 +81,6 @@ def install_wheels(bundle: str, python: str, run: Run, home: str = HOME) -> list
     finally:
         os.umask(previous_umask)
     return names
-
-
-def _require(run: Run, command: Sequence[str]) -> str:
-    status, output = run(command)
-    if status:
-        raise ServiceError(f"Cannot set up the agent's Python: {' '.join(command[:4])}: {shorten_output(output)}")
-    return output
 
 
 def _get_site_packages(home: str, version: str) -> Path:

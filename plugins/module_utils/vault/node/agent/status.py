@@ -6,13 +6,13 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
 
 from ....base.disk.files import read_json
 from ....base.errors import FileError
-from ....base.host.journal import read_last_run
+from ....base.host.commands import Runner
+from ....base.host.systemd import Systemd
 from ....base.text import shorten_output
 from ....services.program import AGENT
 from .messages import SNAPSHOT_DONE
@@ -37,71 +37,67 @@ def name_agent(config: Path) -> str:
     return "snapshot" if config.parent == HOME else config.parent.name
 
 
-def find_problem(config: Path, run: Callable[[Sequence[str]], tuple[int, str]], checks_login: bool) -> str:
+def find_problem(config: Path, run: Runner, checks_login: bool) -> str:
     """Return why this agent takes no snapshots, or ""."""
     name = name_agent(config)
-    if run(["systemctl", "is-active", f"custodes-{name}.timer"])[0]:
+    if not Systemd(run).find(f"custodes-{name}.timer").is_active:
         return f"custodes-{name}.timer is not active"
     check = "--check-login" if checks_login else "--check-config"
-    status, output = run([AGENT, "snapshot", check, "--config", str(config)])
-    return f"{AGENT} snapshot {check} exits with {status}: {shorten_output(output)}" if status else ""
+    result = run([AGENT, "snapshot", check, "--config", str(config)])
+    return (
+        f"{AGENT} snapshot {check} exits with {result.status}: {shorten_output(result.output)}" if result.status else ""
+    )
 
 
-def find_access_problem(config: Path, run: Callable[[Sequence[str]], tuple[int, str]]) -> str | None:
+def find_access_problem(config: Path, run: Runner) -> str | None:
     """Let an agent test its login and its stores now. Return the problem, "", or None if it has no such test."""
     unit = f"custodes-{name_agent(config)}"
     if problem := _find_start_problem(unit, run):
         return problem
-    status, output = run([AGENT, "snapshot", "--check-access", "--config", str(config)])
-    if output.lstrip().startswith("usage:"):
+    result = run([AGENT, "snapshot", "--check-access", "--config", str(config)])
+    if result.output.lstrip().startswith("usage:"):
         return None
-    if status:
-        return shorten_output(output) or f"The agent exits with {status}."
+    if result.status:
+        return shorten_output(result.output) or f"The agent exits with {result.status}."
     # The test takes no snapshot, and lacks the environment of the unit.
     if _has_last_backup_failed(f"{unit}.service", run):
         return f"The last run of {unit}.service has failed. See journalctl -u {unit}.service, and start it again."
     return ""
 
 
-def _has_last_backup_failed(service: str, run: Callable[[Sequence[str]], tuple[int, str]]) -> bool:
+def _has_last_backup_failed(service: str, run: Runner) -> bool:
     """An open point also fails the service, such as a lost ping of the heartbeat, but that run has done its backup."""
-    if not re.search(r"(?m)^Result=(?!success)", run(["systemctl", "show", "--property=Result", service])[1]):
+    systemd = Systemd(run)
+    if systemd.find(service).result in ("", "success"):
         return False
-    journal = read_last_run(lambda command, _environment: run(command), service, lines=200)
-    return not re.search(SNAPSHOT_DONE, journal)
+    return not re.search(SNAPSHOT_DONE, systemd.read_last_run(service, lines=200))
 
 
-def _find_start_problem(unit: str, run: Callable[[Sequence[str]], tuple[int, str]]) -> str:
+def _find_start_problem(unit: str, run: Runner) -> str:
     """An active timer is no proof that the agent starts."""
-
-    def show(kind: str) -> dict[str, str]:
-        properties = "--property=LoadState,SubState,ConditionResult,AssertResult,ConditionTimestampMonotonic"
-        lines = run(["systemctl", "show", properties, f"{unit}.{kind}"])[1].splitlines()
-        return {name: value for name, _equals, value in (line.partition("=") for line in lines)}
-
-    service = show("service")
-    was_due = service.get("ConditionTimestampMonotonic", "0") != "0"
-    if service.get("LoadState", "loaded") != "loaded":
-        return f"{unit}.service is {service['LoadState']}. See: systemctl status {unit}.service"
+    service = Systemd(run).find(f"{unit}.service")
+    was_due = service.get("ConditionTimestampMonotonic") not in ("", "0")
+    if service.load_state not in ("", "loaded"):
+        return f"{unit}.service is {service.load_state}. See: systemctl status {unit}.service"
     if was_due and "no" in (service.get("ConditionResult"), service.get("AssertResult")):
         return f"A condition of {unit}.service has prevented its last start. See: systemctl status {unit}.service"
-    if show("timer").get("SubState") == "elapsed":
+    if Systemd(run).find(f"{unit}.timer").sub_state == "elapsed":
         return f"{unit}.timer has no next start. See: systemctl cat {unit}.timer"
     return ""
 
 
-def find_timer_problem(name: str, run: Callable[[Sequence[str]], tuple[int, str]]) -> str:
+def find_timer_problem(name: str, run: Runner) -> str:
     """Return "stopped", "disabled" or "" for the timer of an agent. `name` is ``snapshot`` or ``snapshot-NAME``."""
     return _find_unit_problem(f"custodes-{name}.timer", run)
 
 
-def find_archiver_problem(name: str, run: Callable[[Sequence[str]], tuple[int, str]]) -> str:
+def find_archiver_problem(name: str, run: Runner) -> str:
     """Return "stopped", "disabled" or "" for the service that archives the log. `name` is vault_snapshot_name."""
     return _find_unit_problem(name_raft_log_service(name), run)
 
 
-def _find_unit_problem(unit: str, run: Callable[[Sequence[str]], tuple[int, str]]) -> str:
-    if run(["systemctl", "is-active", unit])[0]:
+def _find_unit_problem(unit: str, run: Runner) -> str:
+    state = Systemd(run).find(unit)
+    if not state.is_active:
         return "stopped"
-    state = run(["systemctl", "is-enabled", unit])[1].split()
-    return "" if "enabled" in state else "disabled"
+    return "" if state.is_enabled else "disabled"

@@ -22,12 +22,13 @@ from typing import Any, TypedDict
 from ....base.disk.files import read_own_json, write_json
 from ....base.disk.service_paths import Permissions, ensure_directory, resolve
 from ....base.errors import FileError, RecoveryError, ServiceError
-from ....base.host.journal import JOURNAL_LINES
+from ....base.host.commands import Runner
+from ....base.host.systemd import Systemd
 from ....base.waiting import attempts
 from ....net.addresses import resolve_name
 from ..own_addresses import list_own_addresses
 from ..raft_data import UPLOAD_DIRECTORY
-from ..server.install import Installer, Run, has_checksum, require
+from ..server.install import Installer, has_checksum
 from ..server.large_files import CHECKSUMS, name_version
 from ..server.listeners import is_loopback
 from ..server.process import list_listeners
@@ -119,7 +120,7 @@ def survey(footprint: Footprint, recovery_id: str, address: str, names: Sequence
     }
 
 
-def claim(run: Run, job: Installation, server: SavedServer, recovery_id: str) -> None:
+def claim(run: Runner, job: Installation, server: SavedServer, recovery_id: str) -> None:
     """Mark the host as this recovery's, and move the files in its way aside. Raises CustodesError."""
     state, evidence = _find_state(job["footprint"], recovery_id)
     if state.value not in BUILDABLE_STATES:
@@ -159,29 +160,26 @@ def locate_tls(server: SavedServer, join_ca_file: str) -> TlsFiles:
     return TlsFiles(pairs, list(filter(None, ca_files)), user.pw_uid, user.pw_gid)
 
 
-def start(run: Run, service: str, port: int, sleep: Callable[[float], None] = time.sleep) -> None:
+def start(run: Runner, service: str, port: int, sleep: Callable[[float], None] = time.sleep) -> None:
     """Enable the server, start it with its current files, and wait until it listens. Raises ServiceError."""
     unit = f"{service}.service"
+    systemd = Systemd(run)
     # This also makes systemd read the new files.
-    require(run, "systemctl", "enable", "--", unit)
-    run(["systemctl", "reset-failed", "--", unit])
-    output = run(["systemctl", "restart", "--", unit])[1]
+    systemd.require("enable", unit)
+    systemd.lift_start_limit(unit)
+    output = systemd.attempt("restart", unit).output
     for _attempt in attempts(START_SECONDS, 0.1, sleep):
-        if not _is_active(run, unit):
+        if not systemd.find(unit).is_active:
             break
         if port in list_listeners().values():
             write_json(MARKER, {**read_own_json(MARKER), "has_started": True})
             return
-    journal = run(["journalctl", f"--unit={unit}", f"--lines={JOURNAL_LINES}", "--output=cat", "--no-pager"])[1]
-    run(["systemctl", "stop", "--", unit])
+    journal = systemd.read_journal([f"--unit={unit}"])
+    systemd.attempt("stop", unit)
     raise ServiceError(
         f"Cannot start {unit}: it does not listen on port {port}. The server is installed and stopped. Fix the cause, "
-        f"and run this again. Its journal ends with:\n{journal.strip() or output}"
+        f"and run this again. Its journal ends with:\n{journal or output}"
     )
-
-
-def _is_active(run: Run, unit: str) -> bool:
-    return run(["systemctl", "is-active", "--quiet", "--", unit])[0] == 0
 
 
 def _read_marker() -> dict[str, Any]:

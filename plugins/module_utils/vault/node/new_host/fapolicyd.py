@@ -6,15 +6,14 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 
 from ....base.disk import service_paths
 from ....base.disk.owned_files import Content
 from ....base.errors import ServiceError
+from ....base.host.commands import Runner, require
 from ....base.waiting import attempts
 from ..server.saved import Entry, select
-
-Run = Callable[[Sequence[str]], tuple[int, str]]
 
 TRUST_FILE = "/etc/fapolicyd/trust.d/custodes-server"
 RELOAD_SECONDS = 120
@@ -26,14 +25,14 @@ def is_running() -> bool:
     return os.path.exists(_PIPE)
 
 
-def trust(entries: Iterable[Entry], require: Callable[..., None]) -> None:
-    """Trust exactly the saved content of each program. `require` runs a program. Raises FileError and ServiceError."""
+def trust(entries: Iterable[Entry], run: Runner) -> None:
+    """Trust exactly the saved content of each program. Raises FileError and ServiceError."""
     lines = [f"{os.path.realpath(one['path'])} {one['size']} {one['sha256']}\n" for one in _list_programs(entries)]
     service_paths.put(TRUST_FILE, Content("".join(lines).encode(), 0o644))
-    require("fapolicyd-cli", "--update")
+    require(run, ["fapolicyd-cli", "--update"])
 
 
-def await_trust(run: Run, entries: Iterable[Entry], user: str, program: str) -> None:
+def await_trust(run: Runner, entries: Iterable[Entry], user: str, program: str) -> None:
     """Wait until the server's user may run its programs. Raises ServiceError.
 
     ``fapolicyd-cli --update`` only notifies the daemon, which then reloads (src/cli/fapolicyd-cli.c).
@@ -56,14 +55,14 @@ def _list_programs(entries: Iterable[Entry]) -> list[Entry]:
     return [entry for entry in select(entries, "large") if entry["machine"]]
 
 
-def _is_denied(run: Run, user: str, program: str) -> bool:
+def _is_denied(run: Runner, user: str, program: str) -> bool:
     """A denial is EPERM. The start of the server reports any other problem, with its journal."""
     variables = ["LC_ALL=C", f"DBUS_SESSION_BUS_ADDRESS={os.devnull}"]
-    status, output = run(["runuser", "-u", user, "--", "env", *variables, program, "version"])
-    return status != 0 and "Operation not permitted" in output
+    result = run(["runuser", "-u", user, "--", "env", *variables, program, "version"])
+    return result.status != 0 and "Operation not permitted" in result.output
 
 
-def _are_loaded(run: Run, programs: Sequence[Entry]) -> bool:
+def _are_loaded(run: Runner, programs: Sequence[Entry]) -> bool:
     """A plugin or a library has no harmless command, so this asks the daemon's database."""
     if not programs:
         return True

@@ -13,13 +13,14 @@ import os
 import re
 import shutil
 import ssl
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
 
 from ....base.disk import service_paths
 from ....base.disk.files import read_regular
 from ....base.disk.owned_files import Content
+from ....base.host.commands import Runner, require
 from ....pki.store_files import MAX_STORE_BYTES
 from ....pki.system_store import SYSTEM_STORES, find_system_store
 from ..server.saved import Entry, make_root_entry
@@ -55,8 +56,8 @@ def list_added() -> list[Entry]:
     return entries
 
 
-def add(entries: list[Entry], require: Callable[..., None], *, check_mode: bool) -> list[str]:
-    """Trust the CAs, and return the new files. `require` runs a program. Raises FileError and ServiceError."""
+def add(entries: list[Entry], run: Runner, *, check_mode: bool) -> list[str]:
+    """Trust the CAs, and return the new files. Raises FileError and ServiceError."""
     trusted = _read_trusted() if entries else {}
     missing = [entry for entry in entries if entry["content"] not in trusted]
     if check_mode or not missing:
@@ -65,7 +66,7 @@ def add(entries: list[Entry], require: Callable[..., None], *, check_mode: bool)
     directory = Path(store.anchors) if store else _find_loose_directory()
     paths = [_write(directory, entry) for entry in missing]
     if store:
-        require(_find_program(store.update[0]), *store.update[1:])
+        require(run, [_find_program(store.update[0]) or store.update[0], *store.update[1:]])
         # The command succeeds even if it leaves a certificate out of the bundle. The server also reads loose files.
         trusted = _read_trusted()
         left_out = [entry for entry in missing if entry["content"] not in trusted]

@@ -21,10 +21,12 @@ from ....base.disk import service_paths
 from ....base.disk.files import explain, read_regular
 from ....base.disk.paths import rename
 from ....base.errors import FileError, VaultConfigError
+from ....base.host.commands import Runner
+from ....base.host.systemd import Systemd
 from ....formats.hcl import MAX_LENGTH
 from ....vault_api.configuration import Configuration, list_config_paths
 from ..server.config import list_directory
-from ..server.install import Run, has_checksum, require
+from ..server.install import has_checksum
 from ..server.saved import Entry, Footprint, Installation, SavedServer
 
 COPY_SUFFIX = ".before-recovery"
@@ -90,12 +92,12 @@ def list_foreign(footprint: Footprint) -> list[str]:
     return [path for path in found if path not in saved]
 
 
-def set_aside(server: SavedServer, job: Installation, run: Run) -> None:
+def set_aside(server: SavedServer, job: Installation, run: Runner) -> None:
     """Rename each file that the new server would replace, or load beside its own. Raises CustodesError."""
     unit = f"{server['service']}.service"
     # Another unit would compete for the port after a reboot.
     for name in sorted({os.path.basename(path) for path in _list_units([])} - {unit}):
-        require(run, "systemctl", "disable", "--", name)
+        Systemd(run).require("disable", name)
     paths = [entry["path"] for entry in job["entries"] if _is_replaced(entry)]
     paths += list_foreign(job["footprint"])
     # All hosts of an image have the same private key, so the new server must not use it.

@@ -11,22 +11,21 @@ from __future__ import annotations
 import os
 import pwd
 import stat
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
 from ....base.errors import RecoveryError, VaultConfigError
+from ....base.host.commands import Runner
 from .config import read_configuration
 from .process import ServerProcess, find_unit, list_servers
-
-Run = Callable[[Sequence[str]], tuple[int, str]]
 
 _ACCOUNTS = ("vault", "openbao", "bao")
 _SAMPLE_BYTES = 256 * 1024
 _STANDARD_STREAMS = ("0", "1", "2")
 
 
-def list_services(run: Run) -> list[ServerProcess]:
+def list_services(run: Runner) -> list[ServerProcess]:
     """Return the running servers, except those that a local user could have started to make root ship a file."""
     return [server for server in list_servers() if _has_service_account(server) or find_unit(server, run)]
 

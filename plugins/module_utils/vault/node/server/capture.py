@@ -22,13 +22,16 @@ import shlex
 import shutil
 import socket
 import subprocess
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
 from ....base.disk.files import explain, read_own_json, read_regular, write_json
 from ....base.errors import CustodesError, FileError, ProtectionError
+from ....base.host.commands import Runner
+from ....base.host.systemd import Systemd
+from ....base.host.units import Unit
 from ....base.text_files import select_certificates
 from ....formats.hcl import MAX_LENGTH
 from ....formats.hcl_tokens import Scalar
@@ -46,15 +49,11 @@ from .large_files import CHECKSUMS, is_compiled
 from .listeners import Listener, choose_api_listener, is_loopback, list_tcp_listeners
 from .paths import Ledger, Reference, Use, is_on_every_host
 from .plugins import list_plugin_files
-from .process import ServerProcess, find_server_unit, read_main_pid, run_as_server
+from .process import ServerProcess, find_server_unit, run_as_server
 from .saved import Account, Entry, ListenerTls, Need, SavedServer, format_placeholder, is_within
 from .seal import AWS_FILES, PATH_OPTIONS, get_program
 from .texts import Keys
 from .tree import Tree
-
-Run = Callable[[Sequence[str]], tuple[int, str]]
-Properties = dict[str, list[str]]
-"""The output of ``systemctl show``, as words."""
 
 _VOLATILE = ("/run/", "/var/run/", "/proc/", "/sys/")
 _SYSTEM_PROGRAMS = ("/bin/", "/sbin/", "/usr/bin/", "/usr/sbin/")
@@ -86,17 +85,17 @@ _SDK_VARIABLES = {
 }
 
 
-def capture(run: Run, service: str | None, port: int, audit_logs: Sequence[str], *, check_mode: bool) -> SavedServer:
+def capture(run: Runner, service: str | None, port: int, audit_logs: Sequence[str], *, check_mode: bool) -> SavedServer:
     """Return the server. Raises CustodesError with the reason why it cannot be saved."""
-    process, unit = find_server_unit(run, service, port)
+    process, name = find_server_unit(run, service, port)
     checksums: dict[str, str] = {}
     with suppress(FileNotFoundError, FileError):
         checksums = read_own_json(CHECKSUMS)
     try:
         if not os.path.samefile(f"/proc/{process.pid}/root", "/"):
             raise _refuse("it runs in a container")
-        properties = _read_properties(run, unit or _find_wrapper_unit(process, run))
-        server = Capture(process, properties, checksums).describe(port, audit_logs)
+        unit = _read_unit(run, name or _find_wrapper_unit(process, run))
+        server = Capture(process, unit, checksums).describe(port, audit_logs)
     except OSError as error:
         raise _refuse(f"{error.filename or 'a file'} is unreadable: {explain(error)}") from error
     except (ValueError, KeyError, subprocess.SubprocessError) as error:
@@ -111,28 +110,24 @@ def _refuse(reason: str) -> CustodesError:
     return ProtectionError(f"Cannot save the server: {reason}.")
 
 
-def _find_wrapper_unit(process: ServerProcess, run: Run) -> str:
+def _find_wrapper_unit(process: ServerProcess, run: Runner) -> str:
     """Return the unit whose main process is a shell that waits for the server."""
     proc = Path("/proc", str(process.pid))
     unit = (proc / "cgroup").read_text(encoding="utf-8").strip().rpartition("/")[2]
     parent = int((proc / "stat").read_bytes().rpartition(b")")[2].split()[1])
     is_shell = os.path.realpath(f"/proc/{parent}/exe").endswith("sh")
-    if not is_shell or read_main_pid(run, unit) != parent:
+    if not is_shell or Systemd(run).find(unit).main_pid != parent:
         raise _refuse("it has no systemd unit of its own")
     return unit
 
 
-def _read_properties(run: Run, unit: str) -> Properties:
-    properties: Properties = {}
-    for line in run(["systemctl", "show", "--", unit])[1].splitlines():
-        name, _equals, value = line.partition("=")
-        words = [value.rpartition(" (")[0]] if name == "EnvironmentFiles" else value.split()
-        properties.setdefault(name, []).extend(words)
-    if properties.get("DynamicUser") == ["yes"]:
+def _read_unit(run: Runner, name: str) -> Unit:
+    unit = Systemd(run).find(name)
+    if unit.get("DynamicUser") == "yes":
         raise _refuse("its unit has DynamicUser")
-    if not properties.get("FragmentPath") or properties["FragmentPath"][0].startswith(_VOLATILE):
+    if not unit.get("FragmentPath") or unit.get("FragmentPath").startswith(_VOLATILE):
         raise _refuse("its unit has no permanent file")
-    return properties
+    return unit
 
 
 def _read_text(path: str) -> str:
@@ -148,15 +143,15 @@ def _read_account(process: ServerProcess) -> Account:
 class Capture:
     """One pass over the files of a server. See `Tree` for `checksums`."""
 
-    def __init__(self, process: ServerProcess, properties: Properties, checksums: dict[str, str]) -> None:
-        self._process, self._properties = process, properties
+    def __init__(self, process: ServerProcess, unit: Unit, checksums: dict[str, str]) -> None:
+        self._process, self._unit = process, unit
         self._config = read_configuration(process)
         self._seal_types = [seal.type for seal in self._config.list_seals(process.environment)]
         self._account = _read_account(process)
         self._known_words = [self._account["name"], *self._account["groups"]]
         self._tree = Tree(self._account, checksums)
         self._ledger = Ledger(self._tree)
-        self._service = properties["Id"][0].removesuffix(".service")
+        self._service = unit.name.removesuffix(".service")
         self._withheld: dict[str, str] = {}
         self._seal_variables: set[str] = set()
         self._saved_variables: set[str] = set()
@@ -318,7 +313,7 @@ class Capture:
     def _read_units(self) -> dict[str, str]:
         """Return the unit and its drop-ins. Their credentials and bind mounts decide what the other paths mean."""
         units = {}
-        for path in (self._properties["FragmentPath"][0], *self._properties.get("DropInPaths", ())):
+        for path in (self._unit.get("FragmentPath"), *self._unit.list_words("DropInPaths")):
             # The drop-ins of all services belong to the system, and ours keeps the server of a standby site stopped.
             if "/service.d/" in path or path.endswith("/custodes-standby.conf"):
                 continue
@@ -343,12 +338,12 @@ class Capture:
             text = server_texts.map_variables("unit", original, partial(self._save_variable, path))
             text = server_texts.map_directives(text, partial(self._save_directive, path))
             self._tree.add("unit", path)["content"] = text
-        for unit in server_surroundings.list_other_units(self._properties):
+        for unit in server_surroundings.list_other_units(self._unit):
             self._ledger.report(f"Set up the unit {unit}, on which the saved server's unit depends.")
 
     def _add_environment_files(self) -> None:
         generated = [reference.path for reference in self._references if reference.use is Use.OUTPUT]
-        for pattern in self._properties.get("EnvironmentFiles", ()):
+        for pattern, _is_optional in self._unit.list_environment_files():
             is_required = pattern in self._required_environment
             if pattern in generated and not is_required:
                 continue
@@ -463,7 +458,7 @@ class Capture:
     def _add_process(self, data_path: str, audit_logs: Sequence[str]) -> None:
         """Note the paths of the running server, which can differ from those in its files."""
         arguments, origin = self._process.arguments, "the running server"
-        of_unit = [word.lstrip("-+!") for name in _UNIT_DIRECTORIES for word in self._properties.get(name, ())]
+        of_unit = [word.lstrip("-+!") for word in self._unit.list_words(*_UNIT_DIRECTORIES)]
         for path in (data_path, self._account["home"], *list_config_paths(arguments), *of_unit):
             self._tree.add_directory(self._locate(path))
         for path in (*sorted(audit_logs), *re.findall(r"-log-file[= ](\S+)", " ".join(arguments))):

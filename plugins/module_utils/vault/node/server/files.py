@@ -16,20 +16,22 @@ import os
 import pwd
 import re
 import stat
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from datetime import datetime, timezone
 from typing import NamedTuple, Optional
 
 from ....base.disk.files import explain
-from ....base.disk.install import NOT_OURS, apply_changes, build_diff, validation_directory
+from ....base.disk.install import NOT_OURS, apply_changes, build_diff
 from ....base.disk.owned_files import Change, Content, put, read
 from ....base.disk.paths import set_up_directory
 from ....base.errors import VaultConfigError
 from ....base.hiding.redaction import find_inline_secrets, hide_in_file
+from ....base.host.commands import Runner
+from ....base.host.staging import staging_directory
+from ....base.host.systemd import Systemd
 from ....base.untrusted import DataError, load_json
 from ....vault_api.configuration import Configuration
-from ..transient_units import RUN_TRANSIENT, explain_start_failure
 from .config_changes import find_harmful_changes, hash_key_files, hide_in_text, hide_secrets
 
 STAGE = "@STAGE@"
@@ -53,9 +55,6 @@ _CRASH = "panic: "
 _UNKNOWN_ROOT = "Failed to verify intermediate certificate: x509: certificate signed by unknown authority"
 _END_OF_CERTIFICATE = "-----END CERTIFICATE-----"
 _PROBLEM = re.compile(rf"failure \] .{{1,500}}: |{_UNKNOWN_OPTION}")
-
-Run = Callable[[Sequence[str]], tuple[int, str, str]]
-"""Function that runs a program and returns its exit code, standard output and standard error."""
 
 
 class Account(NamedTuple):
@@ -139,8 +138,11 @@ class ServerFiles:
         check: True for check mode, which validates the files but changes nothing.
     """
 
-    def __init__(self, desired: DesiredState, run: Run, root: tuple[int, int] = (0, 0), *, check: bool = False) -> None:
-        self._desired, self._run, self._root, self._check = desired, run, root, check
+    def __init__(
+        self, desired: DesiredState, run: Runner, root: tuple[int, int] = (0, 0), *, check: bool = False
+    ) -> None:
+        self._desired, self._root, self._check = desired, root, check
+        self._systemd = Systemd(run, VaultConfigError)
 
     def apply(self, protect_data: bool = False) -> Outcome:
         """Validate everything, then write the files that differ. The systemd unit is written after its files.
@@ -282,7 +284,7 @@ class ServerFiles:
     def _stage(self) -> Iterator[str]:
         """Create the temporary directory for the validation. Root can write to it; Vault's user can only read it."""
         desired, user = self._desired, self._desired.user
-        with validation_directory("vault-check-", VaultConfigError) as stage:
+        with staging_directory("vault-check", VaultConfigError) as stage:
             set_up_directory(stage, 0o750, self._root[0], user.gid)
             set_up_directory(f"{stage}/data", 0o700, user.uid, user.gid)
             texts = {one.name: (_prepare_for_check(one), user.gid, 0o640) for one in desired.certificates}
@@ -313,16 +315,18 @@ class ServerFiles:
 
     def _check_config(self, stage: str) -> None:
         # This runs as Vault's user. The seal's credentials are not on the command line.
-        transient = [*RUN_TRANSIENT, f"--uid={self._desired.user.name}"]
-        environment = [f"--property=EnvironmentFile={stage}/vault.env", "--"]
+        properties = [f"User={self._desired.user.name}", f"EnvironmentFile={stage}/vault.env"]
         diagnose = [self._desired.program, "operator", "diagnose", *(f"-skip={name}" for name in _SKIPPED_CHECKS)]
-        command = [*transient, *environment, *diagnose, f"-config={stage}/vault.hcl"]
-        code, out, err = self._run(command)
-        if failure := explain_start_failure(err):
-            raise VaultConfigError(f"Cannot check the new configuration: {failure}. The current one was not touched.")
+        command = [*diagnose, f"-config={stage}/vault.hcl"]
+        try:
+            code, out, err = self._systemd.run_transient(properties, command)
+        except VaultConfigError as error:
+            raise VaultConfigError(
+                f"Cannot check the new configuration: {error}. The current one was not touched."
+            ) from error
         if _CRASH in err:
             # Retry without the auto-unseal check. OpenBao 2.6.2 and 2.7.2 crash in that check and print no result.
-            code, out, err = self._run([*command, "-skip=Check Autounseal Encryption"])
+            code, out, err = self._systemd.run_transient(properties, [*command, "-skip=Check Autounseal Encryption"])
         problems = parse_problems(out)
         lacks_only_root = bool(problems) and all(_UNKNOWN_ROOT in problem for problem in problems)
         # Exit code 2 means that there are only warnings, or that the program crashed.
@@ -339,12 +343,9 @@ class ServerFiles:
 
     def _check_unit(self, stage: str) -> None:
         # Keep the file name, because systemd derives the unit type from its suffix.
-        unit = f"{stage}/{os.path.basename(self._desired.unit.path)}"
-        put(unit, Content(self._desired.unit.content.encode(), 0o644, *self._root))
-        code, out, err = self._run(["systemd-analyze", "verify", unit])
-        if code != 0:
-            output = (out + err).strip().replace(unit, self._desired.unit.path)
-            raise VaultConfigError(f"systemd rejected the new unit: {output[-1500:]} Nothing was changed.")
+        name = os.path.basename(self._desired.unit.path)
+        put(f"{stage}/{name}", Content(self._desired.unit.content.encode(), 0o644, *self._root))
+        self._systemd.verify(stage, [name])
 
 
 def _prepare_for_check(certificate: Certificate) -> str:

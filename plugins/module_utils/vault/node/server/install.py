@@ -8,35 +8,22 @@ from __future__ import annotations
 import base64
 import grp
 import os
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
-from functools import partial
 
 from ....base.disk import service_paths
 from ....base.disk.directories import open_directory
 from ....base.disk.files import MAX_SECRET_BYTES, explain, new_file
 from ....base.disk.owned_files import Content
 from ....base.disk.service_paths import Permissions
-from ....base.errors import FileError, ServiceError
+from ....base.errors import FileError
 from ....base.host import receipts
+from ....base.host.commands import Runner, require
 from ....base.host.user import find_user
-from ....base.text import shorten_output
 from ...streams import hash_chunks, iter_chunks, open_large
 from ..new_host import fapolicyd, system_cas
 from .large_files import CAPABILITIES
 from .saved import Account, Entry, select
-
-Run = Callable[[Sequence[str]], tuple[int, str]]
-
-
-def require(run: Run, *command: str) -> None:
-    """Run a program. Raises ServiceError."""
-    status, output = run(command)
-    if status:
-        raise ServiceError(
-            f"'{' '.join(command)}' has ended with status {status}: {shorten_output(output)} Fix the cause, and run "
-            "this again."
-        )
 
 
 def has_checksum(path: str, sha256: str) -> bool:
@@ -49,7 +36,7 @@ def has_checksum(path: str, sha256: str) -> bool:
 class Installer:
     """Changes this host, and lists the changes in `changes`. Each method raises ServiceError and FileError."""
 
-    def __init__(self, run: Run, *, check_mode: bool = False) -> None:
+    def __init__(self, run: Runner, *, check_mode: bool = False) -> None:
         self._run, self._check_mode = run, check_mode
         self.changes: list[str] = []
 
@@ -74,14 +61,14 @@ class Installer:
 
     def _change(self, change: str, *command: str) -> None:
         if not self._check_mode:
-            require(self._run, *command)
+            require(self._run, command)
         self.changes.append(change)
 
     def add_entries(self, entries: Iterable[Entry], uploads: Mapping[str, str]) -> None:
         """Install the entries in their order. `uploads` has the path of a copy of each new large file by checksum."""
         entries = list(entries)
         authorities = select(entries, "system_ca")
-        self.changes += system_cas.add(authorities, partial(require, self._run), check_mode=self._check_mode)
+        self.changes += system_cas.add(authorities, self._run, check_mode=self._check_mode)
         for entry in entries:
             try:
                 if entry not in authorities and self._add(entry, uploads):
@@ -94,7 +81,7 @@ class Installer:
     def allow_programs(self, entries: Sequence[Entry], user: str, program: str) -> None:
         """Let the server's user run the installed programs, as their package would."""
         if fapolicyd.is_running() and not self._check_mode:
-            fapolicyd.trust(entries, partial(require, self._run))
+            fapolicyd.trust(entries, self._run)
             fapolicyd.await_trust(self._run, entries, user, program)
 
     def _add(self, entry: Entry, uploads: Mapping[str, str]) -> bool:

@@ -12,12 +12,14 @@ import os
 import select
 import signal
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
 from ....base.errors import RecoveryError
+from ....base.host.commands import Runner
+from ....base.host.systemd import Systemd
 from ....base.untrusted import load_json
 
 _PROGRAMS = ("vault", "bao", "openbao")
@@ -61,26 +63,18 @@ def list_servers() -> list[ServerProcess]:
     return [one for one in processes if os.path.basename(one.arguments[0]).startswith(_PROGRAMS)]
 
 
-def find_server_unit(
-    run: Callable[[Sequence[str]], tuple[int, str]], service: str | None, port: int
-) -> tuple[ServerProcess, str]:
+def find_server_unit(run: Runner, service: str | None, port: int) -> tuple[ServerProcess, str]:
     """Return the server and its unit, or "" if it has none. Without `service`, try the usual units."""
-    units = {read_main_pid(run, unit): unit for unit in ([service] if service else ["vault", "openbao", "bao"])}
+    units = {Systemd(run).find(unit).main_pid: unit for unit in ([service] if service else ["vault", "openbao", "bao"])}
     process = find_server(max(units), port)
     return process, units.get(process.pid) or find_unit(process, run)
 
 
-def read_main_pid(run: Callable[[Sequence[str]], tuple[int, str]], service: str | None) -> int:
-    """Return the main process of a systemd unit, or 0. `run` returns the exit code and the output of a program."""
-    output = run(["systemctl", "show", "--property=MainPID", "--value", "--", service])[1] if service else ""
-    return int(output) if output.strip().isdecimal() else 0
-
-
-def find_unit(process: ServerProcess, run: Callable[[Sequence[str]], tuple[int, str]]) -> str:
+def find_unit(process: ServerProcess, run: Runner) -> str:
     """Return "" for a server that was started by hand, which is in the unit of something else, such as SSH."""
     with suppress(OSError):
         unit = Path("/proc", str(process.pid), "cgroup").read_text(encoding="utf-8").strip().rpartition("/")[2]
-        is_own = unit.endswith(".service") and read_main_pid(run, unit) == process.pid
+        is_own = unit.endswith(".service") and Systemd(run).find(unit).main_pid == process.pid
         return unit.removesuffix(".service") if is_own else ""
     return ""
 

@@ -9,10 +9,11 @@ import glob
 import os
 import re
 import stat
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path, PurePath
 
+from ....base.host.units import Unit
 from .paths import Reference, Use
 from .texts import list_lines
 
@@ -44,10 +45,10 @@ def iter_held_files(pid: int) -> Iterator[Reference]:
             yield Reference(path, origin, uses[path])
 
 
-def list_other_units(properties: Mapping[str, Sequence[str]]) -> list[str]:
-    """Return the units that may prepare the server's start, from the output of ``systemctl show``."""
-    units = {unit for name in ("Requires", "Requisite", "BindsTo", "Wants") for unit in properties.get(name, ())}
-    for unit in properties.get("After", ()):
+def list_other_units(server: Unit) -> list[str]:
+    """Return the units that may prepare the server's start."""
+    units = set(server.list_words("Requires", "Requisite", "BindsTo", "Wants"))
+    for unit in server.list_words("After"):
         # An order alone counts only for the operator's own units. A link is the alias of a package's unit.
         file = Path(_LOCAL_UNITS, unit)
         if file.is_file() and not file.is_symlink():

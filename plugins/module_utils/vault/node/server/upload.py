@@ -8,12 +8,13 @@ from __future__ import annotations
 import hashlib
 import json
 import os
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any
 
 from ....base.disk.files import read_json
 from ....base.errors import FileError
+from ....base.host.commands import Completed, Runner
 from ....base.text import shorten_output
 from ....base.untrusted import load_json
 from ....report.model import Note, OpenPoint, load_remark
@@ -32,7 +33,7 @@ def identify_buckets(agent_name: str) -> str:
 
 
 def upload(
-    run: Callable[[Sequence[str]], tuple[int, str]],
+    run: Runner,
     agent_name: str,
     files: Mapping[str, str],
     *,
@@ -44,16 +45,16 @@ def upload(
     has_agent = os.path.exists(command[-1])
     command += [flag for flag, is_set in (("--read-back", reads_back), ("--check", check_mode)) if is_set]
     command += [f"{sha256}={path}" for sha256, path in files.items()]
-    status, output = run(command) if has_agent else (1, "this host has no snapshot agent.")
-    if status and check_mode:
+    ended = run(command) if has_agent else Completed(1, "this host has no snapshot agent.")
+    if ended.status and check_mode:
         # A real run installs or upgrades the agent first.
         return {"changed": True, "stored": sorted(files), "remarks": []}
-    if status:
+    if ended.status:
         # Without an agent, the operator has chosen that this host has no access to the stores.
         remark_type = OpenPoint if has_agent else Note
-        text = f"Cannot upload {', '.join(files.values())}: {shorten_output(output)}"
+        text = f"Cannot upload {', '.join(files.values())}: {shorten_output(ended.output)}"
         return {"changed": False, "stored": [], "remarks": [remark_type(text)]}
-    result = load_json(output.splitlines()[0], dict)
+    result = load_json(ended.stdout.splitlines()[0], dict)
     # In check mode, the agent may be that of an earlier release.
     return {**result, "remarks": list(map(load_remark, result.get("remarks", ())))}
 

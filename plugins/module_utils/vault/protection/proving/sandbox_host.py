@@ -12,11 +12,12 @@ from functools import cached_property
 from typing import Any
 
 from ....base.errors import RestoredNodeError
+from ....base.host.commands import run_program
 from ....services.config import read_config
 from ....settings.declaration import Options
 from ...catalog.escrows import locate_escrow
 from ...node.agent.environment import INTERPRETER
-from ...proof.local_server import LocalServer, run_program
+from ...proof.local_server import LocalServer
 from ...sandbox.bubblewrap import find_obstacle
 from ...sandbox.node_options import NodeOptions
 from ...stores.spec import StoreSpec, read_stores

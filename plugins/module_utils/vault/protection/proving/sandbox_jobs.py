@@ -9,9 +9,8 @@ import json
 import os
 import resource
 import shutil
-import subprocess
 import sys
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable
 from contextlib import ExitStack, nullcontext
 from dataclasses import replace
 from pathlib import Path
@@ -20,6 +19,7 @@ from ....base.disk.files import new_file
 from ....base.disk.paths import make_directory, open_for_reading
 from ....base.door import signature
 from ....base.errors import CustodesError, RestoredNodeError
+from ....base.host.commands import run_program
 from ....base.untrusted import load_json
 from ....settings.declaration import Options
 from ....vault_api.client import VaultClient
@@ -33,7 +33,6 @@ from ...objects.secrets_compare import Selection
 from ...objects.single_secrets import Job, compare_snapshots
 from ...proof import escrow
 from ...proof.bench import Request
-from ...proof.local_server import run_program
 from ...proof.run import prove
 from ...recovery.engine.procedure_options import RestoreOptions
 from ...recovery.engine.settings import Settings
@@ -60,20 +59,12 @@ def _survey(host: SandboxHost, _options: Options) -> Options:
 def _equip(host: SandboxHost, options: Options) -> Options:
     changes: list[str] = []
     if host.is_node:
-        changes, problems = install_bubblewrap(_run_with_environment)
+        changes, problems = install_bubblewrap(run_program)
         if obstacle := find_obstacle():
             raise RestoredNodeError(" ".join([f"Cannot set up the sandbox: {obstacle}.", *problems]))
     if "wheels" in options:
         changes += install_wheels(options["wheels"], INTERPRETER, run_program)
     return {"changed": bool(changes)}
-
-
-def _run_with_environment(command: Sequence[str], environment: Mapping[str, str]) -> tuple[int, str, str]:
-    # pylint: disable-next=ansible-bad-function
-    finished = subprocess.run(
-        command, env={**os.environ, **environment}, input="", capture_output=True, text=True, check=False
-    )
-    return finished.returncode, finished.stdout, finished.stderr
 
 
 def _prove_snapshot(host: SandboxHost, options: Options) -> Options:

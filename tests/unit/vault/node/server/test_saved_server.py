@@ -18,6 +18,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     RecoveryError,
     ServiceError,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import Completed
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.units import Unit
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.servers import (
     collect_servers,
     format_servers,
@@ -56,6 +58,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.con
     Configuration,
     parse_environment,
 )
+from unit.fake_systemd import FakeSystemd
 
 CERTIFICATE = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n"
 FILES = {
@@ -119,7 +122,8 @@ def saved(root, monkeypatch):
     (root / "vault").symlink_to("release/vault")
     arguments = [f"{root}/vault", "server", "-config", f"{root}/conf"]
     process = ServerProcess(os.getpid(), os.geteuid(), [os.getegid()], arguments, {"HOME": str(root)}, "/")
-    unit = {"Id": ["unit.service"], "FragmentPath": [f"{root}/unit.service"], "EnvironmentFiles": [f"{root}/env"]}
+    files = {"FragmentPath": f"{root}/unit.service", "EnvironmentFiles": f"{root}/env (ignore_errors=no)"}
+    unit = Unit("unit.service", properties=files)
     return Capture(process, unit, {}).describe(8200, [f"{root}/audit/log", "stdout"])
 
 
@@ -290,7 +294,9 @@ def test_an_unused_server_keeps_a_copy_of_each_file_in_the_way(saved, root, unit
     assert "main.hcl" not in note
 
     for _run in range(2):
-        blank_host.claim(lambda command: commands.append(command[-1]) or (0, ""), job, job["server"], "id")
+        blank_host.claim(
+            lambda command, **_options: commands.append(command[-1]) or Completed(0), job, job["server"], "id"
+        )
         blank_host.install(Installer(pytest.fail), job, {})
 
     copies = {str(path) for path in root.parent.rglob("*.before-recovery*")}
@@ -343,10 +349,10 @@ def test_installation_needs_a_blank_host_and_resumes(saved, root, tmp_path, unit
 def test_an_existing_user_keeps_its_home(saved):
     commands = []
     account = {**saved["account"], "home": "/another/home", "shell": "/another/shell"}
-    Installer(lambda command: commands.append(list(command)) or (0, "")).add_account(account, corrects=True)
+    Installer(lambda command: commands.append(list(command)) or Completed(0)).add_account(account, corrects=True)
     assert commands == [["usermod", "-s", "/another/shell", account["name"]]]
 
 
 def test_a_failed_start_shows_the_journal():
     with pytest.raises(ServiceError, match="no KMS"):
-        blank_host.start(lambda command: (int("is-active" in command), "no KMS" * ("journalctl" in command)), "v", 8200)
+        blank_host.start(FakeSystemd(journal="no KMS"), "v", 8200)

@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultConfigError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import Completed
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.files import (
     STAGE,
     Account,
@@ -26,6 +27,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.se
     parse_mode,
     parse_problems,
 )
+from unit.fake_systemd import FakeSystemd
 
 KEY = "-----BEGIN PRIVATE KEY-----\ns3cret-key\n"
 SECRET = 'AWS_SECRET_ACCESS_KEY="s3cret"\n'
@@ -37,14 +39,14 @@ Unknown or unsupported field lisstener found in configuration at STAGE/vault.hcl
 """
 
 
-class Host:
+class Host(FakeSystemd):
     """Simulate a host in a directory, with configurable results of Vault and systemd."""
 
     def __init__(self, root: Path) -> None:
         self.root = root
         self.diagnosed = (0, "", "")
         self.verified = (0, "", "")
-        self.commands: list[list[str]] = []
+        super().__init__()
         self.staged: dict[str, tuple[str, int]] = {}
         (root / "vault").touch()
         self.user = Account("vault", os.geteuid(), os.getegid())
@@ -52,18 +54,17 @@ class Host:
     def path(self, name: str) -> str:
         return str(self.root / name)
 
-    def run(self, command: Sequence[str]) -> tuple[int, str, str]:
-        self.commands.append(list(command))
+    def run_other(self, command: Sequence[str], _environment: object) -> Completed:
         if command[0] == "systemd-analyze":
             assert Path(command[-1]).read_text() == "[Unit]\n"
-            return self.verified
+            return Completed(*self.verified)
         stage = Path(command[-1].removeprefix("-config=")).parent
         self.staged = {
             file.name: (file.read_text() if file.is_file() else "", stat.S_IMODE(file.stat().st_mode))
             for file in stage.iterdir()
         }
         code, out, err = self.diagnosed
-        return code, out.replace("STAGE", str(stage)), err
+        return Completed(code, out.replace("STAGE", str(stage)), err)
 
     def files(self, *, check: bool = False, **overrides: str) -> ServerFiles:
         directories = [Directory(self.path("etc"), 0o755, False), Directory(self.path("etc/tls"), 0o750, False)]
@@ -85,7 +86,7 @@ class Host:
             backup_directory=overrides.get("backups", ""),
             former_environment=self.path("former.env"),
         )
-        return ServerFiles(desired, self.run, (os.geteuid(), os.getegid()), check=check)
+        return ServerFiles(desired, self, (os.geteuid(), os.getegid()), check=check)
 
     def apply(self, *, check: bool = False, **overrides: str) -> Outcome:
         return self.files(check=check, **overrides).apply()
@@ -143,10 +144,10 @@ def test_vault_validates_all_files_as_its_user_and_leaves_no_copies(host: Host) 
     stage = str(Path(verify[-1]).parent)
     assert host.staged["vault.hcl"][0] == f'path = "{stage}/data"\n'
     assert host.staged["vault.env"][0] == SECRET
-    assert {"--uid=vault", f"--property=EnvironmentFile={stage}/vault.env"} <= set(diagnose)
+    assert {"--property=User=vault", f"--property=EnvironmentFile={stage}/vault.env"} <= set(diagnose)
     assert diagnose[diagnose.index("--") + 1 :][:3] == [host.path("vault"), "operator", "diagnose"]
     assert "s3cret" not in str(host.commands)
-    assert list((host.root.parent / "tmp").iterdir()) == []
+    assert not Path(stage).exists()
 
 
 def test_validates_an_unchanged_config_because_the_binary_may_be_new(host: Host) -> None:
@@ -218,7 +219,7 @@ def test_accepts_warnings(host: Host) -> None:
 
 def test_does_not_write_a_unit_that_systemd_refuses(host: Host) -> None:
     host.verified = (1, "", "vault.service: Unknown key")
-    with pytest.raises(VaultConfigError, match=r"systemd rejected the new unit: .*Unknown key Nothing was changed"):
+    with pytest.raises(VaultConfigError, match=r"systemd rejects vault.service: .*Unknown key\sNothing was changed"):
         host.apply()
     assert host.tree() == {}
 

@@ -18,6 +18,8 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ServiceError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import Completed
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.units import Unit
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.servers import (
     collect_servers,
     format_servers,
@@ -49,6 +51,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild.rewrite_secrets import (
     fill_secrets,
 )
+from unit.fake_systemd import answer
 
 CA, PUBLIC_CA = (ssl.DER_cert_to_PEM_cert(name) for name in (b"own", b"public"))
 CONFIG = """
@@ -98,7 +101,13 @@ class Host:
             child.stdout.readline()
             arguments = [f"{self.root}/vault", "server", f"-config={self.root}/vault.hcl"]
             process = ServerProcess(child.pid, os.geteuid(), [os.getegid()], arguments, self.environment, "/")
-            saved = server_capture.Capture(process, self.properties, {}).describe(8200, [])
+            files = [f"{path} (ignore_errors=no)" for path in self.properties["EnvironmentFiles"]]
+            properties = {
+                key: "\n".join(values) for key, values in {**self.properties, "EnvironmentFiles": files}.items()
+            }
+            saved = server_capture.Capture(process, Unit(properties["Id"], properties=properties), {}).describe(
+                8200, []
+            )
         text = format_servers(collect_servers({"old": {"server": saved}}))
         assert "hush" not in text
         (self.root / "servers.json").write_text(text)
@@ -278,7 +287,7 @@ def test_only_the_added_cas_of_the_system_are_saved(host, files):
 def test_a_saved_ca_goes_through_the_update_command_until_it_is_trusted(host):
     host.write({"sbin/update-ca-certificates": "", "etc/ssl/certs/ca-certificates.crt": PUBLIC_CA}, 0o755)
     entries, commands = [{**make_root_entry("system_ca", "/old/own.pem", "0644"), "content": CA}], []
-    installer = Installer(lambda command: commands.append(Path(command[0]).name) or (0, ""))
+    installer = Installer(lambda command: commands.append(Path(command[0]).name) or Completed(0))
     installer.add_entries(entries, {})
     host.write({"etc/ssl/certs/ca-certificates.crt": host.read("usr/local/share/ca-certificates/own.crt")})
     installer.add_entries(entries, {})
@@ -288,7 +297,7 @@ def test_a_saved_ca_goes_through_the_update_command_until_it_is_trusted(host):
 def test_a_saved_ca_that_the_update_command_leaves_out_is_trusted_as_a_loose_file(host):
     host.write({"sbin/update-ca-certificates": "", "etc/ssl/certs/ca-certificates.crt": PUBLIC_CA}, 0o755)
     entries = [{**make_root_entry("system_ca", "/old/own.pem", "0644"), "content": CA}]
-    Installer(lambda _command: (0, "")).add_entries(entries, {})
+    Installer(answer(0, "")).add_entries(entries, {})
     assert host.read("etc/ssl/certs/own.crt") == CA
 
 
@@ -389,14 +398,18 @@ class SlowFapolicyd:
     def run(self, command):
         if "--update" in command:
             self.pending = self.host.read("trust")
-            return 0, ""
+            return Completed(0, "")
         self.remaining -= 1
         if self.remaining < 0:
             self.loaded = self.pending
         if "--dump-db" in command:
-            return 0, self.loaded
+            return Completed(0, self.loaded)
         assert command[:3] == ["runuser", "-u", "vault"]
-        return (0, "Vault v2") if self.loaded or self.owns_program else (126, "env: Operation not permitted")
+        return (
+            Completed(0, "Vault v2")
+            if self.loaded or self.owns_program
+            else Completed(126, "env: Operation not permitted")
+        )
 
 
 @pytest.fixture

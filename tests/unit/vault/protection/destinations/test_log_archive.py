@@ -40,6 +40,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import StoreSpec
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.health import NodeHealth
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit import saved_servers
+from unit.fake_systemd import FakeSystemd
 from unit.vault.kit.test_kit import plant, read_all
 from unit.vault.protection.test_protect_agents import plan
 
@@ -193,17 +194,13 @@ def test_the_unit_hides_the_password_hashes_without_a_mount_that_selinux_denies(
 def test_the_service_and_its_metrics_stay_only_if_a_rollback_returns_to_them(tmp_path, step, stays):
     service = {f"etc/systemd/system/{SERVICE}": "", "metrics/vault.log.prom": "", "state/raft-log/status.json": ""}
     plant(tmp_path, {"run/systemd/system/a": "", "etc/custodes/snapshot.json": "{}", **(service if stays else {})})
-    saved, commands = save_files(str(tmp_path)), []
+    saved, run = save_files(str(tmp_path)), FakeSystemd()
     config = {"metrics_file": "/metrics/vault.prom", "state_directory": "/state"}
     plant(tmp_path, {**service, "etc/custodes/snapshot.json": json.dumps(config)})
 
-    def run(command, _environment):
-        commands.append(" ".join(command))
-        return 0, "", ""
-
     getattr(Deployment(run, pytest.fail, root=str(tmp_path)), step)(saved if step == "roll_back" else "")
     assert {name in read_all(tmp_path) for name in service} == {stays}
-    assert f"systemctl {'restart' if stays else 'disable --now'} {SERVICE}" in commands
+    assert f"systemctl {'restart' if stays else 'disable --now'} -- {SERVICE}" in map(" ".join, run.commands)
 
 
 @pytest.mark.parametrize(
