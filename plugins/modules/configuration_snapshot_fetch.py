@@ -111,6 +111,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.
     fetch,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import STORES_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import StoreSpec
 
 
 def main() -> None:
@@ -120,7 +121,7 @@ def main() -> None:
         vault=False,
     )
     options = module.params
-    module.run(lambda: fetch(options["stores"], options["name"], Path(options["dest"])))
+    module.run(lambda: fetch([*map(StoreSpec, options["stores"])], options["name"], Path(options["dest"])))
 
 
 if __name__ == "__main__":

@@ -76,12 +76,6 @@ store:
   returned: success
   type: str
   sample: /var/backups/vault
-unreachable_stores:
-  description: Always empty. It exists for compatibility with M(custodes.security_dr.vault_snapshot_fetch).
-  returned: success
-  type: list
-  elements: dict
-  sample: []
 taken_at:
   description: Time the snapshot was taken, in UTC, from its manifest or its tar header. V(null) if it is unknown.
   returned: success
@@ -204,7 +198,8 @@ def main() -> None:
         except FileError:
             exposed = True
         rejected = [{**one, "path": str(Path(one["store"], one["name"]))} for one in found.rejected]
-        return {**found.to_dict(), "rejected": rejected, "exposed": exposed}
+        result = {**found.to_dict(), "rejected": rejected, "exposed": exposed}
+        return {name: value for name, value in result.items() if name != "unreachable_stores"}
 
     module.run(action)
 

@@ -232,6 +232,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import LATEST, Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.retrieval import fetch_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import STORES_SPEC, open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import StoreSpec
 
 
 def main() -> None:
@@ -249,7 +250,7 @@ def main() -> None:
 
     def action() -> dict[str, object]:
         options = module.params
-        stores = [open_store(store) for store in options["stores"]]
+        stores = [open_store(StoreSpec(store)) for store in options["stores"]]
         fetched = fetch_state(
             stores,
             Request.parse(options["name"]),

@@ -121,6 +121,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
     summarize_stores,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import STORES_SPEC, open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import StoreSpec
 
 
 def main() -> None:
@@ -131,7 +132,7 @@ def main() -> None:
     )
 
     def action() -> dict[str, object]:
-        stores = [open_store(options) for options in module.params["stores"]]
+        stores = [open_store(StoreSpec(options)) for options in module.params["stores"]]
         limit, events = module.params["limit"], module.params["events"]
         summary = summarize_stores(stores, limit, datetime.now(timezone.utc), events, list_bucket_warnings)
         module.report(*map(Note, describe_missing(stores) + describe_ignored(stores)))

@@ -28,12 +28,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.
     Retention,
     select_for_deletion,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from benchmarks._measure import BenchmarkError, Cost, Row, Run, cpu_ratio, main, note, ratio, run, vault_version
 from lab import Lab
 from lab.binaries import vault_binary
 from lab.pki import write_private
 from lab.seed import fill, seed
+from lab.stores import open_store
 from lab.vault import VaultCluster
 
 SHELL_GOAL = 0.75

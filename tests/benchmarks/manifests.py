@@ -25,9 +25,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.listing import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from benchmarks._measure import BenchmarkError, Cost, Row, main, note, vault_version
 from lab import Lab
+from lab.stores import open_store
 from lab.vault import VaultCluster
 
 SIZES = (96, 8640)

@@ -14,13 +14,13 @@ from collections.abc import Iterator
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import restore_test
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from benchmarks._measure import BenchmarkError, Row, main, note
 from benchmarks.restored import send
 from lab import Lab
 from lab.playbook import make_origin, take_snapshot
 from lab.proof import read_configs, run_proof
 from lab.restored import node_options
+from lab.stores import open_store
 
 
 def measure() -> Iterator[Row]:

@@ -30,7 +30,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.single_secrets import Job
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from benchmarks._measure import BenchmarkError, Row, main, note
@@ -38,6 +37,7 @@ from cryptography import x509
 from lab import Lab
 from lab.playbook import make_origin, take_snapshot
 from lab.restored import node_options
+from lab.stores import open_store
 
 ALLOWANCE = 1.5
 """The factor by which the time may grow faster than the number of revocations."""

@@ -16,6 +16,7 @@ from lab.disasters import rotate_root_key, store_escrow
 from lab.playbook import take_snapshot
 from lab.processes import LabError, wait_for
 from lab.proof import run_proof
+from lab.stores import spec
 from lab.writer import MOUNT
 
 from . import trials
@@ -113,7 +114,7 @@ def move_store(estate):
     estate.start_agent()
     cluster_id = estate.admin.sys.read_seal_status()["cluster_id"]
     record = {"cluster_id": cluster_id, "versions": [], "nodes": {}, "obstacle": "", "has_program": True}
-    moves.write_from_controller([old], [estate.store], record)
+    moves.write_from_controller([spec(old)], [spec(estate.store)], record)
 
 
 def back_up(estate):

@@ -13,9 +13,9 @@ from datetime import datetime, timezone
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.job import assess
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.listing import summarize_stores
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from lab.recovery import Recovery
+from lab.stores import open_store, spec
 
 from .agent_host import CLOCK_STEP
 from .ledger import PassedOver
@@ -48,7 +48,9 @@ class RecoveryBesideAgent(Recovery):
 
 def assess_disasters(estate):
     connection = Connection(estate.node.address, str(estate.node.ca_file), proxies={}, retries=0)
-    return {row["id"]: row for row in assess(connection, {"token": estate.token}, {}, [estate.store])["disasters"]}
+    return {
+        row["id"]: row for row in assess(connection, {"token": estate.token}, {}, [spec(estate.store)])["disasters"]
+    }
 
 
 def require_survival(estate, disaster, rule):

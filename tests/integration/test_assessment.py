@@ -23,7 +23,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.con
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.directory import write_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import access
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.own_objects import SNAPSHOT
@@ -32,6 +31,7 @@ from lab.disasters import start_worlds
 from lab.playbook import ROOT, Playbook, take_snapshot
 from lab.processes import free_port
 from lab.reports import as_words
+from lab.stores import open_store, spec
 
 
 @pytest.fixture(scope="module")
@@ -158,7 +158,7 @@ def test_a_token_that_has_ended_is_the_first_cause_and_stands_once(world):
     tokens = world.cluster.client().auth.token
     token = tokens.create()["auth"]["client_token"]
     tokens.revoke(token)
-    report = build_report(assess(world.connection, {"token": token}, {}, [world.store]))
+    report = build_report(assess(world.connection, {"token": token}, {}, [spec(world.store)]))
     assert "token is not valid" in report.attention[0].text
     assert "login" in report.attention[0].fix.command
     assert as_words(report).count("token is not valid") == 1
@@ -168,7 +168,7 @@ def test_a_token_that_has_ended_is_the_first_cause_and_stands_once(world):
 def test_an_unreachable_cluster_is_unknown(world):
     world.cron()
     connection = replace(world.connection, url=f"https://127.0.0.1:{free_port()}")
-    result = assess(connection, {}, {}, [world.store])
+    result = assess(connection, {}, {}, [spec(world.store)])
     shown = as_words(build_report(result))
     assert (shown.count(result["cluster"]["problem"]), shown.count(" status -address")) == (1, 1)
     assert "survives" not in {row["verdict"] for row in result["disasters"]}

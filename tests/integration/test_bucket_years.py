@@ -27,11 +27,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.authentication import Keyring
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.manifest import Origin, build_manifest
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from integration.test_s3_policies import read_documented_policies
 from lab import archives
 from lab.bucket_judge import list_unreadable, read_checksum
 from lab.sealed import list_escrow_entries, list_kms_entries
+from lab.stores import open_store, spec
 from pyrage import x25519
 from unit.vault.assessment.test_assessment import CLUSTER
 from unit.vault.backup.test_forecast import DEFAULT, RECOMMENDED, draw_rule, expire, move
@@ -83,7 +83,7 @@ class Estate:
         (program := self.directory / "vault").write_bytes(NOISE)
         sha256 = hashlib.sha256(NOISE).hexdigest()
         with program.open("rb") as file:
-            server_files.upload(self.store, file, sha256, pytest.fail)
+            server_files.upload(spec(self.store), file, sha256, pytest.fail)
         write_kit_record(open_store(self.store), describe_kit(source["cluster_id"], [], {}, "", True, [sha256]), 1)
         (file := self.directory / f"escrow-{source['name']}").write_bytes(make_archive(list_escrow_entries()))
         origin = Origin(cluster_id=source["cluster_id"], cluster_name="prod", seal_type="shamir")
@@ -130,7 +130,7 @@ class Estate:
 
     def assess(self):
         """Return the facts that the assessment reads with the kit's key."""
-        return observe_stores([{**self.place, **self.keys["kit"]}], CLUSTER, time.time())[0]
+        return observe_stores([spec({**self.place, **self.keys["kit"]})], CLUSTER, time.time())[0]
 
     def list_unreadable(self):
         return list_unreadable(self.moto.connect(self.keys["kit"]), self.bucket, self.ledger)

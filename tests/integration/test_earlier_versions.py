@@ -17,9 +17,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import SnapshotReader
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.manifest import Origin, build_manifest
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from integration.test_snapshot_stores import PREFIX, make_options
 from lab import archives
+from lab.stores import open_store
 from pyrage import x25519
 
 _numbers = itertools.count()

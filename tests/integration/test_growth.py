@@ -19,6 +19,7 @@ from lab.documented import commands
 from lab.playbook import ROOT, Playbook, make_origin
 from lab.processes import wait_for
 from lab.restored import create_login, node_options
+from lab.stores import specs
 
 LOGINS = 'vault_snapshot_leases{lease_path="auth/approle"}'
 
@@ -68,7 +69,7 @@ def test_a_flood_is_reported_and_the_runbook_ends_it(lab, origin, tmp_path, monk
     assert read_metrics(metrics)["vault_snapshot_last_restored_duration_seconds"] == report["seconds"]
 
     monkeypatch.setattr(growth, "MAX_NEW_LEASES", 50)
-    result = assess(Connection.from_options(vault), vault, {}, stores, free_bytes={"small-node": 1000})
+    result = assess(Connection.from_options(vault), vault, {}, specs(stores), free_bytes={"small-node": 1000})
     messages = {one["id"]: one["message"] for one in result["findings"] if one["checked"]}
     assert "auth/approle" in messages["leases_growing"]
     assert "small-node" in messages["disk_too_small"]

@@ -28,12 +28,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.cluster_lock import (
     lock_cluster,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.lock_probe import read_probe
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import StoreSpec
 from integration.test_protect import User
 from lab.cloud import steal
 from lab.disasters import start_worlds, store_escrow
+from lab.stores import open_store, spec
 from pyrage import x25519
 from unit.vault.catalog.test_fetch import make_snapshot
 from unit.vault.raft_log import test_log_archive as log
@@ -175,20 +175,20 @@ def test_the_log_and_the_programs_survive_a_theft(lab):
     bucket = Bucket(lab.seaweedfs, locked=True)
     log.ship(log.open_archive(open_store(bucket.store | {"log_key": log.KEY}, 2)).begin(log.member(0), 1, 10), 2, 8)
     sha256 = hashlib.sha256(b"program").hexdigest()
-    server_files.upload(bucket.store, io.BytesIO(b"program"), sha256, pytest.fail)
+    server_files.upload(spec(bucket.store), io.BytesIO(b"program"), sha256, pytest.fail)
     steal(bucket.server.connect(bucket.store), bucket.name)
     of_kit = bucket.place | bucket.create_key(only_reads=True) | {"log_key": log.KEY}
     assert log.read(log.open_archive(open_store(of_kit))) == (log.entries(0, 8), "")
-    server_files.download([of_kit], sha256, len(b"program"), None)
+    server_files.download([spec(of_kit)], sha256, len(b"program"), None)
 
 
 def test_a_configuration_snapshot_survives_a_theft(lab, tmp_path):
     bucket, identity = Bucket(lab.seaweedfs, locked=True), x25519.Identity.generate()
     store = bucket.store | {"age_recipients": [str(identity.to_public())], "age_identity": str(identity)}
     tarfile.open(tmp_path / "vault-1.tar.gz", "w:gz").close()
-    [saved] = configuration_snapshots.save([store], tmp_path, print, check_mode=False)["copies"]
+    [saved] = configuration_snapshots.save([spec(store)], tmp_path, print, check_mode=False)["copies"]
     steal(bucket.server.connect(bucket.store), bucket.name)
-    fetched = configuration_snapshots.fetch([store], "latest", tmp_path / "fetched")
+    fetched = configuration_snapshots.fetch([spec(store)], "latest", tmp_path / "fetched")
     assert (fetched["name"], "was deleted" in fetched["problems"][0]) == (saved["name"], True)
 
 
@@ -232,7 +232,7 @@ def test_no_lock_is_shorter_than_the_default_retention_and_a_new_program_outlast
     bucket.store["retention"] = RETENTION
     assert bucket.read_lock(put(open_store(bucket.store))[0]) == (mode, pytest.approx(of_snapshot, abs=0.1))
     sha256 = hashlib.sha256(b"program").hexdigest()
-    server_files.upload(bucket.store, io.BytesIO(b"program"), sha256, pytest.fail)
+    server_files.upload(spec(bucket.store), io.BytesIO(b"program"), sha256, pytest.fail)
     # A lock that no one can lift is never longer than the bucket's owner has chosen.
     of_program = pytest.approx(days, abs=0.01) if mode == "COMPLIANCE" else pytest.approx(longest + 1.5, abs=0.51)
     for end in ("", ".json"):

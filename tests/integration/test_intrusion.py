@@ -25,13 +25,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.workspace import workspace
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state.opening import KeyHolders
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from integration.intruder import PRIZE, Intruder, Victim
 from integration.test_mount_recovery import SEED
 from integration.test_snapshot_reader import connect
 from lab.playbook import Playbook, make_origin, take_snapshot
 from lab.processes import wait_for
 from lab.restored import node_options
+from lab.stores import open_store
 
 pytestmark = pytest.mark.both_products
 

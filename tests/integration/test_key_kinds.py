@@ -30,13 +30,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects
     Collection,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from cryptography import x509
 from integration.test_key_recovery import TEXT, compare, restore
 from integration.test_snapshot_reader import connect
 from lab.playbook import make_origin, take_snapshot
 from lab.processes import wait_for
 from lab.restored import node_options
+from lab.stores import open_store
 
 pytestmark = pytest.mark.both_products
 SEED = int(os.environ.get("KEYS_SEED", "1"))

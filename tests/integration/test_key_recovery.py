@@ -28,12 +28,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.secrets_compare import Selection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.secrets_objects import Cluster
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from cryptography import x509
 from integration.test_snapshot_reader import connect, wait_until_served
 from lab.operator_shell import create_home, type_command
 from lab.playbook import Playbook, make_origin, take_snapshot
 from lab.restored import create_login, node_options, read_policy
+from lab.stores import open_store
 
 pytestmark = pytest.mark.both_products
 TEXT = base64.b64encode(b"card 4242").decode()

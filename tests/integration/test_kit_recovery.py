@@ -19,7 +19,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit import directory as kit_directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import Request
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from integration.test_store_contract import put
 from lab.canary import enable_audit
 from lab.cloud import SeaweedFS
@@ -29,6 +28,7 @@ from lab.processes import spawn, wait_for
 from lab.recovery import Recovery
 from lab.restored import node_options
 from lab.seed import seed
+from lab.stores import open_store, spec
 from lab.terminal import Terminal
 from unit.vault.kit.test_kit import Cipher
 
@@ -197,7 +197,7 @@ def test_a_quorum_recovery_stops_if_the_backups_have_left_the_store_of_its_kit(l
     origin = make_origin(lab, "kit-moved", nodes=1, awskms=False, database=False)
     request.addfinalizer((cluster := origin.cluster).destroy)
     kit = write_kit(lab, cluster, origin.seed, tmp_path)
-    leave_note(describe_store(lab, cluster.name), describe_kit("id", [], {}, "", True), ["s3://new"], time.time())
+    leave_note(spec(describe_store(lab, cluster.name)), describe_kit("id", [], {}, "", True), ["s3://new"], time.time())
 
     refused = run_in_kit(kit, "recover-vault-quorum.yml", ("Type yes", "no"), rc=2)
 

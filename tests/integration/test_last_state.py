@@ -13,10 +13,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.times im
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import sandbox_operations
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.single_secrets import Job, run_restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from integration.test_snapshot_reader import connect
 from lab.playbook import Playbook, make_origin, take_snapshot
 from lab.restored import node_options
+from lab.stores import open_store
 
 pytestmark = pytest.mark.both_products
 

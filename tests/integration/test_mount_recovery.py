@@ -23,7 +23,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects
     list_mounts,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
 from integration import random_mounts
@@ -32,6 +31,7 @@ from lab.playbook import make_origin, take_snapshot
 from lab.processes import wait_for
 from lab.restored import node_options
 from lab.seed import has_database
+from lab.stores import open_store
 
 pytestmark = pytest.mark.both_products
 

@@ -20,6 +20,7 @@ from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.door import signature
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     CustodesError,
     FileError,
@@ -68,7 +69,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     Postcheck,
     check_cluster,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.listing import list_keys
@@ -85,6 +85,7 @@ from lab.pki import write_private
 from lab.processes import wait_for
 from lab.receiver import Receiver
 from lab.restored import node_options
+from lab.stores import open_store, spec, specs
 from unit.fake_systemd import FakeSystemd, answer
 from unit.vault.protection.estate import carry, install
 
@@ -174,7 +175,7 @@ class User:
         return job
 
     def render(self, name, plan, **changes):
-        agent = HostPlan.from_dict(plan).agent
+        agent = signature.load(HostPlan, plan).agent
         return AgentRenderer(replace(agent, settings=replace(agent.settings, **changes)), name, self.host.facts)
 
     def open_login(self, name, plan, **changes):
@@ -497,7 +498,9 @@ def test_the_usual_policy_of_an_administrator_is_enough_for_every_verdict(user, 
     assert sorted(list_keys(user.root, "auth/custodes/role")) == sorted(access.ROLES)
     user.back_up(result, tmp_path)
     before, admin = user.list_secret_ids("snapshot"), connect(user.cluster, token)
-    assessment = assess(admin.connection, access.choose_assessment_login(admin), {}, result["controller"]["stores"])
+    assessment = assess(
+        admin.connection, access.choose_assessment_login(admin), {}, specs(result["controller"]["stores"])
+    )
     verdicts = {row["id"]: row["verdict"] for row in assessment["disasters"]}
     assert [verdicts[row] for row in ("node_lost", "cluster_lost", "no_login")] == ["fails", "survives", "survives"]
     assert user.list_secret_ids("snapshot") == before
@@ -882,11 +885,11 @@ def test_the_default_encryption_is_never_the_seal_key(lab, monkeypatch, default_
     rule = {"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "aws:kms", "KMSMasterKeyID": default_key}}
     if default_key:
         moto.s3().put_bucket_encryption(Bucket=store["bucket"], ServerSideEncryptionConfiguration={"Rules": [rule]})
-    completed = buckets.prepare_bucket(store, seal_key, [], print)
+    completed = buckets.prepare_bucket(spec(store), seal_key, [], print)
     assert (completed["region"], completed.get("kms_key_id")) == (moto.region, chosen)
     assert completed["server_side_encryption"] == ("aws:kms" if chosen else "AES256")
     with pytest.raises(ProtectionError, match="seal key"):
-        buckets.prepare_bucket({**store, "kms_key_id": "arn:aws:kms:r:1:key/seal"}, "seal", [], print)
+        buckets.prepare_bucket(spec({**store, "kms_key_id": "arn:aws:kms:r:1:key/seal"}), "seal", [], print)
 
 
 def describe_bucket(server):
@@ -900,12 +903,12 @@ def test_a_real_s3_server_without_a_kms_accepts_the_chosen_options(tmp_path):
     server.start()
     try:
         options = describe_bucket(server)
-        store = open_store(buckets.prepare_bucket(options, "", [], print))
+        store = open_store(buckets.prepare_bucket(spec(options), "", [], print))
         with store.writer("a-20260101T000000Z.snap") as writer:
             writer.write(b"data")
         assert store.check_protection("a-20260101T000000Z.snap") == []
         with pytest.raises(CustodesError, match="403"):
-            buckets.prepare_bucket({**options, "secret_key": "wrong-secret"}, "", [], print)
+            buckets.prepare_bucket(spec({**options, "secret_key": "wrong-secret"}), "", [], print)
     finally:
         server.kill()
 
@@ -939,7 +942,7 @@ def test_with_auto_unseal_the_planned_restore_test_passes(lab, tmp_path):
     tester = Host("tester", {}, {**user.host.facts, "has_program": True})
     result = user.protect(testers=[tester], answers=options["seal_credentials"].values())
     user.back_up(result, tmp_path)
-    job = build_test_job(HostPlan.from_dict(result["hosts"]["tester"]).restore_test, "")
+    job = build_test_job(signature.load(HostPlan, result["hosts"]["tester"]).restore_test, "")
     values = {**job["config"], "metrics_file": None}
     (tmp_path / "credentials").mkdir()
     for name, secret in job["credentials"].items():

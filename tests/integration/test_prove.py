@@ -14,7 +14,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessm
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import restore_test
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.report import find_failure
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.own_objects import CANARY
 from lab.binaries import OPENBAO, OPENBAO_2_7, binary
 from lab.disasters import start_worlds
@@ -22,6 +21,7 @@ from lab.playbook import Playbook
 from lab.processes import wait_for
 from lab.proof import VALUE, furnished_world, run_proof
 from lab.restored import node_options
+from lab.stores import open_store
 
 
 @pytest.fixture(scope="module")

@@ -9,10 +9,10 @@ import shutil
 from dataclasses import replace
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from integration.test_store_contract import IDENTITY, RECIPIENTS, put
 from lab.playbook import ROOT, Playbook, Run, ansible_playbook, make_origin, take_snapshot
 from lab.processes import free_port, spawn, wait_for
+from lab.stores import open_store
 from lab.terminal import Terminal
 
 

@@ -17,7 +17,6 @@ from typing import Any
 
 import hvac
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.recovery_kit import write_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.origin_query import query_nodes
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.steps import Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
@@ -356,9 +355,16 @@ def serving(origin: Origin) -> Origin:
 def test_repeated_command_has_nothing_to_do(
     total: TotalLossRecovery, serving: Origin, store: dict[str, Any], tmp_path: Path
 ) -> None:
-    """The operator uses the recovery kit of the backup host, without an inventory."""
+    """The operator uses a kit as the agent of 2.0.0 wrote it, without an inventory."""
     directory, kit = total.finished.directory, tmp_path / "kit"
-    write_kit(str(kit), {"url": serving.cluster.addresses[0], "ca_cert": str(serving.cluster.ca_file)}, [store])
+    kit.mkdir()
+    (kit / "vault-ca.pem").write_bytes(serving.cluster.ca_file.read_bytes())
+    options = "".join(f"  {name}: {json.dumps(value)}\n" for name, value in store.items())
+    (kit / "recovery.yml").write_text(
+        f"---\nvault_recovery_snapshot: latest\nvault_recovery_store:\n{options}"
+        """vault_recovery_ca_cert: "{{ 'vault-ca.pem' | custodes.security_dr.controller_path }}"\n"""
+        "vault_recovery_canaries: []\n"
+    )
     variables = {"vault_recovery_nodes": serving.cluster.addresses, "vault_recovery_directory": str(directory)}
     check = {"vault_recovery_auth": {"token": serving.root_token}, "vault_recovery_canaries": [serving.seed.canary]}
     playbook = Playbook(variables, directory, env={"PWD": str(kit)})

@@ -22,12 +22,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_lo
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.steps import Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from lab import archives
 from lab.disasters import start_worlds
 from lab.recovery import Recovery, kill
 from lab.restored import create_login, node_options
+from lab.stores import open_store
 
 
 @pytest.fixture(scope="module")

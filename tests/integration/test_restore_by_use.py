@@ -21,7 +21,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects import single_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.secrets_compare import Selection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from integration.test_mount_recovery import SEED
 from integration.test_snapshot_reader import connect
 from integration.used_services import (
@@ -42,6 +41,7 @@ from integration.used_services import (
 from lab.playbook import make_origin, take_snapshot
 from lab.restored import node_options
 from lab.slapd import Slapd
+from lab.stores import open_store
 
 pytestmark = pytest.mark.both_products
 

@@ -11,10 +11,10 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import StoreError
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.lock_probe import probe_lock
 from botocore.exceptions import ClientError
 from lab.playbook import ROOT
+from lab.stores import open_store
 
 pytestmark = pytest.mark.quick
 

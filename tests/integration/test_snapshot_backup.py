@@ -30,7 +30,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapsho
     SnapshotReader,
     verify_file,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store, s3_upload
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import s3_upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.base import Store, StoredSnapshot
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.approle import SNAPSHOT_POLICY
 from integration.run_ansible import Ansible, task
@@ -40,6 +40,7 @@ from lab.cloud import SMALL_PART_BYTES
 from lab.faulty import FaultyS3
 from lab.pki import write_private
 from lab.seed import AppRole, create_approle, fill, seed
+from lab.stores import open_store
 from lab.vault import VaultCluster
 
 LARGE_SNAPSHOT_MIB = 12

@@ -17,13 +17,13 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST, Request
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.base import Store
 from botocore.exceptions import ClientError
 from integration.test_snapshot_stores import NAME, OLD, PREFIX, SMALL, content, put
 from lab import archives
 from lab.cloud import SeaweedFS
 from lab.faulty import FaultyS3, Refusal, like_backblaze, like_r2
+from lab.stores import open_store
 from unit.vault.raft_log import test_log_archive as log
 
 PART_MIB = 5

@@ -23,13 +23,14 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RefusedError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.bucket_check import list_bucket_warnings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.servers import server_files
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store, s3_upload
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import s3_upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.base import Store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.s3 import S3Store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.s3_client import make_client
 from lab import Lab
 from lab.cloud import SMALL_PART_BYTES, Moto
 from lab.faulty import FaultyS3
+from lab.stores import open_store, spec
 
 NAME = "vault-20261124T053000Z.snap"
 OLD = "vault-20261123T053000Z.snap"
@@ -532,13 +533,13 @@ PROGRAM_KEY = f"{PREFIX.strip('/')}/server-files/{PROGRAM_SHA256}-1.snap"
 
 def test_an_archived_program_is_reported_and_replaced(moto: Moto, bucket: str) -> None:
     options, warnings = make_options(moto, bucket, storage_class="GLACIER"), []
-    server_files.upload(options, io.BytesIO(b"program"), PROGRAM_SHA256, pytest.fail)
+    server_files.upload(spec(options), io.BytesIO(b"program"), PROGRAM_SHA256, pytest.fail)
     # This simulates a lifecycle rule.
     moto.s3().put_object(Bucket=bucket, Key=PROGRAM_KEY, Body=b"program", StorageClass="GLACIER")
-    assert not server_files.keep(options, PROGRAM_SHA256, "", warnings.append)
+    assert not server_files.keep(spec(options), PROGRAM_SHA256, "", warnings.append)
     assert len(warnings) == 1
-    assert server_files.upload(options, io.BytesIO(b"program"), PROGRAM_SHA256, warnings.append)
-    server_files.download([options], PROGRAM_SHA256, 7, None)
+    assert server_files.upload(spec(options), io.BytesIO(b"program"), PROGRAM_SHA256, warnings.append)
+    server_files.download([spec(options)], PROGRAM_SHA256, 7, None)
 
 
 def test_the_lock_of_a_program_grows_and_never_shrinks(lab: Lab) -> None:
@@ -547,8 +548,8 @@ def test_the_lock_of_a_program_grows_and_never_shrinks(lab: Lab) -> None:
     options = make_options(
         server, bucket, object_lock_mode="COMPLIANCE", object_lock_days=14, server_side_encryption="none"
     )
-    server_files.upload(options, io.BytesIO(b"program"), PROGRAM_SHA256, pytest.fail)
-    assert server_files.keep({**options, "object_lock_days": 30}, PROGRAM_SHA256, "", pytest.fail)
-    assert not server_files.upload(options, io.BytesIO(b"program"), PROGRAM_SHA256, pytest.fail)
+    server_files.upload(spec(options), io.BytesIO(b"program"), PROGRAM_SHA256, pytest.fail)
+    assert server_files.keep(spec({**options, "object_lock_days": 30}), PROGRAM_SHA256, "", pytest.fail)
+    assert not server_files.upload(spec(options), io.BytesIO(b"program"), PROGRAM_SHA256, pytest.fail)
     lock = server.s3().get_object_retention(Bucket=bucket, Key=PROGRAM_KEY)["Retention"]
     assert lock["RetainUntilDate"] > datetime.now(timezone.utc) + timedelta(days=29)

@@ -30,7 +30,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     lock_store,
     unlock_store,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.base import TYPES
 from azure.storage.blob import generate_container_sas
 from integration.test_snapshot_stores import NAME, OLD, PREFIX, SMALL, content, make_options, put
@@ -38,6 +37,7 @@ from integration.test_snapshot_stores import closed_address as closed_address  #
 from lab import Lab
 from lab.playbook import make_origin
 from lab.recovery import Recovery
+from lab.stores import open_store
 from pyrage import x25519
 from unit.vault.raft_log import test_log_archive as log
 

@@ -29,7 +29,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.workspace import workspace
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state.download import download
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api import own_objects
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
@@ -41,6 +40,7 @@ from .processes import LabError, wait_for
 from .quorum import QuorumRecovery
 from .recovery import Recovery
 from .restored import node_options
+from .stores import open_store, specs
 
 ROLE = own_objects.get_role_path(own_objects.RECOVERY)
 ANY_AGE = 10**9
@@ -143,7 +143,7 @@ class World:
         stores = [self.store] if stores is None else stores
         # The developer's ~/.vault-token must not be found.
         with mock.patch.dict(os.environ, HOME=str(self.directory)):
-            result = assess(self.connection, {"token": token or None}, {}, stores, regions=self.regions)
+            result = assess(self.connection, {"token": token or None}, {}, specs(stores), regions=self.regions)
         return {one["id"]: one for one in (*result["disasters"], *result["findings"])}
 
     # The histories.

@@ -19,13 +19,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.workspace import workspace
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state.download import download
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 
 from .debian import install_programs
 from .lab import Lab
 from .playbook import ROOT
 from .seed import create_approle
+from .stores import open_store
 from .vault import VaultCluster
 
 

@@ -76,9 +76,13 @@ def load(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Load]:
 
 
 @pytest.mark.slow
+def read(load, value):
+    return load("vault.stores.spec").read_stores(value)[0]
+
+
 class TestNewStore:
     def test_opens_from_its_url(self, load: Load) -> None:
-        store = load("vault.stores").open_store("bx://b/prod?shelf=top&max_mib_per_second=1")
+        store = load("vault.stores").open_store(read(load, "bx://b/prod?shelf=top&max_mib_per_second=1"))
         assert store.options == {"bucket": "b", "prefix": "prod", "shelf": "top", "max_mib_per_second": 1}
 
     @pytest.mark.parametrize(
@@ -87,7 +91,7 @@ class TestNewStore:
     )
     def test_is_part_of_the_advice(self, load: Load, store: object, advice: str) -> None:
         with pytest.raises(load("base.errors").StoreError, match=advice):
-            load("vault.stores").open_store(store)
+            load("vault.stores").open_store(read(load, store))
 
     def test_is_an_option_of_the_modules(self, load: Load) -> None:
         options = load("vault.stores").STORES_SPEC["stores"]["options"]
@@ -109,14 +113,14 @@ class TestNewStore:
     def test_gets_its_key_from_a_question_or_the_environment(self, load: Load) -> None:
         module = load("vault.kit.store_access")
         access = module.StoreAccess("ask", False, {}, lambda _question: " typed\n", pytest.fail)
-        assert access.choose([{**BOX, "box_token": "old"}], []) == [{**BOX, "box_password": "typed"}]
+        assert access.choose([read(load, {**BOX, "box_token": "old"})], []) == [{**BOX, "box_password": "typed"}]
         assert module.find_exported_key(BOX, {"BOX_PASSWORD": "exported"}) == {"box_password": "exported"}
 
     def test_goes_into_a_kit(self, load: Load) -> None:
-        kit = load("vault.backup.recovery_kit")
-        assert kit.drop_backup_options({**BOX, "shelf": "top"}) == BOX
-        assert list(kit.describe_access({**BOX, "box_password": "p"}, "")) == []
-        assert "expire" in next(kit.describe_access({**BOX, "box_token": "t"}, ""))
+        kit = load("vault.kit.stores")
+        assert kit.drop_backup_options(read(load, {**BOX, "shelf": "top"})) == BOX
+        assert list(kit.describe_access(read(load, {**BOX, "box_password": "p"}))) == []
+        assert "expire" in next(kit.describe_access(read(load, {**BOX, "box_token": "t"})))
 
     def test_keeps_its_secrets(self, load: Load) -> None:
         assert "open-sesame" not in load("services.desired_state").format_for_diff({"box_token": "open-sesame"})

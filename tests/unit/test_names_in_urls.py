@@ -15,7 +15,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import retention
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubernetes_api import build_path
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
+from lab.stores import open_store
 from unit.vault_api.fake import FakeVault, errors
 
 

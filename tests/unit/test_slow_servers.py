@@ -17,9 +17,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.net import deadline, kubernetes_api
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.checks import check_kms
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.origin_query import query_nodes
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
+from lab.stores import open_store
 
 TIMEOUT = 5
 """Long enough that no single read times out on a busy machine."""

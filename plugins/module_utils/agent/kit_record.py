@@ -86,15 +86,15 @@ class RecordKit:
 def _leave_notes(former: list[dict[str, Any]], record: KitRecord, moved_to: list[str]) -> list[Remark]:
     from ..report.model import OpenPoint  # noqa: PLC0415
     from ..vault.catalog.kit_record import explain_missing_note, leave_note  # noqa: PLC0415
-    from ..vault.stores.identity import identify  # noqa: PLC0415
+    from ..vault.stores.spec import StoreSpec  # noqa: PLC0415
 
     remarks: list[Remark] = []
-    for store in former:
-        use_agent_proxies(store)
+    use_agent_proxies(former)
+    for store in map(StoreSpec, former):
         try:
             leave_note(store, record, moved_to, time.time())
         except FileError as error:
-            remarks.append(OpenPoint(explain_missing_note(identify(store).label, error)))
+            remarks.append(OpenPoint(explain_missing_note(store.label, error)))
     return remarks
 
 

@@ -55,7 +55,7 @@ class RestoreTest:
         enable_site_packages()
         from ..vault.node.agent.messages import SKIPPED  # noqa: PLC0415
         from ..vault.proof import restore_test  # noqa: PLC0415
-        from ..vault.stores.options import parse_stores  # noqa: PLC0415
+        from ..vault.stores.installed import read_tested_stores  # noqa: PLC0415
 
         config = read_config(options.config, environ)
         try:
@@ -72,14 +72,14 @@ class RestoreTest:
             if options.list_escrows:
                 from ..vault.catalog.escrow_report import report_escrows  # noqa: PLC0415
 
-                store = parse_stores(config["stores"], "stores")[0]
+                store = read_tested_stores(config)[0]
                 out.write(json.dumps(report_escrows(store)) + "\n")
                 return OK
             if options.escrow:
                 from ..vault.proof.host_escrow import make_escrow  # noqa: PLC0415
 
                 # The request has key shares, which must not be arguments.
-                store = parse_stores(config["stores"], "stores")[0]
+                store = read_tested_stores(config)[0]
                 out.write(f"{make_escrow(settings, store, load_json(sys.stdin.read()), environ)['name']}\n")
                 return OK
             if options.if_due and (reason := restore_test.skip_unless_due(settings)):

@@ -57,11 +57,11 @@ def _upload(
     from ..base.hiding.redaction import Redactor  # noqa: PLC0415
     from ..report.model import Note, OpenPoint  # noqa: PLC0415
     from ..vault.backup.servers.server_files import iter_exposures, upload  # noqa: PLC0415 - detection must start quickly
-    from ..vault.stores.options import parse_stores  # noqa: PLC0415
+    from ..vault.stores.installed import read_destinations  # noqa: PLC0415
 
     changed, stored = False, set()
     remarks: list[Remark] = []
-    for store in parse_stores(config.get("destinations"), "destinations"):
+    for store in read_destinations(config):
         for sha256, file in files.items():
             try:
                 changed |= upload(

@@ -54,9 +54,6 @@ class Snapshot:
         mode.add_argument("--check-login", action="store_true", help="validate the configuration, and log in to Vault")
         mode.add_argument("--check-access", action="store_true", help="test the login and the stores; store nothing")
         mode.add_argument("--check-lock", action="store_true", help="test that this host cannot destroy the backups")
-        mode.add_argument(
-            "--recovery-kit", metavar="DIRECTORY", help="create a directory with recovery.yml for this backup"
-        )
         parser.add_argument("--config", default=CONFIG, metavar="FILE", help="default: %(default)s")
         parser.add_argument("--json", action="store_true", help="print the whole report as one JSON object")
         parser.add_argument(
@@ -118,10 +115,7 @@ class Snapshot:
                 return _check_lock(settings, config, out)
             if options.check_login:
                 _check_login(settings)
-            if options.check_config or options.check_login:
-                out.write(f"{options.config} is valid.\n")
-            else:
-                out.write(_write_recovery_kit(options.recovery_kit, settings.vault, config["destinations"]))
+            out.write(f"{options.config} is valid.\n")
             return Outcome().exit_code
         if options.accept_flagged:
             config["accept_flagged"] = True
@@ -189,23 +183,6 @@ def _check_lock(settings: Settings, config: Mapping[str, Any], out: TextIO) -> i
     exposure = find_own_exposure(settings.destinations)
     out.write(f"{escape_line(Redactor(config).text(exposure)) or 'This host cannot destroy the backups.'}\n")
     return Outcome(failure=exposure).exit_code
-
-
-def _write_recovery_kit(directory: str, vault: Mapping[str, Any], destinations: list[Mapping[str, Any]]) -> str:
-    """Write the recovery kit, and return the next steps for the operator. Raises ConfigError."""
-    from ..report.journal import format_remarks  # noqa: PLC0415
-    from ..vault.backup.recovery_kit import write_kit  # noqa: PLC0415
-
-    try:
-        notes = write_kit(directory, vault, destinations)
-    except CustodesError as error:
-        raise ConfigError(str(error)) from error
-    return "".join(f"{line}\n" for line in format_remarks(notes)) + (
-        f"Created {directory}. It may contain the credentials of the snapshot store. Next:\n"
-        "  1. Move the directory to the Ansible controller, and fill in the lines marked TODO in recovery.yml.\n"
-        "  2. Move its secrets to secrets.yml, as its first lines describe: ansible-vault create secrets.yml\n"
-        "  3. Keep the directory and the ansible-vault password with the key shares, outside of Vault.\n"
-    )
 
 
 def _handle_sigterm(_number: int, _frame: Optional[FrameType]) -> None:

@@ -18,6 +18,7 @@ from ..vault.deployment.job import Deployment
 from ..vault.node.agent.files import SavedFile
 from ..vault.node.agent.jobs import FirstRuns, Job
 from ..vault.stores import open_store
+from ..vault.stores.spec import StoreSpec
 from ..vault_api.sites.record import STAGE_DIRECTORY
 from . import zipapp
 
@@ -62,7 +63,9 @@ def verify(task: HostTask, job: FirstRuns) -> Result:
     if job.standby_service:
         first_runs.stage(task.run_program, job.standby_service)
     if job.inspects_standby:
-        result["host"] = {"directories": {STAGE_DIRECTORY: read_history(open_store(STAGE_DIRECTORY))}}
+        result["host"] = {
+            "directories": {STAGE_DIRECTORY: read_history(open_store(StoreSpec.of_directory(STAGE_DIRECTORY)))}
+        }
     if job.lock_config:
         result["lock_check"] = first_runs.check_lock(task.run_program, job.host, job.lock_config)._asdict()
     if job.log_config:

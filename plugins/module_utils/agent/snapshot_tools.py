@@ -31,8 +31,10 @@ from ..vault.catalog.retrieval import fetch_state
 from ..vault.snapshot.names import cluster_in_name
 from ..vault.stores import open_store
 from ..vault.stores.base import Store
+from ..vault.stores.installed import read_destinations
 from ..vault.stores.metered import MeteredStore
-from ..vault.stores.options import is_url, locate_snapshot, parse_store, parse_stores
+from ..vault.stores.options import is_url, locate_snapshot, parse_store
+from ..vault.stores.spec import StoreSpec
 
 
 class Result(NamedTuple):
@@ -129,20 +131,20 @@ def _make_absolute(path: str) -> str:
     return str(Path(path).expanduser().absolute())
 
 
-def _read_stores(options: Any, environ: Mapping[str, str]) -> list[dict[str, Any]]:
+def _read_stores(options: Any, environ: Mapping[str, str]) -> list[StoreSpec]:
     """Return the stores of the command. A snapshot that is named by its URL brings its own store."""
-    items = [parse_store(text, "--store", _make_absolute) for text in options.store]
+    items = [StoreSpec(parse_store(text, "--store", _make_absolute)) for text in options.store]
     for item in items:
-        if item["type"] == "filesystem" and not os.path.isdir(item["path"]):
+        if item.is_directory and not os.path.isdir(item["path"]):
             raise ConfigError(f"{item['path']} is not a directory.")
     has_url = any(map(is_url, options.names))
     if not items and (not has_url or os.access(options.config, os.R_OK)):
-        items = parse_stores(read_config(options.config, environ).get("destinations"), "destinations")
-    located: list[dict[str, Any]] = []
+        items = read_destinations(read_config(options.config, environ))
+    located: list[StoreSpec] = []
     for number, name in enumerate(options.names):
         if is_url(name):
             store, options.names[number] = locate_snapshot(name, "the snapshot", items)
-            located += [] if store in located else [store]
+            located += [] if store in located else [StoreSpec(store)]
     options.has_two_places = len(located) == 2
     return located or items
 
@@ -158,10 +160,10 @@ def _open_stores(options: Any, environ: Mapping[str, str]) -> list[Store]:
     except OSError as error:
         raise ConfigError(f"Cannot read the file in --identity: {explain(error)}.") from None
     # The bandwidth limit is for unattended runs.
-    items = [{**item, "max_mib_per_second": None} for item in items]
+    items = [item.without(["max_mib_per_second"]) for item in items]
     keyed = ({"age_identity": identity} if identity and (is_named or "age_recipients" in x) else {} for x in items)
     try:
-        return [open_store({**item, **key}) for item, key in zip(items, keyed)]
+        return [open_store(item | key) for item, key in zip(items, keyed)]
     except CustodesError as error:
         raise ConfigError(str(error)) from error
 

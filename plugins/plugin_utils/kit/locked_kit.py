@@ -18,8 +18,9 @@ from ...module_utils.vault.kit.copies import Edition, describe_edition
 from ...module_utils.vault.kit.former_stores import HISTORY, read_records
 from ...module_utils.vault.kit.location import find_kit
 from ...module_utils.vault.kit.staleness import Staleness, check_staleness
+from ...module_utils.vault.kit.stores import list_stores
 from ...module_utils.vault.protection.for_kit.saved_agent import AGENT
-from ...module_utils.vault.stores.spec import read_stores
+from ...module_utils.vault.stores.spec import StoreSpec
 from ..values import hide, read_set
 from .files import read_kit_hosts, read_kit_without_secrets, read_public_variables
 
@@ -52,8 +53,8 @@ def find_edition(task_vars: Mapping[str, Any]) -> Edition | None:
 def read_former_records(task_vars: Mapping[str, Any], stores: Sequence[Mapping[str, Any]]) -> Mapping[str, KitRecord]:
     """Return the records in the former stores of the kit that the run is inside of. `stores` are those of the run."""
     with suppress(AnsibleError, FileError):
-        history = read_set(task_vars["hostvars"]["localhost"], [HISTORY]).get(HISTORY)
-        return read_records(read_stores(history, HISTORY), stores)
+        of_kit = read_set(task_vars["hostvars"]["localhost"], [HISTORY])
+        return read_records(list_stores(of_kit, HISTORY), [*map(StoreSpec, stores)])
     return {}
 
 

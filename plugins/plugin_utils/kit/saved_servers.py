@@ -19,7 +19,7 @@ from ...module_utils.vault.kit.servers import recall_servers
 from ...module_utils.vault.node.server.saved import select
 from ...module_utils.vault.protection.destinations import moves
 from ...module_utils.vault.protection.for_kit import saved_servers
-from ...module_utils.vault.stores.identity import identify
+from ...module_utils.vault.stores.spec import StoreSpec
 from .. import run_state
 from ..ansible_core import Result, to_plain
 from ..door.task import Task
@@ -84,6 +84,7 @@ def write(task: Task, hosts: Sequence[str]) -> Result:
     allow_ssh(variables)
     plan = to_plain(task.templar.template(variables["__save_servers_plan"]))
     results = {host: to_plain(variables["hostvars"][host].get(_SAVED, {})) for host in hosts}
+    former = list(map(StoreSpec, plan.get("former_stores", ())))
     kit = CurrentKit(task.templar, variables, plan["kit_directory"])
     try:
         saved = saved_servers.combine(results, recall_servers(kit.path))
@@ -96,11 +97,11 @@ def write(task: Task, hosts: Sequence[str]) -> Result:
         record["cluster_id"] = options["cluster_id"]
         if not check_mode:
             record["edition"] = read_edition(kit.path).describe()
-            record = _note_moves(plan, record)
+            record = _note_moves(plan, former, record)
     except CustodesError as error:
         message = hide(str(error), plan, [plan["kit_password"], list_login_secrets(plan["connection"])])
-        for store in plan.get("former_stores", ()):
-            run_state.report(OpenPoint(explain_missing_note(identify(store).label, "The kit is incomplete.")))
+        for store in former:
+            run_state.report(OpenPoint(explain_missing_note(store.label, "The kit is incomplete.")))
         return {"problem": f"The kit lacks the current servers. {message}"}
     for host, reason in saved.unsaved.items():
         # The host's own step has reported a server that no kit can hold.
@@ -118,15 +119,15 @@ def _choose_kit(plan: dict[str, Any], variables: Mapping[str, Any]) -> dict[str,
     return dict(plan["kit_after_snapshot" if has_snapshot else "kit"])
 
 
-def _note_moves(plan: dict[str, Any], record: dict[str, Any]) -> dict[str, Any]:
+def _note_moves(plan: dict[str, Any], former: list[StoreSpec], record: dict[str, Any]) -> dict[str, Any]:
     """Return the request for the agents. The plan of a takeover moves no backups."""
-    former = plan.get("former_stores")
     if not former:
         return record
+    stores = list(map(StoreSpec, plan["stores"]))
     if plan["agents"]:
-        record, problems = moves.prepare_for_agents(former, plan["stores"], record)
+        record, problems = moves.prepare_for_agents(former, stores, record)
     else:
-        problems = moves.write_from_controller(former, plan["stores"], record)[1]
+        problems = moves.write_from_controller(former, stores, record)[1]
     for problem in problems:
-        run_state.report(OpenPoint(hide(problem, {"stores": former + plan["stores"]}, [])))
+        run_state.report(OpenPoint(hide(problem, {"stores": former + stores}, [])))
     return record

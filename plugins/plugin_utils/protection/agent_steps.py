@@ -22,6 +22,7 @@ from ansible.module_utils.basic import missing_required_lib
 
 from ...module_utils.base.door import signature
 from ...module_utils.base.door.marks import on_controller
+from ...module_utils.base.door.signature import load
 from ...module_utils.base.errors import CustodesError, ProtectionError
 from ...module_utils.base.text import escape_line
 from ...module_utils.report.model import Note
@@ -274,7 +275,7 @@ class _Installation:
         if not self._role:
             planned = to_plain(self._task.templar.template(self._task.variables["__vault_protect_host_plan"]))
             self._seen.update(planned)
-            return HostPlan.from_dict(planned)
+            return load(HostPlan, planned)
         # If the role has other stores, this value may refer to secrets that only other playbooks get.
         with suppress(AnsibleError):
             self._read_own(["vault_store"])

@@ -75,7 +75,7 @@ def _assess(task: Task, reader: Reader, given: dict[str, Any], *, writes: bool) 
     backup = finder.find_backup(vault, directory)
     rpo = reader.get("vault_rpo")
     others = {
-        "stores": [*backup.stores, *finder.read_stores("vault_escrow_stores")],
+        "stores": [dict(store) for store in (*backup.stores, *finder.read_stores("vault_escrow_stores"))],
         "rpo": backup.rpo if rpo in (None, "") else str(rpo),
         "cluster_region": settings.region,
         "seal_region": settings.seal_region,

@@ -19,11 +19,11 @@ from ...module_utils.base.errors import ConfigError, FileError, KubectlError
 from ...module_utils.report.model import Note
 from ...module_utils.vault.assessment.facts import Unread
 from ...module_utils.vault.catalog.escrows import locate_escrow
+from ...module_utils.vault.kit.stores import list_stores
 from ...module_utils.vault.protection import discovery
 from ...module_utils.vault.protection.discovery import Backup
 from ...module_utils.vault.protection.for_kit.saved_agent import list_own_keys, recall_kit_key
 from ...module_utils.vault.protection.nodes import Host
-from ...module_utils.vault.stores.identity import identify
 from ...module_utils.vault.stores.spec import StoreSpec
 from ...module_utils.vault_api.environment import read_options
 from ...module_utils.vault_api.pods.selection import SHORT, VARIABLES
@@ -57,7 +57,7 @@ def describe_sites(task_vars: Mapping[str, Any], inspection: str) -> dict[str, A
 
 
 def list_unread(
-    assessed: Sequence[Mapping[str, Any]], task_vars: Mapping[str, Any], untested: Sequence[str] = ()
+    assessed: Sequence[StoreSpec], task_vars: Mapping[str, Any], untested: Sequence[str] = ()
 ) -> list[Unread]:
     """Return those of the stores, and of their escrow folders, that a recovery may not read.
 
@@ -66,15 +66,14 @@ def list_unread(
     """
     unread = []
     for playbook, store in product(("recover_vault", "recover_vault_secrets"), assessed):
-        identity = identify(store)
-        reason = explain_unread(playbook, identity, task_vars["hostvars"]["localhost"])
-        if not reason and identity.label in untested:
+        reason = explain_unread(playbook, store.identity, task_vars["hostvars"]["localhost"])
+        if not reason and store.label in untested:
             reason = (
-                f"The snapshot in {identity.label} is usable, but a recovery reads it with the kit's own key, which "
+                f"The snapshot in {store.label} is usable, but a recovery reads it with the kit's own key, which "
                 "was not tested. Run this in the kit, or set vault_kit_password."
             )
         if reason:
-            unread += [Unread(playbook, identify(place).label, reason) for place in (store, locate_escrow(store))]
+            unread += [Unread(playbook, place.label, reason) for place in (store, locate_escrow(store))]
     return unread
 
 
@@ -90,9 +89,9 @@ class Finder:
     def _is_in_kit(self) -> bool:
         return "vault_kit_url" in self._variables
 
-    def read_stores(self, *names: str) -> list[dict[str, Any]]:
+    def read_stores(self, *names: str) -> list[StoreSpec]:
         """Return the stores in these variables."""
-        return [store for name in names for store in stores(self._read(name), name, controller=True)]
+        return [StoreSpec(store) for name in names for store in stores(self._read(name), name, controller=True)]
 
     def _read_from_nodes(self, name: str) -> dict[str, Any]:
         """Return a variable of each node that has it."""
@@ -144,12 +143,11 @@ class Finder:
 
     def _take_keys_of_kit(self, installed: Backup, path: Path, locked: Mapping[str, Any]) -> Backup:
         """A lost cluster takes the agents' keys with it. A kit without a key of its own has a copy of theirs."""
-        found = list(map(StoreSpec, installed.stores))
-        untested = [store.label for store in found if store.find_in(list_own_keys(locked))]
+        untested = [store.label for store in installed.stores if store.find_in(list_own_keys(locked))]
         if not untested or not (password := self._ask_password(path, ". Leave it empty to skip the test of that key")):
             return installed._replace(untested=untested)
         kit = read_kit(path, VaultCipher(self._templar, password))["variables"]
-        return Backup([dict(store.merge(recall_kit_key(kit, store))) for store in found], installed.rpo)
+        return Backup([store.merge(recall_kit_key(kit, store)) for store in installed.stores], installed.rpo)
 
     def _ask_password(self, path: Path, hint: str = "") -> str:
         question = f"Password of the kit {path}, which has the store's key{hint}"
@@ -165,10 +163,10 @@ class Finder:
                 "or vault_store_credentials, or export your own key for the store, such as AWS_ACCESS_KEY_ID."
             )
         kit = read_kit(path, VaultCipher(self._templar, password))["variables"]
-        return Backup(stores(kit.get("vault_recovery_store")), kit.get("vault_recovery_rpo"))
+        return Backup(list_stores(kit), kit.get("vault_recovery_rpo"))
 
-    def _open_without_password(self, kit: Mapping[str, Any]) -> list[dict[str, Any]]:
-        locked = stores(kit.get("vault_recovery_store"))
+    def _open_without_password(self, kit: Mapping[str, Any]) -> list[StoreSpec]:
+        locked = list_stores(kit)
         found = discovery.replace_keys(locked, self._read("vault_store_credentials"), os.environ)
         if found and found != locked:
             text = (

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import json
 import tempfile
-from collections.abc import Mapping
 from contextlib import suppress
 from datetime import datetime, timezone
 from pathlib import Path
@@ -17,6 +16,7 @@ from ansible.errors import AnsibleError
 from ansible.utils.display import Display
 
 from ...module_utils.base.door.marks import on_controller
+from ...module_utils.base.door.signature import load
 from ...module_utils.base.errors import CustodesError, StoreError
 from ...module_utils.report.model import Note
 from ...module_utils.vault.catalog.fetch import fetch
@@ -27,6 +27,7 @@ from ...module_utils.vault.protection.pods.manifest import read_deployed
 from ...module_utils.vault.protection.pods.plan import CronJob, specify_for_role
 from ...module_utils.vault.protection.pods.target import open_kubectl
 from ...module_utils.vault.protection.settings import PodSettings
+from ...module_utils.vault.protection.work import ControllerPlan
 from ...module_utils.vault.stores import open_store
 from ...module_utils.vault.stores.spec import StoreSpec
 from .. import run_state
@@ -40,11 +41,11 @@ from .manifest_file import build_objects, format_manifest, read_manifest, write_
 def deploy(task: Task) -> Result:
     """Write the manifest of protect_vault's plan and its Secret, or else apply both and test them with one Job."""
     work = to_plain(task.variables["__vault_protect_prepared"])
-    cronjob = CronJob.from_dict(work["cronjob"])
+    cronjob, plan = load(CronJob, work["cronjob"]), load(ControllerPlan, work["controller"])
     try:
-        return _protect(cronjob, work, check_mode=task.check_mode)
+        return _protect(cronjob, plan, needs_snapshot=work["needs_snapshot"], check_mode=task.check_mode)
     except (CustodesError, OSError) as error:
-        message = hide(str(error), work["controller"]["stores"][0], [cronjob.secret["stringData"]])
+        message = hide(str(error), plan.stores[0], [cronjob.secret["stringData"]])
         state = "The logins exist, and the kit has them. Fix the cause, and run the playbook again."
         return {"failed": True, "msg": f"Cannot set up the snapshots. {message} {state}"}
 
@@ -70,7 +71,7 @@ def _write_manifest(cronjob: CronJob, objects: list[dict[str, Any]], *, check_mo
     return write_file(cronjob.settings.manifest, format_manifest(objects), 0o644, check_mode=check_mode)
 
 
-def _protect(cronjob: CronJob, work: Mapping[str, Any], *, check_mode: bool) -> Result:
+def _protect(cronjob: CronJob, plan: ControllerPlan, *, needs_snapshot: bool, check_mode: bool) -> Result:
     objects = build_objects(cronjob.settings)
     secret = None if cronjob.applies else json.dumps(cronjob.secret, indent=2, sort_keys=True) + "\n"
     changes = [
@@ -79,9 +80,9 @@ def _protect(cronjob: CronJob, work: Mapping[str, Any], *, check_mode: bool) -> 
     ]
     if not cronjob.applies:
         return {"changed": any(changes)}
-    kubectl = open_kubectl(work["controller"]["connection"]["kubernetes"], cronjob.settings.namespace)
+    kubectl = open_kubectl(plan.connection["kubernetes"], cronjob.settings.namespace)
     has_changed = job.apply(kubectl, [cronjob.secret, *objects], check_mode=check_mode)
-    is_untested = has_changed or work["needs_snapshot"] or not job.is_tested(job.read_cronjob(kubectl))
+    is_untested = has_changed or needs_snapshot or not job.is_tested(job.read_cronjob(kubectl))
     needs_job = is_untested and cronjob.settings.verify
     changes += [has_changed, needs_job]
     if check_mode:
@@ -89,7 +90,7 @@ def _protect(cronjob: CronJob, work: Mapping[str, Any], *, check_mode: bool) -> 
     if needs_job:
         snapshot = job.run_job(kubectl)
         Display().display(f"A Job has stored {snapshot}.")
-        _read_back(StoreSpec(work["controller"]["stores"][0]), snapshot)
+        _read_back(plan.stores[0], snapshot)
     elif has_changed:
         job.mark_untested(kubectl)
     changes.append(job.prune(kubectl))
@@ -105,7 +106,7 @@ def _read_back(options: StoreSpec, snapshot: str) -> None:
         store = open_store(options)
         store.list_snapshots()
     except StoreError as error:
-        run_state.report(Note(hide(f"The controller cannot read the snapshot back. {error}", dict(options), [])))
+        run_state.report(Note(hide(f"The controller cannot read the snapshot back. {error}", options, [])))
         return
     # Not through base/: the directory is new and private.
     with tempfile.TemporaryDirectory(prefix="custodes-") as directory:

@@ -15,9 +15,9 @@ from ansible.module_utils.basic import missing_required_lib
 from ...module_utils.base.door.marks import Flat, on_controller
 from ...module_utils.base.errors import CustodesError
 from ...module_utils.report.risks import Consent
+from ...module_utils.vault.kit.stores import STORES, list_stores
 from ...module_utils.vault.protection.preparation import Preparation
 from ...module_utils.vault.protection.questions import ask_for_token
-from ...module_utils.vault.stores.spec import read_stores
 from ...module_utils.vault_api.client import HVAC_IMPORT_ERROR
 from ...module_utils.vault_api.connection import Connection
 from ...module_utils.vault_api.login import auth
@@ -65,8 +65,8 @@ def prepare(task: Task, hosts: Flat[Hosts]) -> dict[str, Any]:
 
 def _require_current_kit(variables: Mapping[str, Any], consent: Consent) -> None:
     """An old kit would give the agents its old stores and settings."""
-    of_kit = read_set(variables["hostvars"]["localhost"], ["vault_recovery_store"])
-    found = check_kit(variables, list(map(dict, read_stores(of_kit.get("vault_recovery_store")))))
+    of_kit = read_set(variables["hostvars"]["localhost"], [STORES])
+    found = check_kit(variables, list_stores(of_kit))
     if found.risks:
         consent.require(*found.risks)
     else:

@@ -21,7 +21,7 @@ from ...module_utils.base.errors import ProtectionError
 from ...module_utils.module import AUTH_SPEC, CONNECTION_SPEC
 from ...module_utils.report.risks import Consent
 from ...module_utils.settings.declaration import Basis
-from ...module_utils.vault.backup.recovery_kit import VAULT_CA
+from ...module_utils.vault.kit.content import VAULT_CA
 from ...module_utils.vault.protection.discovery import read_cluster_id
 from ...module_utils.vault.protection.nodes import Host
 from ...module_utils.vault.protection.run import Run
@@ -32,9 +32,10 @@ from ...module_utils.vault.protection.settings import (
     PodSettings,
     RestoreTestSettings,
     RunSettings,
+    read_given_stores,
 )
 from ...module_utils.vault.protection.work import HostPlan
-from ...module_utils.vault.stores.options import parse_stores
+from ...module_utils.vault.stores.spec import StoreSpec
 from ...module_utils.vault_api.environment import read_option, read_options
 from ...module_utils.vault_api.pods.route import find_route
 from ...module_utils.vault_api.pods.selection import LONG, SHORT, select_pods
@@ -98,8 +99,10 @@ class RunReader:
         with suppress(AnsibleError):
             variables.update(self._read(next(iter(nodes), "localhost"), [_ESCROW_STORES]))
         for name in ("vault_store", _ESCROW_STORES):
-            if stores := parse_stores(variables.pop(name, None), name):
+            if stores := read_given_stores(variables, name):
                 variables[name] = list(map(_locate_ca, stores))
+            else:
+                variables.pop(name, None)
         return variables
 
     def _read(self, host: str, names: Sequence[str]) -> dict[str, Any]:
@@ -198,7 +201,7 @@ def add_packages(plans: Mapping[str, HostPlan], run: Run) -> None:
             plan.packages = source.plan(plan, host.facts["python"], PackageSettings.read(Basis(host.variables)))
 
 
-def _locate_ca(store: dict[str, Any]) -> dict[str, Any]:
+def _locate_ca(store: StoreSpec) -> StoreSpec:
     return store | {"ca_cert": controller_path(store["ca_cert"])} if store.get("ca_cert") else store
 
 

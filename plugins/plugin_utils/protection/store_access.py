@@ -17,7 +17,8 @@ from ...filter.controller_path import controller_path
 from ...module_utils.base.door.marks import on_controller
 from ...module_utils.base.errors import CustodesError, StoreError
 from ...module_utils.vault.kit.store_access import VARIABLE, StoreAccess
-from ...module_utils.vault.stores.options import is_url, parse_stores
+from ...module_utils.vault.stores.options import is_url
+from ...module_utils.vault.stores.spec import StoreSpec, read_stores
 from .. import run_state
 from ..door.task import Task
 from ..kit.locked_kit import check_kit
@@ -71,5 +72,5 @@ def _choose(variables: Mapping[str, Any], snapshot: str, is_required: bool) -> d
     return {name: stores for name, stores in chosen.items() if stores != _read_stores(variables, name)}
 
 
-def _read_stores(variables: Mapping[str, Any], name: str) -> list[dict[str, Any]]:
-    return parse_stores(read_set(variables, [name]).get(name), name, controller_path)
+def _read_stores(variables: Mapping[str, Any], name: str) -> list[StoreSpec]:
+    return read_stores(read_set(variables, [name]).get(name), name, controller_path)

@@ -14,6 +14,7 @@ from typing import Any
 
 from ...filter.controller_path import controller_path
 from ...module_utils.base.door.marks import on_controller
+from ...module_utils.base.door.signature import load
 from ...module_utils.base.errors import CustodesError, FileError
 from ...module_utils.report.model import Fix, Note, OpenPoint, Remark, Report
 from ...module_utils.report.terminal import Line, render_lines
@@ -32,8 +33,6 @@ from ...module_utils.vault.protection.pods.plan import CronJob
 from ...module_utils.vault.protection.pods.target import open_kubectl
 from ...module_utils.vault.protection.summary import Backups, Results, Summary, report_run, summarize
 from ...module_utils.vault.protection.work import ControllerPlan
-from ...module_utils.vault.stores.identity import identify
-from ...module_utils.vault.stores.spec import StoreSpec
 from ...module_utils.vault_api.connection import Connection
 from ...module_utils.vault_api.login import auth
 from ..door.task import Task
@@ -70,8 +69,8 @@ class _Ending:
         self._hosts = hosts
         self._proof = proof
         prepared = task.variables["__vault_protect_prepared"]
-        self._plan = ControllerPlan(**to_plain(prepared["controller"]))
-        self._cronjob: dict[str, Any] | None = to_plain(prepared["cronjob"])
+        self._plan = load(ControllerPlan, to_plain(prepared["controller"]))
+        self._cronjob = load(CronJob, to_plain(prepared["cronjob"])) if prepared["cronjob"] else None
 
     def run(self) -> dict[str, Any]:
         plan = self._plan
@@ -79,7 +78,7 @@ class _Ending:
         try:
             has_changed = self._write_kit(summary)
             # Now the stores have the snapshot, the escrow snapshot and the programs.
-            problems = iter_read_problems(list(map(StoreSpec, plan.kit_stores)))
+            problems = iter_read_problems(plan.kit_stores)
             summary.remarks += [OpenPoint(hide(problem, vars(plan), [])) for problem in problems]
             settings = Reader("protect_vault", self._task.templar, self._task.variables).read(ReportSettings)
             assessment, stem = self._assess(settings), Path(settings.directory, report.NAME)
@@ -95,7 +94,7 @@ class _Ending:
         if self._task.check_mode:
             return Backups.CHECKED
         if self._cronjob:
-            return Backups.SCHEDULED if self._cronjob["applies"] else Backups.NOT_APPLIED
+            return Backups.SCHEDULED if self._cronjob.applies else Backups.NOT_APPLIED
         return Backups.SCHEDULED if self._plan.agents else Backups.NO_AGENT
 
     def _summarize(self) -> Summary:
@@ -106,7 +105,7 @@ class _Ending:
             summary.remarks.append(OpenPoint(servers["problem"]))
         summary.remarks += map(Note, servers.get("notes", ()))
         if self._find_state() is Backups.NOT_APPLIED and self._cronjob:
-            summary.next_steps.append(CronJob.from_dict(self._cronjob).describe_next_step())
+            summary.next_steps.append(self._cronjob.describe_next_step())
         return summary
 
     def _conclude(self, summary: Summary, assessment: dict[str, Any] | None, stem: Path | None) -> dict[str, Any]:
@@ -137,14 +136,14 @@ class _Ending:
         summary.next_steps += map(Fix, kit.advise_on_copies(plan.kit_password, plan.kit_before))
         return bool(result["changed"])
 
-    def _write_with_namespace(self, kit: CurrentKit, job: Mapping[str, Any], remarks: list[Remark]) -> dict[str, Any]:
+    def _write_with_namespace(self, kit: CurrentKit, job: CronJob, remarks: list[Remark]) -> dict[str, Any]:
         """Write the kit of pods, and then its record. The backups work without the saved namespace."""
         plan, check_mode = self._plan, self._task.check_mode
         version, nodes = pod_record.observe(plan.connection, may_log_in=not check_mode)
         try:
-            manifest = Path(controller_path(job["settings"]["manifest"])).read_text("utf-8")
+            manifest = Path(controller_path(job.settings.manifest)).read_text("utf-8")
             old = recall_namespace(kit.path)
-            options, found = saved_namespace.capture(plan.kit, manifest, job["secret"], old, parse_manifest, version)
+            options, found = saved_namespace.capture(plan.kit, manifest, job.secret, old, parse_manifest, version)
         except (CustodesError, OSError) as error:
             options, found = plan.kit, [OpenPoint(f"The kit lacks the current Helm release and CronJob. {error}")]
         remarks += found
@@ -155,18 +154,18 @@ class _Ending:
             has_changed, problems = self._record(job, record)
             result["changed"] |= has_changed
             stores = {"stores": plan.stores + plan.former_stores}
-            remarks += [OpenPoint(hide(problem, stores, [job["secret"]["stringData"]])) for problem in problems]
+            remarks += [OpenPoint(hide(problem, stores, [job.secret["stringData"]])) for problem in problems]
         elif not check_mode:
             reason = "The kit is incomplete."
-            remarks += [OpenPoint(explain_missing_note(identify(store).label, reason)) for store in plan.former_stores]
+            remarks += [OpenPoint(explain_missing_note(store.label, reason)) for store in plan.former_stores]
         return result
 
-    def _record(self, job: Mapping[str, Any], record: dict[str, Any]) -> tuple[bool, list[str]]:
+    def _record(self, job: CronJob, record: dict[str, Any]) -> tuple[bool, list[str]]:
         plan = self._plan
-        if not (job["applies"] and job["settings"]["verify"]):
+        if not (job.applies and job.settings.verify):
             return moves.write_from_controller(plan.former_stores, plan.stores, record)
         request, problems = moves.prepare_for_agents(plan.former_stores, plan.stores, record)
-        kubectl = open_kubectl(plan.connection["kubernetes"], job["settings"]["namespace"])
+        kubectl = open_kubectl(plan.connection["kubernetes"], job.settings.namespace)
         has_changed, of_job = pod_record.write_with_job(kubectl, request)
         return has_changed, problems + of_job
 

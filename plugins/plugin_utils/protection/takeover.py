@@ -24,6 +24,7 @@ from ...module_utils.report.model import OpenPoint
 from ...module_utils.vault.kit import namespace
 from ...module_utils.vault.kit.copies import Edition
 from ...module_utils.vault.kit.staleness import advise_after_takeover, check_staleness
+from ...module_utils.vault.kit.stores import STORES, list_stores
 from ...module_utils.vault.protection import takeover
 from ...module_utils.vault.protection.access import SPARE
 from ...module_utils.vault.protection.destinations import store_key
@@ -35,7 +36,6 @@ from ...module_utils.vault.protection.pods.target import open_kubectl
 from ...module_utils.vault.protection.run import Run
 from ...module_utils.vault.protection.summary import summarize_takeover
 from ...module_utils.vault.recovery.engine.settings import TAKEOVER_KEYS
-from ...module_utils.vault.stores.spec import read_stores
 from ...module_utils.vault_api.own_objects import RECOVERY
 from .. import run_state
 from ..door.task import Task
@@ -160,10 +160,9 @@ def _update(
     """A kit that cannot be written must not prevent the backups."""
     advice = []
     try:
-        stores = read_stores(options["variables"]["vault_recovery_store"])
+        stores = list_stores(options["variables"])
         # The recovery may have read the backups in their new place.
-        given = read_set(task.variables["hostvars"]["localhost"], ["vault_recovery_store"])
-        used = read_stores(given.get("vault_recovery_store"))
+        used = list_stores(read_set(task.variables["hostvars"]["localhost"], [STORES]))
         others = [store for store in stores if not store.find_in(used)]
         former = read_former_records(task.variables, used + others)
         staleness = check_staleness(used + others, read_edition(kit.path), former)

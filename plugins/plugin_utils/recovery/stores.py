@@ -15,12 +15,13 @@ from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ...filter.controller_path import controller_path
 from ...module_utils.base.errors import CustodesError
 from ...module_utils.report.model import Note
-from ...module_utils.vault.backup.recovery_kit import drop_backup_options
 from ...module_utils.vault.catalog.request import LATEST, Kind
 from ...module_utils.vault.catalog.sources import find_namesake, read_request
+from ...module_utils.vault.kit.stores import drop_backup_options
 from ...module_utils.vault.recovery.engine.settings import Settings
 from ...module_utils.vault.stores import STORES_SPEC
 from ...module_utils.vault.stores.options import is_url, lend_authentication, lend_key, locate_snapshot, parse_stores
+from ...module_utils.vault.stores.spec import StoreSpec
 from .. import run_state
 from ..inputs.variables import Reader
 
@@ -39,7 +40,7 @@ def choose_stores(settings: Settings, reader: Reader, *, is_optional: bool) -> S
     needs_store = not is_outside_store(settings.snapshot)
     if needs_store and not first:
         read = read_optional_stores if is_optional else _read_stores
-        first = [drop_backup_options(store) for store in read(reader, "vault_store")]
+        first = [drop_backup_options(StoreSpec(store)) for store in read(reader, "vault_store")]
         settings = replace(settings, has_default_store=bool(first))
     if needs_store and first:
         settings = replace(settings, snapshot=settings.snapshot or LATEST)

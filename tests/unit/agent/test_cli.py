@@ -14,7 +14,6 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.journal import parse_remarks
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note, OpenPoint
@@ -159,37 +158,3 @@ def test_sigterm_ends_the_run_with_an_exception(agent: Agent, monkeypatch: pytes
             agent("--once")
     finally:
         signal.signal(signal.SIGTERM, before)
-
-
-def test_recovery_kit_has_the_bucket_and_the_certificates(agent: Agent, tmp_path: Path) -> None:
-    kit, secret = tmp_path / "kit", 'a{{ b }}"c'
-    (tmp_path / "ca.pem").write_text("certificate")
-    bucket = {"type": "s3", "bucket": "b", "access_key": "a", "secret_key": secret}
-    agent.write(
-        vault={"url": "https://vault-1:8200", "ca_cert": str(tmp_path / "ca.pem"), "token": "backup-token"},
-        destinations=[{"type": "filesystem", "path": "/backups"}, {**bucket, "required": True}],
-        state_directory="/state",
-    )
-    agent.file.chmod(0o600)
-    code, out, err = agent("--recovery-kit", str(kit))
-    assert (code, err, secret in out, agent.received_configs) == (0, "", False, [])
-    text = (kit / "recovery.yml").read_text()
-    assert yaml.safe_load(text.replace("secret_key: !unsafe", "secret_key:"))["vault_recovery_store"] == bucket
-    assert "!unsafe" in text
-    assert ("encrypt recovery.yml" in out, "secrets.yml" in out, "-e @secrets.yml" in text) == (False, True, True)
-    assert "backup-token" not in text
-    assert (kit / "vault-ca.pem").read_text() == "certificate"
-    assert {file.stat().st_mode & 0o777 for file in kit.iterdir()} == {0o600}
-    assert "it already exists. Nothing was changed" in agent("--recovery-kit", str(kit))[2]
-
-
-def test_recovery_kit_warns_if_all_snapshots_are_on_the_backup_host(agent: Agent, tmp_path: Path) -> None:
-    assert "Note: The backup has no bucket" in agent("--recovery-kit", str(tmp_path / "kit"))[1]
-
-
-def test_recovery_kit_has_the_tls_server_name(agent: Agent, tmp_path: Path) -> None:
-    vault = {"url": "https://192.0.2.1:8200", "tls_server_name": "vault.example.com"}
-    agent.write(vault=vault, destinations=[{"type": "filesystem", "path": "/backups"}], state_directory="/state")
-    agent("--recovery-kit", str(tmp_path / "kit"))
-    variables = yaml.safe_load((tmp_path / "kit" / "recovery.yml").read_text())
-    assert variables["vault_recovery_tls_server_name"] == "vault.example.com"

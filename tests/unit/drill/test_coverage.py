@@ -34,8 +34,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
     MAX_TALLIES,
     sum_by_quarter,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.drill import records as record_tasks
+from lab.stores import open_store
 from unit.door.controller import build_task
 from unit.drill.test_report import VALIDATOR, Page, collapse_whitespace
 from unit.vault.assessment.test_log_archive import NOW, Shipped

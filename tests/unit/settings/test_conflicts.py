@@ -8,6 +8,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessm
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.job import conclude
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.conflicts import iter_conflicts, iter_unused
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.assessment_input import list_unread
+from lab.stores import spec
 from unit.vault.assessment.test_assessment import BUCKET, CLUSTER, NOW, STORE
 
 OURS, OTHER = "s3://backups/prod", "s3://other/prod"
@@ -60,7 +61,7 @@ def test_another_spelling_or_an_unused_variable_is_no_conflict(variables):
     ],
 )
 def test_no_verdict_promises_a_recovery_from_another_store(variables, surviving):
-    unread = list_unread([BUCKET], {"hostvars": {"localhost": variables}})
+    unread = list_unread([spec(BUCKET)], {"hostvars": {"localhost": variables}})
     rows = conclude(Estate(CLUSTER, [STORE], NOW, unread=unread))["disasters"]
     assert [row["id"] for row in rows if row["verdict"] == "survives"] == ["node_lost", *surviving]
 

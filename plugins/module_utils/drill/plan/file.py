@@ -13,7 +13,7 @@ from pathlib import Path
 from ...base.disk.files import new_file, read_regular
 from ...base.text import escape_line
 from ...base.untrusted import MAX_BYTES
-from ...vault.backup.recovery_kit import format_yaml
+from ...vault.kit.yaml_text import format_yaml
 from .draft import Draft
 from .hosts import Json
 from .proposal import CaFiles, Proposal

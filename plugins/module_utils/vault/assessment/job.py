@@ -15,6 +15,7 @@ from ...base.errors import ConfigError
 from ...base.times import format_utc
 from ...vault_api.connection import Connection
 from ..stores import STORES_SPEC
+from ..stores.spec import StoreSpec
 from . import disasters
 from .cluster import observe_cluster
 from .coverage import describe_coverage
@@ -58,7 +59,7 @@ def assess_options(
     """Return the result of vault_assessment_info for its validated options. Raises CustodesError."""
     if options["rpo"] is not None and options["rpo"] <= 0:
         raise ConfigError("Cannot use rpo: it must be longer than 0 seconds. Use a duration such as 30m.")
-    stores, rpo, inventory = options["stores"] or [], options["rpo"], options["inventory"]
+    stores, rpo, inventory = [*map(StoreSpec, options["stores"] or [])], options["rpo"], options["inventory"]
     regions = Regions((options["cluster_region"] or "").strip(), (options["seal_region"] or "").strip())
     connection = Connection.from_options(options)
     assessment = assess(
@@ -71,7 +72,7 @@ def assess(
     connection: Connection,
     options: Mapping[str, Any],
     environ: Mapping[str, str],
-    stores: Sequence[Mapping[str, Any] | str] = (),
+    stores: Sequence[StoreSpec] = (),
     rpo: float | None = None,
     inventory: Sequence[str] = (),
     sites: Mapping[str, Any] | None = None,

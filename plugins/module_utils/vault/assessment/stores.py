@@ -6,12 +6,12 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime, timezone
 from functools import partial
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from ...base.errors import CustodesError, FileError, MixedClustersError, S3Error, SnapshotError
 from ..backup.bucket_check import forecast_by_manifest
@@ -31,10 +31,10 @@ from ..snapshot.passport import get_passport
 from ..state.escrow_choice import find_newest_opened, find_obstacle, find_source, predict_by_marks
 from ..stores import open_store
 from ..stores.base import Store
-from ..stores.credentials import has_credentials, is_refusal
+from ..stores.credentials import is_refusal
 from ..stores.encrypted import FIELD
-from ..stores.options import parse_store
 from ..stores.s3_client import Bucket
+from ..stores.spec import StoreSpec
 from .facts import Backups, Cluster, Log, NoSnapshot, Snapshot, Unknown
 from .growth import observe_growth
 from .locks import observe_lock
@@ -61,19 +61,16 @@ class _Observed(NamedTuple):
         return isinstance(self.backups.snapshot, Snapshot) and self.backups.snapshot.is_escrow
 
 
-def observe_stores(stores: Sequence[Mapping[str, Any] | str], cluster: Cluster, now: float) -> list[Backups]:
+def observe_stores(stores: Sequence[StoreSpec], cluster: Cluster, now: float) -> list[Backups]:
     """Return the facts of each store, and of its folder for escrow snapshots. Raises StoreError for invalid options."""
-    observed = []
-    for store in stores:
-        options = {name: value for name, value in parse_store(store).items() if value is not None}
-        observed += _observe_with_escrow(options, cluster, now)
+    observed = [one for store in stores for one in _observe_with_escrow(store.without_unset(), cluster, now)]
     ordinary = [one.found for one in observed if one.found and not one.is_escrow]
     trials = [trial for one in observed for trial in one.backups.trials]
     found = [_add_opened(one, ordinary, trials, now) for one in observed]
     return list({one.label: one for one in found}.values())
 
 
-def _observe_with_escrow(options: Mapping[str, Any], cluster: Cluster, now: float) -> list[_Observed]:
+def _observe_with_escrow(options: StoreSpec, cluster: Cluster, now: float) -> list[_Observed]:
     own, folder = _observe(options, cluster, now), locate_escrow(options)
     if cluster.seal == "shamir" or isinstance(own.backups.snapshot, Unknown):
         return [own]
@@ -147,14 +144,14 @@ def _may_have_escrow(folder: Backups) -> bool:
     return isinstance(snapshot, Snapshot) and snapshot.is_escrow
 
 
-def _observe(options: Mapping[str, Any], cluster: Cluster, now: float, request: Request = NEWEST) -> _Observed:
+def _observe(options: StoreSpec, cluster: Cluster, now: float, request: Request = NEWEST) -> _Observed:
     store = open_store(options)
     shown = {name: options[name] for name in _SHOWN_OPTIONS if name in options}
 
     def without(reason: NoSnapshot | Unknown) -> _Observed:
         return _Observed(Backups(store.label, shown, reason))
 
-    if options["type"] == "filesystem" and not os.path.isdir(options["path"]):
+    if options.is_directory and not os.path.isdir(options["path"]):
         return without(Unknown(f"{store.label} is not a directory on this machine."))
     moment = datetime.fromtimestamp(now, timezone.utc)
     candidates = CANDIDATES
@@ -169,7 +166,7 @@ def _observe(options: Mapping[str, Any], cluster: Cluster, now: float, request: 
         # The inventory reports all failures of a listing as one error, so ask the store for the cause.
         refusal = _find_refusal(options) if options["type"] == "s3" else ""
         permission = "s3:ListBucket" if refusal == "AccessDenied" else ""
-        return without(Unknown(str(error), permission, is_key_refused=bool(refusal) and has_credentials(options)))
+        return without(Unknown(str(error), permission, is_key_refused=bool(refusal) and options.has_credentials))
     snapshot = _describe(found)
     if isinstance(snapshot, Unknown):
         return without(snapshot)
@@ -198,7 +195,7 @@ def _read_kit(store: Store) -> KitRecord | Unknown | None:
         return _describe_failure(error)
 
 
-def _read_files(options: Mapping[str, Any], kit: KitRecord | Unknown | None) -> Sequence[str] | Unknown:
+def _read_files(options: StoreSpec, kit: KitRecord | Unknown | None) -> Sequence[str] | Unknown:
     try:
         return [sha256 for sha256 in kit.files if is_intact(options, sha256)] if isinstance(kit, KitRecord) else ()
     except FileError as error:
@@ -227,7 +224,7 @@ def _describe_failure(error: CustodesError) -> Unknown:
     return Unknown(str(error), permission if is_refused else "")
 
 
-def _find_refusal(options: Mapping[str, Any]) -> str:
+def _find_refusal(options: StoreSpec) -> str:
     """Return the code with which an S3 bucket refuses a listing, or ""."""
     try:
         Bucket(options).without_retries().send("list_objects_v2", "list", Prefix=options.get("prefix", ""), MaxKeys=1)

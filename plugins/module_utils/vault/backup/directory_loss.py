@@ -16,6 +16,7 @@ from ..snapshot.archive import SnapshotInfo
 from ..snapshot.manifest import Origin
 from ..snapshot.names import is_snapshot_name
 from ..stores import open_store
+from ..stores.spec import StoreSpec
 from .defaults import MAX_KEY_LOSS_PERCENT
 from .key_loss import KeyComparison
 
@@ -29,7 +30,7 @@ def describe_loss(path: Path, info: SnapshotInfo, origin: Origin, report: Callab
     if not is_snapshot_name(path.name):
         return None
     try:
-        copies = list_store(open_store(str(path.parent.absolute())))
+        copies = list_store(open_store(StoreSpec.of_directory(path.parent.absolute())))
         manifests = (manifest for _copy, manifest in iter_valid_copies(copies, datetime.now(timezone.utc)))
         earlier = next((one for one in manifests if one.get("cluster_id") == origin.cluster_id), None)
     except FileError as error:

@@ -24,6 +24,7 @@ from ..snapshot.manifest import Manifest
 from ..snapshot.names import UNKNOWN_TIME
 from ..stores import open_store
 from ..stores.base import Store, StoredSnapshot, limit_size
+from ..stores.spec import AGE_OPTIONS
 from ..streams import hash_chunks
 from .servers.server_files import read_start
 from .settings import Destination
@@ -118,8 +119,7 @@ def get_entry(manifest: Manifest, label: str) -> Mapping[str, Any]:
 
 def _open_escrow_folder(destination: Destination) -> Store:
     """A node has no private age key, so it handles the encrypted bytes."""
-    unset = dict.fromkeys(("age_recipients", "age_identity", "storage_class"))
-    return open_store({**locate_escrow(destination.options), **unset})
+    return open_store(locate_escrow(destination.options).without((*AGE_OPTIONS, "storage_class")))
 
 
 def _get_size(manifest: Manifest) -> int:

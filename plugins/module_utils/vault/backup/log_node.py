@@ -30,7 +30,6 @@ from ..raft_log.service import Leader, Options
 from ..raft_log.shipper import OwnSnapshot
 from ..raft_log.status import Mailbox
 from ..snapshot.archive import SnapshotInfo
-from ..stores.options import parse_stores
 from . import job, restore_note, state
 from .defaults import LOG_KEEP_DAYS
 from .download import Source
@@ -110,10 +109,8 @@ class OwnNode:
                 "The last snapshot was flagged. The next valid snapshot of the backup begins the chain."
             )
         destinations = [
-            {**options, "interval_hours": None} if destination.store.label in labels else options
-            for options, destination in zip(
-                parse_stores(self._config["destinations"], "destinations"), self._settings.destinations
-            )
+            one.options.without(["interval_hours"]) if one.store.label in labels else one.options
+            for one in self._settings.destinations
         ]
         config = {**self._config, "destinations": destinations, "min_interval": 0, "only_on_leader": True}
         report = job.run_job(config, self._environ, site=OwnSite(self._config))

@@ -16,7 +16,7 @@ from ...base.durations import SECONDS, parse_duration
 from ...base.errors import ConfigError
 from ...base.settings import read_duration
 from ...report.model import Note, Remark
-from ..stores.identity import identify
+from ..stores.spec import StoreSpec
 from .defaults import FIRST_BYTE_TIMEOUT, READ_BACK_EVERY
 from .schedule import DAY, HOUR, MIN_RPO, get_interval
 
@@ -89,7 +89,7 @@ class Plan:
     first_byte_timeout: float = FIRST_BYTE_TIMEOUT
     starting_deadline: int = 21600
     config: Options = field(default_factory=dict)
-    destinations: Sequence[Options] = ()
+    destinations: Sequence[StoreSpec] = ()
     remarks: Sequence[Remark] = ()
     log_rpo: float | None = None
 
@@ -99,12 +99,12 @@ class Deployed:
     """The settings of an agent that is already installed. A setting that is absent or unreadable is empty."""
 
     config: Options = field(default_factory=dict)
-    destinations: Sequence[Options] = ()
+    destinations: Sequence[StoreSpec] = ()
     timeout: str = ""
 
-    def find(self, destination: Options) -> Options | None:
+    def find(self, destination: StoreSpec) -> Options | None:
         """Return the retention for the same store. It is empty if the agent keeps everything, and None if unknown."""
-        same = (one for one in self.destinations if identify(one) == identify(destination))
+        same = (one for one in self.destinations if one.identity == destination.identity)
         return next((one.get("retention") or {} for one in same), None)
 
 
@@ -119,7 +119,7 @@ def explain_refusal(reason: str) -> str:
 def derive_plan(
     rpo: object,
     now: datetime,
-    destinations: Sequence[Options] = (),
+    destinations: Sequence[StoreSpec] = (),
     deployed: Sequence[Deployed] = (),
     delay: object = 0,
 ) -> Plan:
@@ -184,7 +184,7 @@ def _get_limit(value: object) -> float:
     return math.inf
 
 
-def _add_retention(destination: Options, default: Options, own: Deployed, peers: Sequence[Deployed]) -> Options:
+def _add_retention(destination: StoreSpec, default: Options, own: Deployed, peers: Sequence[Deployed]) -> StoreSpec:
     existing = own.find(destination)
     was_slower = existing is not None and "rpo" not in own.config
     if "retention" in destination:
@@ -192,14 +192,14 @@ def _add_retention(destination: Options, default: Options, own: Deployed, peers:
         if not isinstance(rule, Mapping) or "daily" in rule:
             return destination
         widened = _keep_days(rule)
-        return {**destination, "retention": widened} if was_slower or existing == widened else destination
+        return destination | {"retention": widened} if was_slower or existing == widened else destination
     if existing is None:
         # A new node shares the stores of its cluster, and prunes them when it becomes the leader.
         rules = [rule for peer in peers if (rule := peer.find(destination)) is not None]
         existing = max(rules, key=lambda rule: _get_days(rule) if rule else math.inf, default=default)
         existing = _keep_days(existing)
     retention = _keep_days(existing) if was_slower else existing
-    return {**destination, "retention": retention} if retention else destination
+    return destination | {"retention": retention} if retention else destination
 
 
 def _get_days(rule: Options) -> float:
@@ -213,7 +213,7 @@ def _keep_days(rule: Options) -> Options:
     return {**rule, "daily": count} if isinstance(count, int) and count > max(_get_days(rule), 1) else rule
 
 
-def _list_dangers(given: Sequence[Options], stores: Sequence[Options], rpo: float, delay: object) -> list[str]:
+def _list_dangers(given: Sequence[StoreSpec], stores: Sequence[StoreSpec], rpo: float, delay: object) -> list[str]:
     interval = get_interval(rpo)
     dangers = [
         f"vault_snapshot_destinations[{number}] keeps every snapshot, like the installed agent, and gets up to "
@@ -223,7 +223,7 @@ def _list_dangers(given: Sequence[Options], stores: Sequence[Options], rpo: floa
     ]
     if delay not in (0, "0") and interval + _get_limit(delay) >= rpo:
         dangers.append("With vault_snapshot_randomized_delay, a snapshot can be too late for vault_rpo. Remove it.")
-    remote = [store for store in stores if store["type"] != "filesystem"]
+    remote = [store for store in stores if not store.is_directory]
     if remote and all(parse_duration(store.get("interval_hours") or 0, "h") * HOUR > interval for store in remote):
         dangers.append(
             "Only a directory gets every snapshot, so the loss of its host can cost more data than vault_rpo allows. "

@@ -19,7 +19,8 @@ from ...vault_api.login.approle import check_role_path
 from ..catalog.escrows import locate_escrow
 from ..stores import open_store
 from ..stores.base import Store
-from ..stores.options import parse_stores
+from ..stores.installed import read_destinations
+from ..stores.spec import StoreSpec
 from .defaults import FIRST_BYTE_TIMEOUT, LOG_KEEP_DAYS, MAX_KEY_LOSS_PERCENT, READ_BACK_EVERY
 from .lock_times import get_lock_days, get_longest_days
 from .retention import Retention
@@ -73,7 +74,7 @@ class Destination:
     interval: float = 0
     escrow_store: Store | None = None
     log_days: float = 0
-    options: Mapping[str, Any] = field(default_factory=dict, repr=False)
+    options: StoreSpec = field(default_factory=lambda: StoreSpec({}))
     lock_days: float = 0
     longest_lock_days: float = 0
 
@@ -141,7 +142,7 @@ class Settings:
         return cls(
             vault=vault,
             connection=Connection.from_options(vault),
-            destinations=_parse_destinations(config.get("destinations"), _read_log_days(config.get("raft_log"))),
+            destinations=_open_destinations(read_destinations(config), _read_log_days(config.get("raft_log"))),
             state_directory=Path(config["state_directory"]),
             metrics_file=cls.metrics_path(config),
             only_on_leader=bool(config.get("only_on_leader")),
@@ -179,8 +180,7 @@ def _read_log_days(section: object) -> float:
     return days if isinstance(days, (int, float)) else LOG_KEEP_DAYS
 
 
-def _parse_destinations(value: object, log_days: float) -> list[Destination]:
-    entries = parse_stores(value, "destinations")
+def _open_destinations(entries: list[StoreSpec], log_days: float) -> list[Destination]:
     if not entries:
         raise ConfigError("The configuration has no destination. Add a URL or a path to the destinations option.")
     destinations = []

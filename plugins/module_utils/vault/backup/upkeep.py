@@ -59,7 +59,7 @@ class Upkeep:
         for destination in self.settings.destinations:
             label = destination.store.label
             # The same path can be another directory on each host, so only its own manifests describe it.
-            is_shared = destination.options.get("type") != "filesystem"
+            is_shared = not destination.options.is_directory
             stored = [upload.find_last_good(line) for upload in self.uploads if is_shared or upload.label == label]
             own = [one for one in (last_snapshot, *stored) if one and one.get("cluster_id") == cluster_id]
             self.holdings[label] = Holdings.recall(label, () if self.settings.accept_flagged else own)

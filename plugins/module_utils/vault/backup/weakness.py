@@ -34,7 +34,7 @@ def find_own_exposure(destinations: Sequence[Destination]) -> str:
     weaknesses = []
     for destination in destinations:
         try:
-            weaknesses.append(find_weakness(StoreSpec(destination.options), lambda _note: None, may_write=True))
+            weaknesses.append(find_weakness(destination.options, lambda _note: None, may_write=True))
         except StoreError as error:
             weaknesses.append(f"The protection of {destination.store.label} is not known. {error}")
     return describe_exposure(weaknesses)
@@ -54,7 +54,7 @@ def find_weakness(store: StoreSpec, report: Callable[[Note], None], *, may_write
     if store["type"] == "s3":
         return _test_bucket(store, report, may_write=may_write)
     # The wrappers of a store pass these members on.
-    objects: SdkStore = cast(Any, open_store({**store, "retries": 0, "timeout": 10}))
+    objects: SdkStore = cast(Any, open_store(store | {"retries": 0, "timeout": 10}))
     with objects.explain("read the settings"):
         # On these services, the permission to delete an object also deletes its versions.
         return "" if objects.is_protected() else f"{store.label} has no retention policy that binds the agents."

@@ -6,18 +6,17 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Mapping
 from datetime import datetime, timezone
-from typing import Any
 
 from ..snapshot.manifest import Manifest
 from ..stores import open_store
+from ..stores.spec import StoreSpec
 from .escrows import Escrow, get_marks, list_escrows, locate_escrow
 from .history import History, read_history
 from .trials.proven import ESCROW, judge
 
 
-def report_escrows(store: Mapping[str, Any]) -> list[Manifest]:
+def report_escrows(store: StoreSpec) -> list[Manifest]:
     """Return the cluster and the key marks of each escrow snapshot that has not failed. Raises CustodesError."""
     escrows = list_escrows(open_store(locate_escrow(store)), datetime.now(timezone.utc))
     history = read_history(open_store(store))

@@ -9,7 +9,6 @@ A new seal key changes the marks but not the keys, so a restore by prove_vault o
 
 from __future__ import annotations
 
-import os
 from collections.abc import Mapping, Sequence
 from datetime import datetime
 from enum import Enum
@@ -22,6 +21,7 @@ from ..snapshot.manifest import Manifest
 from ..snapshot.names import ESCROW_FOLDER
 from ..snapshot.passport import Passport, get_passport
 from ..stores.base import Store
+from ..stores.spec import StoreSpec
 from .choice import State
 from .copies import MAX_COMPARED, Copy, iter_valid_copies
 from .inventory import take_inventory
@@ -72,17 +72,9 @@ class Escrow(NamedTuple):
         return State(entry.name, self.copy.store.label, entry.taken_at.timestamp(), get_source_index(self.manifest))
 
 
-def locate_escrow(options: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the options of a store's folder for escrow snapshots."""
-    return locate_folder(options, ESCROW_FOLDER)
-
-
-def locate_folder(options: Mapping[str, Any], folder: str) -> dict[str, Any]:
-    """Return the options of a folder in a store."""
-    if options["type"] == "filesystem":
-        return {**options, "path": os.path.join(options["path"], folder)}
-    prefix = (options.get("prefix") or "").strip("/")
-    return {**options, "prefix": f"{prefix}/{folder}".lstrip("/")}
+def locate_escrow(store: Mapping[str, Any]) -> StoreSpec:
+    """Return a store's folder for escrow snapshots."""
+    return StoreSpec(store).in_folder(ESCROW_FOLDER)
 
 
 def list_escrows(store: Store, now: datetime, keyring: Keyring | None = None) -> list[Escrow]:

@@ -27,6 +27,7 @@ from ..snapshot.manifest import Manifest
 from ..snapshot.passport import describe_node, get_passport
 from ..stores import open_store
 from ..stores.base import KIT_RECORD, Store
+from ..stores.spec import StoreSpec
 from .copies import isolate_store
 from .trials.evidence import read_if_present
 
@@ -141,10 +142,10 @@ def write_everywhere(stores: Iterable[Store], record: KitRecord, now: float) -> 
     return has_changed, problems
 
 
-def leave_note(former: Mapping[str, object], record: KitRecord, moved_to: Sequence[str], now: float) -> bool:
-    """Note the move in the store with the options `former`. Return whether it has changed. Raises FileError."""
+def leave_note(former: StoreSpec, record: KitRecord, moved_to: Sequence[str], now: float) -> bool:
+    """Note the move in the store `former`. Return whether it has changed. Raises FileError."""
     store = open_store(former)
-    if former["type"] == "filesystem" and not os.path.isdir(str(former["path"])):
+    if former.is_directory and not os.path.isdir(former["path"]):
         raise FileError("The directory does not exist.")
     note = parse_kit_record({**record._asdict(), "moved_to": list(moved_to)})
     return write_kit_record(store, note, now)

@@ -16,7 +16,8 @@ from ...base.errors import CustodesError, StoreError
 from ...report.model import Note, Remark
 from ..snapshot.names import is_in_date_folder, is_snapshot_name
 from ..stores import open_store
-from ..stores.options import Resolve, is_url, locate_directory, locate_snapshot, parse_store
+from ..stores.identity import is_same_store
+from ..stores.options import Resolve, is_url, lend_key, locate_snapshot, parse_store
 from .copies import list_copies
 from .request import LATEST, Kind, Request
 
@@ -111,7 +112,9 @@ def find_source(
     if resolve and not os.path.exists(request.text):
         raise StoreError(f"Cannot use {name}: {request.text} is not a directory that you can open, and not a file.")
     directory, snapshot = os.path.split(request.text) if request.kind is Kind.FILE else (request.text, LATEST)
-    return [locate_directory(directory, known)], snapshot
+    # The known stores may have the keys that decrypt and authenticate the directory.
+    place = {"type": "filesystem", "path": directory}
+    return [next((store for store in known if is_same_store(place, store)), lend_key(known) | place)], snapshot
 
 
 def _read_for_other_host(text: str) -> Request:

@@ -22,20 +22,11 @@ from ...base.text_files import decode_certificates, select_certificates
 from ...logs.backends.audit_sources import KIT_VARIABLE as AUDIT_SHIPPING
 from ...vault_api.seal import PUBLIC_OPTIONS
 from ...vault_api.sites.record import GROUPS
-from ..backup.recovery_kit import (
-    MAX_BUNDLE_BYTES,
-    STORE_CA,
-    VAULT_CA,
-    Template,
-    describe_access,
-    drop_backup_options,
-    format_yaml,
-    refer_to,
-)
-from ..stores.options import parse_stores
 from . import secrets as kit_secrets
 from .namespace import SavedNamespace
 from .servers import SavedServers
+from .stores import STORES, describe_access, drop_backup_options, list_stores
+from .yaml_text import Template, format_yaml
 
 
 class EntryPoint(NamedTuple):
@@ -101,7 +92,8 @@ COLLECTION = "ansible_collections/custodes/security_dr"
 INVENTORY, DEFAULTS, VARIABLES = "inventory.yml", "group_vars/all/defaults.yml", "group_vars/all/kit.yml"
 PUBLIC_VARIABLES = "group_vars/all/cluster.yml"
 """Ansible reads this file before VARIABLES, which is encrypted and overrides it."""
-SEAL_CA, LOG_CA = "seal-ca.pem", "log-ca.pem"
+VAULT_CA, STORE_CA, SEAL_CA, LOG_CA = "vault-ca.pem", "store-ca.pem", "seal-ca.pem", "log-ca.pem"
+_MAX_BUNDLE_BYTES = 4 * 2**20
 LOCK, RUNBOOKS = "meta/controller-requirements.lock", "docs/runbooks/disasters"
 UPDATE = ".update"
 """During an update, this directory has the previous collection. Ansible uses it until the new one is in place."""
@@ -206,14 +198,11 @@ class Content:
         self.notes: list[str] = []
         self.entry_points = (*(SITE_ENTRY_POINTS if request.site_b else ()), *ENTRY_POINTS)
         self.hosts = {name: dict(self._select(name, variables)) for name, variables in request.hosts.items()}
-        self.stores = [
-            drop_backup_options(store)
-            for store in parse_stores(request.variables.get("vault_recovery_store"), "vault_recovery_store")
-        ]
+        self.stores = list(map(drop_backup_options, list_stores(request.variables)))
         self._check()
         stores = self.stores if len(self.stores) > 1 else self.stores[0]
-        self.variables: dict[str, Any] = self._convert("", {**request.variables, "vault_recovery_store": stores})
-        self.notes += describe_access(self.stores[0], "of the store")
+        self.variables: dict[str, Any] = self._convert("", {**request.variables, STORES: stores})
+        self.notes += describe_access(self.stores[0])
 
     def _check(self) -> None:
         has_other_nodes = any(self.request.variables.get(f"vault_recovery_{name}") for name in ("nodes", "kubernetes"))
@@ -296,7 +285,7 @@ class Content:
         content = select_certificates(source).encode() or read_certificates(Path(source).expanduser())
         while self.certificates.setdefault(name, content) != content:
             name = f"other-{name}"
-        return refer_to(name)
+        return Template(f"{{{{ '{name}' | custodes.security_dr.controller_path }}}}")
 
     def format_variables(self) -> str:
         """Return a text of VARIABLES that needs no other file, as in format 1."""
@@ -405,7 +394,7 @@ def read_certificates(path: Path) -> bytes:
     """Return only the certificates of a file or a directory, because a PEM file may also have a private key."""
     try:
         files = sorted(file for file in path.iterdir() if file.is_file()) if path.is_dir() else [path]
-        text = "".join(decode_certificates(read_regular(file, MAX_BUNDLE_BYTES)) for file in files)
+        text = "".join(decode_certificates(read_regular(file, _MAX_BUNDLE_BYTES)) for file in files)
     except OSError as error:
         raise FileError(f"Cannot read the CA file {path}: {explain(error)}. Nothing was changed.") from error
     certificates = select_certificates(text)

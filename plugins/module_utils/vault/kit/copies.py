@@ -16,11 +16,11 @@ from ...base.disk.files import read_json
 from ...base.errors import ConfigError, StoreError
 from ...base.untrusted import sanitize
 from ..backup.objective import Objective
-from ..stores.spec import read_stores
 from .content import INVENTORY, VARIABLES
 from .location import MARKER
 from .namespace import CHART, SECRET, VALUES, recall_namespace
 from .servers import FILE, recall_servers
+from .stores import list_stores
 
 SUBJECTS = {
     "stores": "the stores or their options",
@@ -87,7 +87,7 @@ def describe_edition(path: Path, variables: Mapping[str, Any], node_ids: list[st
         parts.update({part: list(map(variables.get, names)) for part, names in _VARIABLES.items()})
         # The user may have put a template there.
         with suppress(ConfigError, StoreError):
-            labels = [store.label for store in read_stores(variables.get("vault_recovery_store"))]
+            labels = [store.label for store in list_stores(variables)]
             rpo = parts["rpo"] = int(Objective.read(variables.get("vault_recovery_rpo")).seconds or 0)
     digests = {name: _digest(part) for name, part in parts.items()}
     return Edition(marker["cluster_id"], marker["revisions"], digests, rpo, labels, _list_versions(path), node_ids)

@@ -13,8 +13,6 @@ from ...logs.backends.audit_sources import KIT_VARIABLE as AUDIT_SHIPPING
 from ...pki.own_pki import list_sign_paths
 from ..backup.objective import Objective
 from ..node.server.saved import get_program_entry
-from ..stores.credentials import has_credentials
-from ..stores.identity import identify
 from ..stores.spec import StoreSpec
 from .content import COLLECTION, INVENTORY, KEY_FILE, LOCK, RUNBOOKS, Content, EntryPoint
 from .namespace import SavedNamespace
@@ -203,7 +201,7 @@ _SPARE_LOGIN = "A second login in the kit can take snapshots. New hosts use it f
 def format_page(content: Content, saved: SavedServers, namespace: SavedNamespace | None = None) -> str:
     """Return the page. It is not encrypted, so it has no credential."""
     request, pods = content.request, content.variables.get("vault_recovery_kubernetes")
-    has_optional = any(StoreSpec(store).needs_optional_packages for store in content.stores)
+    has_optional = any(store.needs_optional_packages for store in content.stores)
     programs = " and ".join(sorted({f"{one['product']} {one['version']}" for one in saved.servers.values()}))
     of_hosts = _BLANK_ADDRESSES if saved.servers else _HOST_ADDRESSES
     onto_hosts = _ONTO_BLANK_HOSTS.format(programs=programs) if saved.servers else _ONTO_NODES
@@ -271,12 +269,12 @@ def _describe_sites(content: Content) -> str:
 def _describe_store_key(content: Content) -> str:
     shared = content.stores[1:] if content.variables.get("vault_kit_store_credentials") else content.stores
     own_keys = content.variables.get("vault_protect_further_keys", {})
-    if not any(has_credentials(store) and identify(store).label not in own_keys for store in shared):
+    if not any(store.has_credentials and store.label not in own_keys for store in shared):
         return ""
     return "The kit has the same credentials for the store as the backups, so it can write and delete snapshots.\n"
 
 
-def _name_store(store: dict[str, object]) -> str:
+def _name_store(store: StoreSpec) -> str:
     place = "/".join(str(store[name]) for name in ("path", "bucket", "container", "prefix") if store.get(name))
     endpoint = f" at {hide_url(str(store['endpoint_url']))}" if store.get("endpoint_url") else ""
     return f"{place} ({store['type']}{endpoint})"
@@ -356,7 +354,7 @@ def _list_needs(content: Content, saved: SavedServers, namespace: SavedNamespace
         yield f"If that key is lost: {nodes}enough key shares (recovery keys). Follow the runbook vault-kms-lost.md."
     if content.variables.get("vault_secrets_node", {}).get("extra_config"):
         yield "To restore single secrets, the seal's KMS plugin on this machine, at the same path as on the nodes."
-    if any("age_recipients" in store and "age_identity" not in store for store in content.stores):
+    if any(store.lacks_age_identity for store in content.stores):
         yield "The private age key that decrypts the snapshots in the store."
     if content.variables.get("vault_failover_command"):
         yield "For a failover, the programs and files that your vault_failover_command uses."

@@ -15,8 +15,8 @@ from typing import Any
 
 from ...base.hiding.redaction import find_inline_secrets
 from ...logs.backends.audit_sources import KIT_VARIABLE as AUDIT_SHIPPING
-from ..backup.recovery_kit import Template
 from ..stores import STORES_SPEC
+from .yaml_text import Template
 
 SECRETS = "vault_kit_secrets"
 _STORE_OPTIONS = STORES_SPEC["stores"]["options"]

@@ -27,7 +27,6 @@ from ..stores import open_store
 from ..stores.base import Store
 from ..stores.spec import StoreSpec
 from .copies import SUBJECTS, Edition, list_changed
-from .store_access import PROBE
 
 _MAX_LABELS = 8
 _UNREAD = (
@@ -75,12 +74,6 @@ class _Reading(NamedTuple):
     record: KitRecord | None
 
 
-def for_record(store: StoreSpec) -> dict[str, Any]:
-    """Return the options that reach the record of a store, which is neither encrypted nor signed."""
-    options = dict(store.without(("age_recipients", "age_identity", "log_key")))
-    return options if store.is_directory else options | PROBE
-
-
 def check_staleness(
     stores: Sequence[Mapping[str, Any]], kit: Edition | None, former: Mapping[str, KitRecord] | None = None
 ) -> Staleness:
@@ -92,7 +85,7 @@ def check_staleness(
     readings, problems = [], []
     for options in map(StoreSpec, stores):
         try:
-            store = open_store(for_record(options))
+            store = open_store(options.for_record())
             readings.append(_Reading(store, bool(options.get("log_key")), read_kit_record(store)))
         except FileError as error:
             problems.append(f"Cannot check whether a newer recovery kit exists. {error}")

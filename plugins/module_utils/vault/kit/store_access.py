@@ -17,18 +17,17 @@ from typing import Any
 from ...base.errors import ConfigError, StoreError
 from ...base.hiding.secret_values import clean_secrets
 from ...report.model import Note
-from ..backup.recovery_kit import drop_backup_options
 from ..catalog.copies import isolate_store
 from ..stores import open_store
 from ..stores.base import get_type
-from ..stores.credentials import CREDENTIALS, QUESTIONS, drop_credentials, has_credentials, is_refusal
-from ..stores.identity import has_same_bucket, identify
+from ..stores.credentials import CREDENTIALS, QUESTIONS, is_refusal
+from ..stores.identity import has_same_bucket
 from ..stores.options import get_options, lend_key, lend_options
+from ..stores.spec import PROBE, StoreSpec
+from .stores import drop_backup_options
 
 Options = dict[str, Any]
 VARIABLE = "vault_store_credentials"
-PROBE = {"timeout": 5, "retries": 0}
-"""A bucket that is lost must not delay the playbook twice."""
 
 
 @dataclass(repr=False)
@@ -49,7 +48,7 @@ class StoreAccess:
     _replacements: dict[tuple[object, ...], Options] = field(default_factory=dict)
     _refusals: list[str] = field(default_factory=list)
 
-    def choose(self, in_kit: Sequence[Options], given: Sequence[Options]) -> list[Options]:
+    def choose(self, in_kit: Sequence[StoreSpec], given: Sequence[StoreSpec]) -> list[StoreSpec]:
         """Return the stores of the snapshots. `given` is vault_store. Raises ConfigError and StoreError."""
         stores = [self._complete(store, in_kit) for store in given] or list(in_kit)
         buckets = [store for store in stores if store.get("type") in QUESTIONS]
@@ -63,23 +62,23 @@ class StoreAccess:
             raise StoreError(f"{' '.join(self._refusals)} Nothing was changed. {_advise(buckets[0])}")
         return chosen
 
-    def renew(self, stores: Sequence[Options]) -> list[Options]:
+    def renew(self, stores: Sequence[StoreSpec]) -> list[StoreSpec]:
         """Return the stores with keys that work, as far as there are any. Stores with one key share its successor."""
         return [self._renew(store) for store in stores]
 
-    def _complete(self, given: Options, in_kit: Sequence[Options]) -> Options:
+    def _complete(self, given: StoreSpec, in_kit: Sequence[StoreSpec]) -> StoreSpec:
         """Return a store of vault_store with the options that the kit has for its bucket."""
         given = drop_backup_options(given)
         known = next((store for store in in_kit if has_same_bucket(given, store)), None)
         if known is None:
             # It may be a copy of the kit's store, such as a directory of the nodes.
-            return lend_key(in_kit) | given
-        if has_credentials(given) or given.get("profile"):
+            return StoreSpec(lend_key(in_kit)) | given
+        if given.has_credentials or given.get("profile"):
             self._replacements[_identify_key(known)] = _get_key(given)
             known = _with_key(known, {})
-        return {**{name: value for name, value in lend_options(known, given).items() if name != "prefix"}, **given}
+        return StoreSpec(lend_options(known, given)).without(["prefix"]) | given
 
-    def _read_given_key(self, store: Options) -> Options:
+    def _read_given_key(self, store: StoreSpec) -> Options:
         if self.credentials == "role":
             return {}
         key = self._ask_key(store) if self.credentials == "ask" else self.credentials
@@ -88,13 +87,13 @@ class StoreAccess:
             raise ConfigError(f"Cannot use {VARIABLE}: it gives no key. Nothing was changed. {_advise(store)}")
         return clean_secrets(key)
 
-    def _renew(self, store: Options) -> Options:
+    def _renew(self, store: StoreSpec) -> StoreSpec:
         old_key = _identify_key(store)
         if old_key in self._replacements:
             store = _with_key(store, self._replacements[old_key])
         exported = find_exported_key(store, self.environ)
         has_alternative = self.is_required or exported is not None
-        if not has_credentials(store) or not has_alternative:
+        if not store.has_credentials or not has_alternative:
             return store
         refusal = _find_refusal(store)
         if not refusal:
@@ -112,13 +111,13 @@ class StoreAccess:
         self._refusals.append(refusal)
         return store
 
-    def _replace_key(self, store: Options, key: Options, old_key: tuple[object, ...]) -> Options:
+    def _replace_key(self, store: StoreSpec, key: Options, old_key: tuple[object, ...]) -> StoreSpec:
         self._replacements[old_key] = key
         return _with_key(store, key)
 
-    def _ask_key(self, store: Options, reason: str = "") -> Options:
+    def _ask_key(self, store: StoreSpec, reason: str = "") -> Options:
         key: Options = {}
-        bucket = store.get("bucket") or store.get("container")
+        bucket = store.identity.bucket
         for name in QUESTIONS[store["type"]]:
             question = f"Enter the {name} for the bucket {bucket}, or nothing to skip it"
             key[name] = (self.ask(f"{reason}\n{question}" if reason and not key else question) or "").strip()
@@ -127,7 +126,7 @@ class StoreAccess:
         return clean_secrets(key)
 
 
-def find_exported_key(store: Mapping[str, Any], environ: Mapping[str, str]) -> Options | None:
+def find_exported_key(store: StoreSpec, environ: Mapping[str, str]) -> Options | None:
     """Return the options with which a store uses the key in the environment, or None if that has no key."""
     for variable, option in get_type(store.get("type")).key_variables.items():
         if environ.get(variable):
@@ -135,24 +134,22 @@ def find_exported_key(store: Mapping[str, Any], environ: Mapping[str, str]) -> O
     return None
 
 
-def _identify_key(store: Options) -> tuple[object, ...]:
-    return identify(store).server, *map(store.get, ("type", "profile", *CREDENTIALS))
+def _identify_key(store: StoreSpec) -> tuple[object, ...]:
+    return store.identity.server, *map(store.get, ("type", "profile", *CREDENTIALS))
 
 
-def _get_key(store: Options) -> Options:
+def _get_key(store: StoreSpec) -> Options:
     return {name: store[name] for name in ("profile", *CREDENTIALS) if name in store}
 
 
-def _with_key(store: Options, key: Options) -> Options:
-    options = drop_credentials(store)
-    options.pop("profile", None)
-    return {**options, **key}
+def _with_key(store: StoreSpec, key: Options) -> StoreSpec:
+    return store.without(("profile", *CREDENTIALS)) | key
 
 
-def _find_refusal(store: Options) -> str:
+def _find_refusal(store: StoreSpec) -> str:
     """Return the error if the store refuses its key. The playbook reports any other problem when it reads the store."""
     try:
-        opened = open_store({**store, **PROBE})
+        opened = open_store(store | PROBE)
         with isolate_store(opened):
             opened.list_snapshots()
     except StoreError as error:
@@ -160,6 +157,6 @@ def _find_refusal(store: Options) -> str:
     return ""
 
 
-def _advise(store: Options) -> str:
+def _advise(store: StoreSpec) -> str:
     fields = ", ".join(f"{name}: ..." for name in QUESTIONS[store["type"]])
     return f"Enter a valid key on a terminal, or set {VARIABLE} to {{{fields}}} in a file, and add -e @FILE."

@@ -23,7 +23,7 @@ from ...vault_api.login import auth
 from ...vault_api.nodes.health import read_health
 from ...vault_api.own_objects import RECOVERY, SNAPSHOT
 from ..kit.store_access import find_exported_key
-from ..stores.credentials import CREDENTIALS, drop_credentials
+from ..stores.credentials import CREDENTIALS
 from ..stores.spec import StoreSpec
 from .destinations import storage
 from .nodes import Host
@@ -42,7 +42,7 @@ class Backup(NamedTuple):
         untested: the labels of the stores for which the kit has another key than the one in `stores`.
     """
 
-    stores: Sequence[Options] = ()
+    stores: Sequence[StoreSpec] = ()
     rpo: Any = None
     untested: Sequence[str] = ()
 
@@ -97,7 +97,7 @@ def read_agents(hosts: Sequence[Host], directory: Path | None) -> Backup:
             if not installed.find_in(stores):
                 stores.append(_for_controller(host, installed, directory))
     stores.sort(key=lambda store: store.is_directory)
-    return Backup(list(map(dict, stores)), rpo)
+    return Backup(stores, rpo)
 
 
 def _for_controller(host: Host, installed: StoreSpec, directory: Path | None) -> StoreSpec:
@@ -112,7 +112,7 @@ def _for_controller(host: Host, installed: StoreSpec, directory: Path | None) ->
     return store.merge({"ca_cert": str(path)})
 
 
-def replace_keys(locked: Sequence[Options], given: object, environ: Mapping[str, str]) -> list[Options]:
+def replace_keys(locked: Sequence[StoreSpec], given: object, environ: Mapping[str, str]) -> list[StoreSpec]:
     """Return the stores of a kit with the user's own keys, or [] if one of them needs the kit's.
 
     Args:
@@ -130,8 +130,8 @@ def replace_keys(locked: Sequence[Options], given: object, environ: Mapping[str,
             key = find_exported_key(store, environ)
         if key is None:
             return []
-        public = {name: value for name, value in drop_credentials(store).items() if not _is_hidden(value)}
-        stores.append(public | key)
+        hidden = [name for name, value in store.items() if _is_hidden(value)]
+        stores.append(store.without([*CREDENTIALS, *hidden]) | key)
     return stores
 
 

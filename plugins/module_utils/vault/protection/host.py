@@ -47,7 +47,8 @@ from ..sandbox.bubblewrap import find_obstacle
 from ..snapshot.authentication import KEY_OPTION
 from ..snapshot.manifest import Manifest
 from ..stores import open_store
-from ..stores.options import parse_stores
+from ..stores.installed import read_destinations
+from ..stores.spec import StoreSpec
 
 UNIT_OPTIONS = {
     "OnCalendar": "on_calendar",
@@ -234,11 +235,11 @@ def _add_installed(facts: Facts, suffix: str, wanted_directories: Sequence[str])
         for name in (*list_credentials(config), *([SECRET_ID] if file.stem == "snapshot" else [])):
             with suppress(FileNotFoundError, PermissionError):
                 facts["credentials"][name] = read_secret(file.with_name("credentials") / name)
-    installed = parse_stores(facts["configs"]["snapshot"].get("destinations"), "the agent's destinations")
-    paths = {*wanted_directories, *(store["path"] for store in installed if store["type"] == "filesystem")}
+    installed = read_destinations(facts["configs"]["snapshot"])
+    paths = {*wanted_directories, *(store["path"] for store in installed if store.is_directory)}
     directories = [path for path in (*paths, STAGE_DIRECTORY) if os.path.isabs(path) and os.path.isdir(path)]
-    key = _find_log_key(installed, facts["credentials"])
-    facts["directories"] = {path: read_history(open_store({"path": path, KEY_OPTION: key})) for path in directories}
+    key = {KEY_OPTION: _find_log_key(installed, facts["credentials"])}
+    facts["directories"] = {path: read_history(open_store(StoreSpec.of_directory(path) | key)) for path in directories}
     facts["shared_directories"] = sorted(filter(_is_shared, paths))
 
 
@@ -252,7 +253,7 @@ def _list_problems(path: str, python: Python | None) -> list[str]:
     return [problem for problem, is_met in requirements.items() if not is_met]
 
 
-def _find_log_key(destinations: Sequence[Mapping[str, Any]], credentials: Mapping[str, str]) -> str | None:
+def _find_log_key(destinations: Sequence[StoreSpec], credentials: Mapping[str, str]) -> str | None:
     for store in destinations:
         if key := store.get(KEY_OPTION) or credentials.get(store.get(KEY_OPTION + CREDENTIAL_SUFFIX, "")):
             return str(key)

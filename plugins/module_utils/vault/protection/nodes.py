@@ -18,10 +18,11 @@ from ...report.model import Fix, Note, OpenPoint, Remark
 from ...vault_api.client import VaultClient
 from ...vault_api.nodes.health import NodeHealth, read_health
 from ...vault_api.route import Route
-from ..stores.spec import StoreSpec, read_stores
+from ..stores.spec import StoreSpec
 from .destinations import storage
 from .host import Facts
 from .hosts.installed import InstalledAgent
+from .settings import read_given_stores
 
 
 @dataclass(frozen=True)
@@ -53,7 +54,7 @@ class Host:
         if variable not in self.variables:
             return [store for store in model.destinations if store.label not in model.added_labels]
         stores = []
-        for store in read_stores(self.variables[variable], variable):
+        for store in read_given_stores(self.variables, variable):
             # The inventory does not have the key that protect_vault has generated.
             installed = store.find_in(model.destinations) or store
             stores.append(store.merge(storage.select_log_key(store) or storage.select_log_key(installed)))

@@ -33,7 +33,8 @@ from ..catalog.trials.evidence import summarize_cluster
 from ..catalog.trials.proven import Standing, find_escrow_proofs
 from ..snapshot.passport import get_passport
 from ..stores import open_store
-from ..stores.spec import StoreSpec, read_stores
+from ..stores.installed import read_tested_stores
+from ..stores.spec import StoreSpec
 from . import access
 from .destinations import storage
 from .host import Server
@@ -245,7 +246,7 @@ def observe_protection(run: Run, reader: Reader, cluster: Cluster, stores: Seque
     times = {role: access.read_login_time(reader.admin, role, kit.get(LOGINS[role])) for role in roles}
     logins = {role: kit[LOGINS[role]] for role in roles if times[role] is not None}
     spare_since = times.pop(access.SPARE, None) or 0
-    escrow_stores = [StoreSpec(locate_escrow(store)) for store in stores] + list_escrow_stores(run)
+    escrow_stores = [locate_escrow(store) for store in stores] + list_escrow_stores(run)
     history = _read_history(run, cluster, stores[0])
     return Protection(
         logins=logins,
@@ -321,8 +322,8 @@ def _find_reported_escrow(run: Run, reader: Reader, cluster: Cluster, stores: Se
     manifests = []
     for host in (*run.agents, *run.testers):
         if reported := host.facts.get("escrows"):
-            store = read_stores(host.facts["configs"]["restore-test"]["stores"], "the restore test's stores")[0]
-            if StoreSpec(locate_escrow(store)).find_in(stores):
+            store = read_tested_stores(host.facts["configs"]["restore-test"])[0]
+            if locate_escrow(store).find_in(stores):
                 manifests += [one for one in reported if one["cluster_id"] == cluster.health.cluster_id]
     if not manifests:
         return None

@@ -93,7 +93,7 @@ class Preparation:
         # This raises the errors of the roles' variables and of the kit, before anything is changed.
         work = self._describe(plan, logins, plan.protection.logins_since)
         weakenings = self._list_weakenings(plan, work)
-        former = [StoreSpec(store).label for store in work.controller.former_stores]
+        former = [store.label for store in work.controller.former_stores]
         agents = [work.cronjob, *(host.agent for host in work.hosts.values())]
         outlook = look_ahead(plan, [agent.settings for agent in agents if agent], self._reader)
         self._run.say(plan.describe(weakenings, former, outlook.sizes))
@@ -333,9 +333,9 @@ class Preparation:
             kit_directory=run.settings.kit_directory,
             kit_password=answers.password,
             connection=self._admin,
-            stores=list(map(dict, answers.stores)),
-            kit_stores=list(map(dict, answers.kit_stores)),
-            escrow_stores=list(map(dict, list_escrow_stores(run))),
+            stores=list(answers.stores),
+            kit_stores=answers.kit_stores,
+            escrow_stores=list_escrow_stores(run),
             rpo=run.objective.seconds,
             nodes=[host.name for host in run.nodes],
             agents=[host.name for host in run.agents],
@@ -353,7 +353,7 @@ class Preparation:
             controller=controller,
         )
 
-    def _list_former_stores(self, plan: Plan, hosts: Mapping[str, HostPlan], job: CronJob | None) -> list[Options]:
+    def _list_former_stores(self, plan: Plan, hosts: Mapping[str, HostPlan], job: CronJob | None) -> list[StoreSpec]:
         current = list(plan.answers.stores)
         for agent in (job, *(host.agent for host in hosts.values())):
             current += agent.settings.destinations if agent else []

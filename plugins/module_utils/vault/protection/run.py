@@ -15,14 +15,14 @@ from ...report.model import Remark
 from ...report.risks import Consent, Risk
 from ...settings.declaration import Basis, Kept, Options, Variables
 from ..backup.objective import Objective
-from ..stores.spec import StoreSpec, read_stores
+from ..stores.spec import StoreSpec
 from .destinations.exposure import ACCEPTED, describe_acceptance
 from .for_kit import saved_agent
 from .hosts.installed import InstalledAgent, read_test_settings
 from .merge import Installed, merge, select_kept
 from .nodes import Host
 from .second_site import SecondSite
-from .settings import DEFAULT_RPO, HostSettings, PodSettings, RestoreTestSettings, RunSettings
+from .settings import DEFAULT_RPO, HostSettings, PodSettings, RestoreTestSettings, RunSettings, read_given_stores
 
 CONFIRM = "vault_protect_confirm"
 _IN_KIT = Kept.KIT | Kept.KIT_ALWAYS
@@ -160,4 +160,4 @@ class Run:
     def list_own_destinations(self) -> list[StoreSpec]:
         """Return the stores that the user has chosen for the whole cluster without vault_store."""
         variables = self.merge_cronjob() if self.is_in_pods else self.variables
-        return read_stores(variables.get("vault_snapshot_destinations"), "vault_snapshot_destinations")
+        return read_given_stores(variables, "vault_snapshot_destinations")

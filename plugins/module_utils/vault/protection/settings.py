@@ -16,7 +16,7 @@ from typing import Any
 
 from ...base.durations import WHOLE_SECONDS, format_duration, parse_duration
 from ...base.host import exporter
-from ...settings.declaration import Basis, Kept, Options, Settings, declare
+from ...settings.declaration import Basis, Kept, Options, Settings, Variables, declare
 from ...settings.parsers import as_given, one_of, to_bool, to_dict, to_list, to_text, to_words
 from ..backup.defaults import LOG_KEEP_DAYS, MAX_KEY_LOSS_PERCENT, RESTORE_TEST_MAX_KEY_LOSS_PERCENT, STATE_DIRECTORY
 from ..backup.objective import Deployed, Objective, derive_plan
@@ -72,6 +72,11 @@ def _to_seconds(rpo: object) -> float | None:
 
 def _stores_of(variable: str) -> Callable[[Any], list[StoreSpec]]:
     return lambda value: read_stores(value, variable)
+
+
+def read_given_stores(variables: Variables, variable: str) -> list[StoreSpec]:
+    """Return the stores that the user has set in a variable, without a default. Raises StoreError."""
+    return read_stores(variables.get(variable), variable)
 
 
 def _get_deployed(basis: Basis) -> Deployed:

@@ -19,9 +19,10 @@ from ...vault_api.login.history import LoginHistory
 from ...vault_api.own_objects import RECOVERY, RESTORE_TEST
 from ..kit.former_stores import list_history
 from ..kit.store_access import VARIABLE
+from ..kit.stores import list_stores
 from ..stores.credentials import CREDENTIALS, QUESTIONS, TEMPORARY_CREDENTIALS
 from ..stores.identity import has_same_server
-from ..stores.spec import StoreSpec, read_stores
+from ..stores.spec import StoreSpec
 from .access import SPARE
 from .destinations import exposure, log_archive, store_key
 from .destinations.store_choice import StoreChoice
@@ -42,8 +43,6 @@ from .questions import Interview
 from .run import Run
 from .settings import DEFAULT_RPO
 from .work import HostPlan
-
-_STORE = "vault_recovery_store"
 
 
 class Gap(Enum):
@@ -97,10 +96,10 @@ def choose_keys(
     `given` has the variables of this run. Its store has another key than the kit's if that key was refused.
     With `has_agents`, a new node gets the key of the living ones. Raises StoreError.
     """
-    saved = read_stores(kit.get(_STORE), _STORE)[0]
-    used = saved.find_in(read_stores(given.get(_STORE), _STORE)) or saved
-    key = _select_key(used)
-    is_renewed = key != _select_key(saved)
+    saved = list_stores(kit)[0]
+    used = saved.find_in(list_stores(given)) or saved
+    key = used.key
+    is_renewed = key != saved.key
     # An exported or temporary key is the operator's own, and must not stay on the hosts.
     is_lasting = bool(key) and key.keys().isdisjoint((*TEMPORARY_CREDENTIALS, "profile"))
     has_own_key = bool(kit.get(KIT_KEY))
@@ -130,14 +129,14 @@ def _find_further_keys(
 ) -> dict[str, Options]:
     """Return the agents' keys for the further stores, by label. One key may write to all stores of a server."""
     keys = {}
-    for saved in read_stores(kit.get(_STORE), _STORE)[1:]:
+    for saved in list_stores(kit)[1:]:
         if not lacks_writing_key(kit, saved.without(CREDENTIALS)):
             continue
-        used = saved.find_in(read_stores(given.get(_STORE), _STORE)) or saved
-        known = first if _select_key(used) == _select_key(saved) and has_same_server(saved, first) else used
-        is_new = _select_key(known) not in map(_select_key, list_own_keys(kit))
-        is_lasting = _select_key(known).keys().isdisjoint(TEMPORARY_CREDENTIALS)
-        if key := _find_writing_key(saved, _select_key(known) if is_new and is_lasting else {}, ask, note):
+        used = saved.find_in(list_stores(given)) or saved
+        known = first if used.key == saved.key and has_same_server(saved, first) else used
+        is_new = known.key not in (store.key for store in list_own_keys(kit))
+        is_lasting = known.key.keys().isdisjoint(TEMPORARY_CREDENTIALS)
+        if key := _find_writing_key(saved, known.key if is_new and is_lasting else {}, ask, note):
             keys[saved.label] = key
     return keys
 
@@ -168,10 +167,6 @@ def _ask_key(store: StoreSpec, ask: Callable[[str], str | None], reason: str) ->
         question = f"{name} with which the new nodes write to {store.label}"
         key[name] = (ask(question if key else reason + question) or "").strip()
     return key if all(key.values()) else {}
-
-
-def _select_key(store: StoreSpec) -> Options:
-    return {name: store[name] for name in CREDENTIALS if store.get(name)}
 
 
 def select_installed(run: Run) -> Run:

@@ -3,14 +3,13 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The work that remains after the preparation of protect_vault. Each later task gets only its own part.
 
-Ansible carries the parts between tasks as the result of `dataclasses.asdict`. They have secrets.
+Ansible carries the parts between tasks, and `signature.load` restores their types. They have secrets.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Any
 
 from ...settings.declaration import Options
 from ...vault_api.sites.record import SiteRecord
@@ -92,16 +91,6 @@ class HostPlan:
     packages: Packages = field(default_factory=Packages)
     proof: HostProof = field(default_factory=HostProof)
 
-    @classmethod
-    def from_dict(cls, values: Mapping[str, Any]) -> HostPlan:
-        """Return the plan that Ansible has carried."""
-        plan = cls(**values)
-        plan.agent = values["agent"] and HostAgent.from_dict(values["agent"])
-        plan.restore_test = values["restore_test"] and RestoreTest.from_dict(values["restore_test"])
-        plan.packages = Packages(**values["packages"])
-        plan.proof = HostProof(**values["proof"])
-        return plan
-
     def list_stores(self) -> list[StoreSpec]:
         """Return the stores that the host uses."""
         stores = list(self.agent.settings.destinations) if self.agent else []
@@ -129,15 +118,15 @@ class ControllerPlan:
     kit_directory: str
     kit_password: str
     connection: Options
-    stores: list[Options]
-    escrow_stores: list[Options]
+    stores: list[StoreSpec]
+    escrow_stores: list[StoreSpec]
     rpo: float | None
     expects_proof: bool
     nodes: list[str] = field(default_factory=list)
     agents: list[str] = field(default_factory=list)
     kit_before: dict[str, str] = field(default_factory=dict)
-    former_stores: list[Options] = field(default_factory=list)
-    kit_stores: list[Options] = field(default_factory=list)
+    former_stores: list[StoreSpec] = field(default_factory=list)
+    kit_stores: list[StoreSpec] = field(default_factory=list)
 
 
 @dataclass(frozen=True, repr=False)

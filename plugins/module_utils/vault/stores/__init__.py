@@ -22,7 +22,7 @@ from .encrypted import EncryptedStore
 from .filesystem import FilesystemStore
 from .gcs import GcsStore
 from .metered import MeteredStore, limit_rate
-from .options import BACKUP_OPTIONS, get_options, parse_store, parse_stores
+from .options import BACKUP_OPTIONS, get_options, parse_stores
 from .s3 import S3Store
 from .s3_client import format_label
 
@@ -51,20 +51,16 @@ _ENDPOINT = r"(https://[^/?#@\s]+|http://(127\.0\.0\.1|localhost|\[::1\])(:\d+)?
 _REQUIRED_TOGETHER = (("access_key", "secret_key"), ("object_lock_mode", "object_lock_days"))
 
 
-def open_store(options: Mapping[str, Any] | str, log_days: float = 0) -> Store:
+def open_store(options: Mapping[str, Any], log_days: float = 0) -> Store:
     """Return the store that these options describe, without sending a request or writing a file.
 
     Args:
-        options: a store in any form that `parse_store` accepts. An option that is None counts as not set.
         log_days: days for which the store keeps the archived log that the caller writes.
-
-    Returns:
-        The store.
 
     Raises:
         StoreError: An option is unknown, missing or invalid, or a Python package is missing.
     """
-    set_options = {name: value for name, value in clean_secrets(parse_store(options)).items() if value is not None}
+    set_options = {name: value for name, value in clean_secrets(options).items() if value is not None}
     kind = set_options.get("type")
     if kind not in TYPES:
         raise StoreError(f"A destination's type must be one of {', '.join(sorted(TYPES))}, not {kind!r}.")

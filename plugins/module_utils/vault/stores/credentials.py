@@ -26,11 +26,6 @@ def has_credentials(store: Mapping[str, Any]) -> bool:
     return any(map(store.get, CREDENTIALS))
 
 
-def drop_credentials(store: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the options without credentials."""
-    return {name: value for name, value in store.items() if name not in CREDENTIALS}
-
-
 def is_refusal(error: StoreError) -> bool:
     """Return whether a bucket has refused the credentials, so that others may work."""
     if not isinstance(error, S3Error):

@@ -155,12 +155,6 @@ def locate_snapshot(url: str, name: str, known: Sequence[Mapping[str, Any]]) -> 
     return parse_store({**lend_key(known), **lend_options(model, place), **place}, name), snapshot
 
 
-def locate_directory(path: str, known: Sequence[Mapping[str, Any]]) -> Mapping[str, Any]:
-    """Return the store of a directory. The `known` stores may have the keys that decrypt and authenticate it."""
-    directory = {"type": "filesystem", "path": path}
-    return next((store for store in known if is_same_store(directory, store)), lend_key(known) | directory)
-
-
 def lend_key(known: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
     """Return the option that authenticates a copy of the known stores, or {}. That key never leaves this host."""
     return next(({KEY_OPTION: store[KEY_OPTION]} for store in known if store.get(KEY_OPTION)), {})

@@ -9,6 +9,7 @@ import os
 from collections.abc import Container, Iterable, Iterator, Mapping
 from typing import Annotated, Any
 
+from ..snapshot.authentication import KEY_OPTION
 from . import STORES_SPEC
 from .base import get_type
 from .credentials import CREDENTIALS, has_credentials
@@ -16,6 +17,8 @@ from .identity import identify, is_same_store
 from .options import Resolve, parse_stores
 
 AGE_OPTIONS = ("age_recipients", "age_identity")
+PROBE = {"timeout": 5, "retries": 0}
+"""A bucket that is lost must not delay a playbook twice."""
 
 
 class StoreSpec(Mapping[str, Any]):
@@ -68,6 +71,11 @@ class StoreSpec(Mapping[str, Any]):
         return has_credentials(self)
 
     @property
+    def key(self) -> dict[str, Any]:
+        """The credentials among the options."""
+        return {name: self[name] for name in CREDENTIALS if self.get(name)}
+
+    @property
     def lacks_age_identity(self) -> bool:
         """Whether the options can encrypt a snapshot, but cannot decrypt it."""
         return bool(self.get("age_recipients")) and not self.get("age_identity")
@@ -84,6 +92,15 @@ class StoreSpec(Mapping[str, Any]):
     def without(self, names: Container[str]) -> StoreSpec:
         """Return the store without these options."""
         return StoreSpec({name: value for name, value in self.items() if name not in names})
+
+    def without_unset(self) -> StoreSpec:
+        """Return the store without the options that are None."""
+        return StoreSpec({name: value for name, value in self.items() if value is not None})
+
+    def for_record(self) -> StoreSpec:
+        """Return the store for a quick request to the kit's record, which is neither encrypted nor signed."""
+        plain = self.without((*AGE_OPTIONS, KEY_OPTION))
+        return plain if self.is_directory else plain | PROBE
 
     def merge(self, given: Mapping[str, Any]) -> StoreSpec:
         """Return the store with the given options. Unlike with ``|``, new credentials replace all of its own."""
@@ -103,4 +120,6 @@ Stores = Annotated[list[StoreSpec], STORES_SPEC["stores"]]
 
 def read_stores(value: object, name: str = "the store", resolve: Resolve = None) -> list[StoreSpec]:
     """Return the stores of a variable or of a stored file. See `parse_store`. Raises StoreError."""
+    if isinstance(value, list) and not resolve and all(isinstance(item, StoreSpec) for item in value):
+        return list(value)
     return [StoreSpec(options) for options in parse_stores(value, name, resolve)]

@@ -27,9 +27,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.manifest import Origin, write_manifest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state import escrow_choice
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from lab.archives import write_archive
 from lab.sealed import SHARE, list_escrow_entries, list_kms_entries
+from lab.stores import open_store, spec
 from unit.vault.assessment.test_assessment import CLUSTER, DAY, NOW, row
 
 ROOT, RECOVERY = "core/hsm/barrier-unseal-keys", "core/recovery-key"
@@ -115,7 +115,7 @@ def test_the_newest_evidence_decides_the_loss_of_the_seal_key(tmp_path, events, 
     world = World(tmp_path)
     world.play(events)
     keys = world.newest["passport"]
-    stores = observe_stores([str(tmp_path)], replace(CLUSTER, keys=keys), NOW)
+    stores = observe_stores([spec(str(tmp_path))], replace(CLUSTER, keys=keys), NOW)
     found = row("seal_key_lost", stores=stores, keys=keys)
     assert (found["verdict"], bool(found["fix"])) == (verdict, is_outdated), found["why"]
     if verdict == "survives":
@@ -128,7 +128,7 @@ def test_the_folder_of_the_escrow_is_not_counted_as_a_store(tmp_path):
     world = World(tmp_path)
     world.play("prove")
     keys = world.newest["passport"]
-    stores = observe_stores([str(tmp_path)], replace(CLUSTER, keys=keys), NOW)
+    stores = observe_stores([spec(str(tmp_path))], replace(CLUSTER, keys=keys), NOW)
     assert "1 of 1 stores, the escrow snapshot" in row("seal_key_lost", stores=stores, keys=keys)["covers"]
 
 

@@ -25,6 +25,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 )
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.agent_results import collect_free_bytes
 from lab.situations import read_rules
+from lab.stores import spec
 from unit.vault.assessment.test_assessment import CLUSTER, DAY, HOUR, MANIFEST, NOW, SNAPSHOT, store
 from unit.vault.assessment.test_stores import own
 
@@ -61,7 +62,7 @@ def test_a_snapshot_that_is_too_large_to_read_is_compared_with_the_previous_day(
         manifest = json.loads(file.read_text())
         manifest["passport"]["leases"] = {"a": count}
         file.write_text(json.dumps({**manifest, "state_size": 7}))
-    [found] = stores.observe_stores([str(tmp_path)], CLUSTER, NOW)
+    [found] = stores.observe_stores([spec(str(tmp_path))], CLUSTER, NOW)
     assert found.snapshot.growth == Growth(7, {"a": 4}, {"a": 2}, DAY)
 
 

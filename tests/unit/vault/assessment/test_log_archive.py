@@ -17,7 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log.archive import open_archive
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log.chain import Member, Proof
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log.entries import Entry
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
+from lab.stores import open_store
 from unit.vault.assessment.test_assessment import DAY, ESCROW, ESCROWED, NOW, SNAPSHOT, assess, row, store
 from unit.vault.assessment.test_stores import own
 

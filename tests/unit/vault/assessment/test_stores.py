@@ -28,22 +28,22 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import observation
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.manifest import Origin, write_manifest
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.filesystem import FilesystemStore
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from lab import archives
+from lab.stores import open_store, spec
 from unit.closed_port import CLOSED
 from unit.vault.assessment.test_assessment import BUCKET, CLUSTER, KEY, NOW, OWN_SERVER
 
 
 def observe(directory):
-    [found] = assessment_stores.observe_stores([str(directory)], CLUSTER, NOW)
+    [found] = assessment_stores.observe_stores([spec(str(directory))], CLUSTER, NOW)
     return found.snapshot
 
 
 def judge_store(directory):
-    [found] = assessment_stores.observe_stores([str(directory)], CLUSTER, NOW)
+    [found] = assessment_stores.observe_stores([spec(str(directory))], CLUSTER, NOW)
     return judge(found.trials, found.snapshot.manifest, NOW)
 
 
@@ -137,7 +137,7 @@ def test_an_escrow_snapshot_that_has_failed_or_is_damaged_is_replaced_and_named(
         assert observation._is_usable(escrow, history) is is_usable
     flip(file)
     assert not observation._is_usable(escrow, EMPTY)
-    assert file.name in assessment_stores.observe_stores([str(tmp_path)], CLUSTER, NOW)[0].rejected[0]
+    assert file.name in assessment_stores.observe_stores([spec(str(tmp_path))], CLUSTER, NOW)[0].rejected[0]
 
 
 def test_an_escrow_snapshot_opens_the_newest_data_despite_a_date_in_the_future(tmp_path, monkeypatch):
@@ -148,10 +148,7 @@ def test_an_escrow_snapshot_opens_the_newest_data_despite_a_date_in_the_future(t
     write_manifest(misdated, verify_file(misdated), origin, datetime.fromtimestamp(NOW + 86400, timezone.utc))
     (folder := tmp_path / "escrow").mkdir()
     own(folder, 600)
-    ordinary, escrow = (
-        assessment_stores._observe({"type": "filesystem", "path": str(path)}, CLUSTER, NOW)
-        for path in (tmp_path, folder)
-    )
+    ordinary, escrow = (assessment_stores._observe(spec(str(path)), CLUSTER, NOW) for path in (tmp_path, folder))
     monkeypatch.setattr(type(escrow.backups.snapshot), "is_escrow", True)
     monkeypatch.setattr(assessment_stores, "predict_by_marks", lambda *_arguments: lambda _keys: True)
     opened = assessment_stores._add_opened(escrow, [ordinary.found], [], NOW).snapshot.opened
@@ -233,5 +230,5 @@ def test_a_revoked_key_differs_from_an_outage(monkeypatch, code, status, is_refu
 
     monkeypatch.setattr(assessment_stores.Bucket, "send", send)
     store = {"type": "s3", "bucket": "b", "region": "eu-west-1", "access_key": "a", "secret_key": "s"}
-    [found] = assessment_stores.observe_stores([{**store, "endpoint_url": "http://127.0.0.1:1"}], CLUSTER, NOW)
+    [found] = assessment_stores.observe_stores([spec({**store, "endpoint_url": "http://127.0.0.1:1"})], CLUSTER, NOW)
     assert (found.snapshot.is_key_refused, found.snapshot.permission) == (is_refused, "")

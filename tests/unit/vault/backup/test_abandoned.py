@@ -22,8 +22,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log.archive import open_archive
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log.chain import Member
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from lab import archives
+from lab.stores import open_store
 from pyrage import x25519
 from unit.vault.backup.test_job import DAY, serve
 from unit.vault.backup.world import CLUSTER_ID

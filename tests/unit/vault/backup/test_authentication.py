@@ -5,8 +5,8 @@
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.authentication import Keyring
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from lab import archives
+from lab.stores import open_store
 from pyrage import x25519
 from unit.vault.backup.test_job import serve
 from unit.vault.catalog.test_copies import prefix  # noqa: F401 - fixture

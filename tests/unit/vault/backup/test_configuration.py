@@ -24,6 +24,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.
     configuration_tasks,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.metered import limit_rate
+from lab.stores import spec, specs
 from pyrage import x25519
 
 IDENTITY = x25519.Identity.generate()
@@ -66,14 +67,14 @@ def test_keys_stay_outside_unless_asked_for_and_a_seal_key_always(host: Path, in
     def save(*, check_mode: bool = False) -> bool:
         configuration_files.collect(f"{host}/archives/vault-1.tar.gz", [f"{host}/etc"], include_keys=include_keys)
         return bool(
-            configuration_snapshots.save(build_store(host), host / "archives", pytest.fail, check_mode=check_mode)[
-                "changed"
-            ]
+            configuration_snapshots.save(
+                specs(build_store(host)), host / "archives", pytest.fail, check_mode=check_mode
+            )["changed"]
         )
 
     assert [save(check_mode=True), save(), save(check_mode=True), save()] == [True, True, False, False]
     assert b"certificate" not in b"".join(file.read_bytes() for file in (host / "configuration").iterdir())
-    result = configuration_snapshots.fetch(build_store(host), "latest", host / "out")
+    result = configuration_snapshots.fetch(specs(build_store(host)), "latest", host / "out")
     files = {file.name: file.read_text() for file in Path(result["path"]).rglob("*") if file.is_file()}
     assert files.keys() == {"server.hcl", "cert", "options", "one", "index.json", *(["tls"] if include_keys else [])}
     assert "SEAL" not in str(files)
@@ -88,7 +89,7 @@ def test_a_host_cannot_write_into_the_files_of_another(host: Path) -> None:
     with tarfile.open(host / "archives/web.tar.gz", "w:gz") as archive:
         archive.addfile(tarfile.TarInfo("../vault-1/index.json"), io.BytesIO())
     with pytest.raises(ConfigurationError, match="invalid path"):
-        configuration_snapshots.save(build_store(host), host / "archives", pytest.fail, check_mode=False)
+        configuration_snapshots.save(specs(build_store(host)), host / "archives", pytest.fail, check_mode=False)
 
 
 def test_an_invalid_host_does_not_block_the_others(host: Path) -> None:
@@ -96,15 +97,15 @@ def test_an_invalid_host_does_not_block_the_others(host: Path) -> None:
     with tarfile.open(host / "archives/web.tar.gz", "w:gz") as archive:
         for name in ("a", "a/b"):
             archive.addfile(tarfile.TarInfo(name), io.BytesIO())
-    configuration_snapshots.save(build_store(host), host / "archives", pytest.fail, check_mode=False)
-    result = configuration_snapshots.fetch(build_store(host), "latest", host / "out")
+    configuration_snapshots.save(specs(build_store(host)), host / "archives", pytest.fail, check_mode=False)
+    result = configuration_snapshots.fetch(specs(build_store(host)), "latest", host / "out")
     assert (list(result["hosts"]), result["problems"][0][:28]) == (["vault-1"], "The files of web are invalid")
 
 
 def test_nothing_is_stored_without_encryption(host: Path) -> None:
     with pytest.raises(ConfigurationError, match="always encrypted"):
         configuration_snapshots.save(
-            [{"type": "filesystem", "path": str(host)}], host / "archives", pytest.fail, check_mode=False
+            [spec({"type": "filesystem", "path": str(host)})], host / "archives", pytest.fail, check_mode=False
         )
 
 
@@ -140,11 +141,13 @@ def save(host, minutes, **options):
     stores = [{**build_store(host)[0], "age_identity": None, **options}]
     with mock.patch.object(configuration_snapshots, "datetime") as clock:
         clock.now = lambda zone: datetime.now(zone) - timedelta(minutes=minutes)
-        return configuration_snapshots.save(stores, host / "archives", print, check_mode=False)["copies"][0]["name"]
+        return configuration_snapshots.save(specs(stores), host / "archives", print, check_mode=False)["copies"][0][
+            "name"
+        ]
 
 
 def judge(host, name="latest", **options):
-    fetched = configuration_snapshots.fetch([{**build_store(host)[0], **options}], name, host / "out")
+    fetched = configuration_snapshots.fetch([spec({**build_store(host)[0], **options})], name, host / "out")
     return fetched, configuration_risks.find_risks(fetched, ["vault-1"])
 
 

@@ -31,8 +31,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
     write_kit_record,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST, Request
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from lab import archives
+from lab.stores import open_store
 from unit.vault.backup.world import NOW, World
 from unit.vault_api.fake import HEALTH, OTHER, URL, Answer, FakeVault, Stream, errors, node, reset
 

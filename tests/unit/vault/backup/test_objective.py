@@ -25,9 +25,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.
     get_interval,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.base import StoredSnapshot
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.options import parse_stores
 from hypothesis import given
 from hypothesis import strategies as st
+from lab.stores import spec, specs
 from unit.vault.backup.test_job import DAY, world  # noqa: F401 - fixture
 from unit.vault.backup.world import NOW
 
@@ -37,7 +37,7 @@ QUARTER = timedelta(minutes=15)
 
 
 def installed(*destinations, timeout="", **options):
-    return Deployed(options, parse_stores(list(destinations), "destinations"), timeout)
+    return Deployed(options, specs(destinations), timeout)
 
 
 @pytest.mark.parametrize(
@@ -68,7 +68,7 @@ def test_interval_is_even_and_at_most_half_of_the_objective(rpo):
 @pytest.mark.parametrize("rpo", [None, ""])
 def test_nothing_changes_without_an_objective(rpo):
     deployed = [installed({**BUCKET, "retention": LONG}, timeout="9h")]
-    assert derive_plan(rpo, NOW, [BUCKET], deployed) == Plan(destinations=[BUCKET])
+    assert derive_plan(rpo, NOW, [spec(BUCKET)], deployed) == Plan(destinations=[BUCKET])
 
 
 @pytest.mark.parametrize("rpo", [0, 4, "4s", -600, "soon", True, []])
@@ -112,18 +112,18 @@ def test_invalid_objective(rpo):
     ],
 )
 def test_retention_is_explicit_or_not_shorter_and_stays_in_a_second_run(options, deployed, expected):
-    first = derive_plan("30m", NOW, [{**BUCKET, **options}], deployed)
+    first = derive_plan("30m", NOW, [spec({**BUCKET, **options})], deployed)
     assert first.destinations[0].get("retention") == expected
     assert bool(first.remarks) == (expected is None)
     again = [installed(*first.destinations, **first.config), *deployed[1:]]
-    assert derive_plan("30m", NOW + DAY, [{**BUCKET, **options}], again) == first
+    assert derive_plan("30m", NOW + DAY, [spec({**BUCKET, **options})], again) == first
 
 
 @pytest.mark.parametrize("deployed", [Deployed(), installed({**BUCKET, "prefix": "b"})])
 def test_default_retention_thins_out_only_later_snapshots(deployed):
     start = NOW - 100 * DAY
-    plan = derive_plan("30m", start, [BUCKET], [deployed])
-    assert derive_plan("30m", NOW, [BUCKET], [installed(*plan.destinations, **plan.config)]) == plan
+    plan = derive_plan("30m", start, [spec(BUCKET)], [deployed])
+    assert derive_plan("30m", NOW, [spec(BUCKET)], [installed(*plan.destinations, **plan.config)]) == plan
     entries = [StoredSnapshot(str(number), NOW - number * QUARTER, 1, True) for number in range(101 * 96)]
     entries[5001] = replace(entries[5001], has_restore_test=True)
     rule = Retention.from_options(plan.destinations[0]["retention"])
@@ -142,7 +142,7 @@ def test_time_limits_do_not_shrink(limit, expected):
 @pytest.mark.parametrize(("hours", "delay", "count"), [(0, "0", 0), ("15m", "5m", 0), (0, "30m", 1), (24, 0, 1)])
 def test_warns_about_settings_that_endanger_the_objective(hours, delay, count):
     stores = [{"type": "filesystem", "path": "/a"}, {**BUCKET, "interval_hours": hours}]
-    assert len(derive_plan("30m", NOW, stores, delay=delay).remarks) == count
+    assert len(derive_plan("30m", NOW, specs(stores), delay=delay).remarks) == count
 
 
 def test_every_kind_of_run_exports_the_objective(world):  # noqa: F811

@@ -12,8 +12,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     S3RefusedError,
     StoreError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.credentials import explain_to_agent
+from lab.stores import open_store
 from unit.vault.backup.test_job import world  # noqa: F401 - fixture
 
 

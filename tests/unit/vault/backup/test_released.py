@@ -52,7 +52,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import export
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import restore_test
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.cluster_lock import lock_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
+from lab.stores import open_store, specs
 from tools.checkout import ROOT
 from unit.modules.runner import Runner
 from unit.vault.backup.test_job import world  # noqa: F401
@@ -248,12 +248,12 @@ def test_lock_in_a_store(tmp_path, commit, kind):
 def test_configuration_snapshot(tmp_path):
     directory = copy("38bdca7f", "configuration_snapshot", tmp_path)
     stores = [{**options(directory), "age_identity": (directory / "test-identity.txt").read_text().strip()}]
-    result = configuration.fetch(stores, "latest", tmp_path / "out")
+    result = configuration.fetch(specs(stores), "latest", tmp_path / "out")
     assert (list(result["hosts"]), result["problems"]) == (["vault-1"], [])
     assert [path.read_text() for path in Path(result["path"]).rglob("vault.hcl")] == ["ui = true\n"]
     make_newer(directory, "configuration/*.json")
     with pytest.raises(ConfigurationError, match="format 2"):
-        configuration.fetch(stores, "latest", tmp_path / "out")
+        configuration.fetch(specs(stores), "latest", tmp_path / "out")
 
 
 def test_the_options_of_a_server_name_the_files_of_its_configuration_snapshot(tmp_path, monkeypatch):

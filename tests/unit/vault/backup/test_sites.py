@@ -19,10 +19,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.sites.standby import run_standby
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.filesystem import FilesystemStore
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites import record as sites
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.site_state import read_site_state
+from lab.stores import open_store
 from unit.vault.backup.test_job import VALID_ARCHIVE, serve
 from unit.vault_api.fake import OTHER, URL, Answer, errors, node
 

@@ -17,9 +17,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.authentication import Keyring
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.manifest import Origin, build_manifest
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.filesystem import FilesystemStore
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import StoreSpec
 from lab import archives
+from lab.stores import open_store
 from unit.vault.backup.world import CLUSTER_ID, LINE, NOW
 
 PASSPORT = dict.fromkeys(MARKS, "mark")
@@ -37,7 +38,7 @@ class Site:
         (self.directory / name / "escrow").mkdir(parents=True)
         paths = (self.directory / name, self.directory / name / "escrow")
         store, folder = (open_store({"path": str(path), "log_key": "ab" * 32}) for path in paths)
-        self.destinations.append(Destination(store, escrow_store=folder, options={"type": "s3", **options}))
+        self.destinations.append(Destination(store, escrow_store=folder, options=StoreSpec({"type": "s3", **options})))
 
     def add_escrow(self, name, days, *, is_authentic=True):
         taken_at = NOW - timedelta(days=days)

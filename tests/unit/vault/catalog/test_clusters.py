@@ -19,8 +19,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     Source,
     check_version,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from lab import archives
+from lab.stores import open_store
 
 NOW, HOUR = 1_800_000_000, 3600
 MOMENT = datetime.fromtimestamp(NOW, timezone.utc)

@@ -32,10 +32,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects
     _refuse_other_cluster,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.observation import _read_history
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.filesystem import FilesystemStore
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import StoreSpec
 from lab import archives
+from lab.stores import open_store
 from unit.vault.backup.test_job import STATE, serve
 from unit.vault.backup.world import CLUSTER_ID, World
 from unit.vault_api.fake import HEALTH, URL, errors, node

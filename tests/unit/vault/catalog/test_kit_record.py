@@ -17,7 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
     read_kit_record,
     write_kit_record,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
+from lab.stores import open_store
 from pyrage import x25519
 from unit.closed_port import CLOSED
 

@@ -11,7 +11,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
     describe_missing,
     summarize_stores,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
+from lab.stores import open_store
 
 
 def test_only_a_directory_can_be_missing_on_this_host(tmp_path):

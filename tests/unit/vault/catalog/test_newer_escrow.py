@@ -26,7 +26,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapsho
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state import download, without_seal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state.escrow_choice import Candidate
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
+from lab.stores import open_store
 from unit.vault.catalog.test_roll_forward import cluster, make_context, make_downloads  # noqa: F401
 
 # ruff: noqa: F811

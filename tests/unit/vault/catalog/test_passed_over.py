@@ -13,8 +13,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.times im
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.log_status import observe_log
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.fetch import preview
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.listing import summarize_stores
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from lab.archives import WRITTEN_AT
+from lab.stores import open_store
 from unit.vault.catalog.test_roll_forward import SECRETS, Cluster, cluster  # noqa: F401
 from unit.vault.catalog.test_two_events import amend
 from unit.vault.raft_log.simulated_server import delete

@@ -48,7 +48,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapsho
     verify,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state.download import Downloads
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
+from lab.stores import open_store
 from unit.fake_systemd import answer
 from unit.vault.raft_log.simulated_server import Server, delete
 

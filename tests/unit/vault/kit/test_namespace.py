@@ -37,9 +37,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild import namespace_steps
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild.decide import decide
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild.steps import Step
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import StoreSpec
 from lab.recovery_settings import change_settings
+from lab.stores import open_store, spec
 
 from .test_kit import STORE, Cipher, read_all
 from .test_released_kit import RELEASED
@@ -367,5 +367,5 @@ def test_the_open_points_of_the_job_reach_the_controller(monkeypatch, phase, rem
 def test_without_a_job_the_controller_records_the_kit(kit, tmp_path):
     store = {"type": "filesystem", "path": str(tmp_path)}
     described = record.describe(namespace.read_namespace(kit), {"id": "vault-0:8201"})
-    assert [moves.write_from_controller([], [store], described) for _run in range(2)] == [(True, []), (False, [])]
+    assert [moves.write_from_controller([], [spec(store)], described) for _run in range(2)] == [(True, []), (False, [])]
     assert read_kit_record(open_store(store)).versions == ["2.0.0"]

@@ -15,8 +15,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.directory import write_kit
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.files import ROOT
+from lab.stores import open_store
 from unit.closed_port import CLOSED
 from unit.vault.kit.test_kit import Cipher
 

@@ -34,11 +34,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     NewHost,
     plan_hosts,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.files import (
     read_kit,
     read_kit_hosts,
 )
+from lab.stores import open_store
 from unit.vault.backup.test_released import copy, options
 from unit.vault.kit.test_kit import Cipher, path, source  # noqa: F401
 from unit.vault.kit.test_released_kit import REAL_PASSWORD, RELEASED, plant_sample

@@ -23,6 +23,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.locked_ki
     read_edition,
     read_former_records,
 )
+from lab.stores import spec, specs
 from unit.closed_port import CLOSED
 from unit.vault.backup.test_released import copy
 from unit.vault.kit.test_kit import CERTIFICATE, STORE, path, source, write  # noqa: F401
@@ -167,7 +168,7 @@ def test_the_warning_names_the_newer_kit_and_the_difference(write, path, tmp_pat
     old = read_edition(shutil.copytree(path, tmp_path / "copy"))
     write(**changes)
     new, stores = read_edition(path), [as_store(tmp_path)]
-    moves.write_from_controller([], stores, describe_record(new))
+    moves.write_from_controller([], specs(stores), describe_record(new))
     findings = check_staleness(stores, old).findings
     assert [subject in one and new.revisions[-1] in one for one in findings] == ([True] if subject else [])
 
@@ -258,7 +259,7 @@ def test_a_former_store_that_hangs_is_skipped(monkeypatch, tmp_path):
     released = threading.Event()
     monkeypatch.setitem(former_stores.PROBE, "timeout", 0.01)
     monkeypatch.setattr(former_stores, "read_kit_record", lambda _store: released.wait(5) or "late")
-    assert former_stores.read_records([as_store(tmp_path)], []) == {}
+    assert former_stores.read_records([spec(as_store(tmp_path))], []) == {}
     released.set()
 
 

@@ -8,10 +8,11 @@ from unittest.mock import Mock
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, S3Error, StoreError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit import store_access
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import StoreSpec
 
 OLD, NEW = {"access_key": "old", "secret_key": "old"}, {"access_key": "new", "secret_key": "new"}
-URL = {"type": "s3", "bucket": "backups", "prefix": "prod"}
-PLACE = {**URL, "endpoint_url": "https://store"}
+URL = StoreSpec({"type": "s3", "bucket": "backups", "prefix": "prod"})
+PLACE = StoreSpec({**URL, "endpoint_url": "https://store"})
 KIT = PLACE | OLD
 EXPORTED = {"AWS_ACCESS_KEY_ID": "exported"}
 

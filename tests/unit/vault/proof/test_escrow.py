@@ -28,8 +28,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.e
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox import workspace
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.manifest import manifest_path
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from lab.archives import archive, write_archive
+from lab.stores import open_store
 from unit.vault.backup.world import MemoryStore
 
 

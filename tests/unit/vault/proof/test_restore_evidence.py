@@ -44,9 +44,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.manifest import Origin, write_manifest
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from lab import archives
 from lab.receiver import Receiver
+from lab.stores import open_store
 from unit.fake_systemd import FakeSystemd, answer
 
 DAY = 86400

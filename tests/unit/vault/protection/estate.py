@@ -14,6 +14,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from types import SimpleNamespace
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.door import signature
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl import Kubectl
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import heartbeat
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
@@ -218,7 +219,7 @@ class Estate:
 
     def _install_all(self, plans):
         for name, planned in plans.items():
-            plan, facts = HostPlan.from_dict(carry(planned)), self.facts[name]
+            plan, facts = signature.load(HostPlan, carry(planned)), self.facts[name]
             job = self.files[name] = {"files": plan.files}
             if plan.agent:
                 renderer = AgentRenderer(plan.agent, name, facts)
@@ -236,7 +237,7 @@ class Estate:
 
     def protect_pods(self, variables, **answers):
         work = self._prepare(self._describe_run(variables, {"kubernetes": PODS}, answers))
-        cronjob = CronJob.from_dict(carry(work.cronjob))
+        cronjob = signature.load(CronJob, carry(work.cronjob))
         self._write_manifest(cronjob)
         self.files["namespace"].insert(0, cronjob.secret)
         if cronjob.applies:

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import discovery
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.nodes import Host
+from lab.stores import spec
 
 RELEASED = {"vault_secrets_vault": {"url": "lost"}, "vault_recovery_auth": {"role_id": "recovery"}}
 KIT = {**RELEASED, discovery.KIT_LOGINS[0]: {"role_id": "snapshot"}}
@@ -45,7 +46,7 @@ LOCKED = {**BUCKET, "access_key": None, "secret_key": None, "log_key": None, "pr
     ],
 )
 def test_a_locked_kit_gets_the_key_of_the_user_or_needs_its_password(store, given, environ, expected):
-    assert discovery.replace_keys([store], given, environ) == expected
+    assert discovery.replace_keys([spec(store)], given, environ) == expected
 
 
 def test_the_agents_give_each_store_once_with_its_key_and_ca(tmp_path):

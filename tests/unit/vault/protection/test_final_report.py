@@ -9,7 +9,10 @@ from unittest.mock import Mock
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix, Note, OpenPoint
+from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.pods.plan import CronJob
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.proving.proof import Verdict
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.settings import PodSettings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.work import ControllerPlan
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection import summary as action
@@ -18,6 +21,10 @@ from unit.vault.assessment.test_assessment import assess
 
 PROVEN = Verdict("Proven.", is_proven=True)
 APPLY = Fix("Run:", "kubectl apply")
+
+
+def describe_cronjob(applies):
+    return asdict(CronJob(PodSettings.read(Basis({})), [], applies=applies))
 
 
 @pytest.fixture
@@ -30,7 +37,7 @@ def finish(monkeypatch, tmp_path, capsys):
     monkeypatch.setattr(action, "allow_ssh", Mock())
     monkeypatch.setattr(action, "CurrentKit", Mock(return_value=kit))
     monkeypatch.setattr(action, "Reader", Mock(**{"return_value.read.return_value.directory": str(tmp_path)}))
-    monkeypatch.setattr(action.CronJob, "from_dict", lambda _job: Mock(describe_next_step=lambda: APPLY))
+    monkeypatch.setattr(CronJob, "describe_next_step", lambda _job: APPLY)
 
     def run(proof=PROVEN, agents=("a",), obstacle="", error=None, check_mode=False, expects_proof=True, **prepared):
         plan = ControllerPlan({}, "", "sesame", {}, [], [], None, expects_proof, agents=agents)
@@ -52,8 +59,8 @@ def finish(monkeypatch, tmp_path, capsys):
     ("run", "words", "fails"),
     [
         ({}, "are scheduled", False),
-        ({"agents": [], "cronjob": {"applies": True}}, "are scheduled", False),
-        ({"agents": [], "cronjob": {"applies": False}}, "not applied", False),
+        ({"agents": [], "cronjob": describe_cronjob(applies=True)}, "are scheduled", False),
+        ({"agents": [], "cronjob": describe_cronjob(applies=False)}, "not applied", False),
         ({"agents": []}, "no snapshot agent", False),
         ({"check_mode": True}, "changed nothing", False),
         ({"proof": Verdict("Not proven."), "expects_proof": False}, "Notes: - Not proven.", False),

@@ -23,13 +23,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
     storage,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.questions import Interview
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.options import parse_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.regions import is_aws
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.s3_transport import Transport
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import StoreSpec
 from botocore.awsrequest import AWSResponse
 from botocore.exceptions import EndpointConnectionError
+from lab.stores import open_store, spec
 from unit.vault.protection.test_protect_agents import BUCKET
 from urllib3 import HTTPResponse
 
@@ -89,7 +89,7 @@ def test_an_unreachable_store_names_the_way_to_a_proxy():
 
 def test_a_bucket_that_refuses_the_controller_has_its_region(answers):
     answers += [(403, {"x-amz-bucket-region": "eu-west-1"}, b"")] * 2
-    assert buckets.prepare_bucket({"type": "s3", "bucket": "new"}, "", [], print)["region"] == "eu-west-1"
+    assert buckets.prepare_bucket(spec({"type": "s3", "bucket": "new"}), "", [], print)["region"] == "eu-west-1"
 
 
 def test_a_conflict_ends_a_multipart_upload(answers):

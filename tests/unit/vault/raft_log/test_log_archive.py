@@ -32,8 +32,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_lo
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log.chain import Member, Proof
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log.entries import Entry
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log.segments import ArchiveError
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.s3_versions import list_layers
+from lab.stores import open_store
 from pyrage import x25519
 
 KEY = "5a" * 32

@@ -24,8 +24,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_lo
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log.shipper import Leadership, OwnSnapshot
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log.status import Mailbox
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from lab.processes import wait_for
+from lab.stores import open_store
 from unit.vault.raft_log.simulated_server import Server
 
 

@@ -53,7 +53,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapsho
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.passport import get_passport
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state import without_seal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state.escrow_choice import Candidate
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
+from lab.stores import open_store, spec
 from unit.vault.assessment.test_assessment import CLUSTER
 from unit.vault.catalog.test_newer_escrow import add_escrow
 from unit.vault.catalog.test_roll_forward import KEY, make_context, make_downloads
@@ -245,7 +245,7 @@ def test_the_assessment_reports_only_a_new_escrow_without_a_tag(estate, seconds,
     estate.remember_start()
     store_escrow(estate, seconds, None)
     estate.add()
-    escrow = observe_stores([estate.options], CLUSTER, time.time())[1].snapshot
+    escrow = observe_stores([spec(estate.options)], CLUSTER, time.time())[1].snapshot
     assert (bool(escrow.tampering), get_marks(escrow.manifest)["root_key_mark"] == "") == (is_reported, is_reported)
 
 

@@ -44,10 +44,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.authentication import Keyring
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.manifest import read_manifest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state import without_seal
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.options import locate_snapshot
 from lab import archives
 from lab.recovery_settings import make_terminal, read_recovery
+from lab.stores import open_store, spec
 from unit.vault.catalog.test_roll_forward import KEY, Cluster, make_downloads
 
 KEYRING = Keyring((KEY,))
@@ -338,7 +338,7 @@ def test_an_encrypted_and_a_staged_copy_stay_authentic(estate, choose, tmp_path,
         store.write_manifest(name, estate.store.read_manifest(name))
     assert judge(choose(store=options | reads)) == (names[0], "key", [f"older_state:{names[0]}"])
     (stage := tmp_path / "stage").mkdir(mode=0o700)
-    staging.stage_newest(staging.open_sources([options | writes]), str(stage), datetime.now(timezone.utc))
+    staging.stage_newest(staging.open_sources([spec(options | writes)]), str(stage), datetime.now(timezone.utc))
     assert judge(choose(store=options | reads | {"path": str(stage)})) == (names[0], "key", [])
 
 

@@ -25,8 +25,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     snapshot_choice,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.decide import RESTORE
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from lab.recovery_settings import make_terminal
+from lab.stores import open_store
 from unit.vault.catalog.test_roll_forward import SECRETS, Cluster
 from unit.vault.catalog.test_two_events import amend
 from unit.vault.raft_log.simulated_server import delete

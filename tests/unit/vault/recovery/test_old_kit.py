@@ -18,6 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild.steps import Step
 from lab.recovery_settings import make_terminal
+from lab.stores import spec
 
 OLD = Edition("id", ["first"], {"stores": "a"}, 1800, [], [], [])
 NEW = OLD._replace(revisions=["first", "second"], parts={"stores": "b"})
@@ -27,7 +28,7 @@ NEW = OLD._replace(revisions=["first", "second"], parts={"stores": "b"})
 def begin(start, tmp_path):
     (tmp_path / "store").mkdir()
     store = {"type": "filesystem", "path": str(tmp_path / "store")}
-    leave_note(store, describe_kit("id", [], {}, "", True, edition=NEW.describe()), ["s3://new"], 1)
+    leave_note(spec(store), describe_kit("id", [], {}, "", True, edition=NEW.describe()), ["s3://new"], 1)
 
     def begin_with(kit=OLD, answer=None, **options):
         context = start(**{"store": store, "snapshot": "latest", **options})

@@ -18,9 +18,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapsho
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.manifest import Origin, write_manifest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.passport import get_passport
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state import escrow_choice
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from lab.archives import SEALED, WRITTEN_AT, encode_entry, write_archive
 from lab.sealed import ROOT_KEY, SHARE, list_escrow_entries, list_kms_entries
+from lab.stores import open_store
 
 NOW = datetime(2026, 12, 1, tzinfo=timezone.utc)
 OTHER_KEY = bytes(32)

@@ -21,9 +21,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations.exposure import (
     find_write_refusal,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.sdk import Properties
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import StoreSpec
+from lab.stores import open_store, spec
 
 pytestmark = pytest.mark.slow
 
@@ -226,4 +226,4 @@ def test_the_settings_show_whether_a_lock_is_possible_or_needed(service, monkeyp
     assert (found.lock.is_available, found.lock.is_protected) == (settings is LOCKABLE, settings is PROTECTED)
     assert found.region == ("europe-west3" if settings[kind] is LOCKABLE["gcs"] else "")
     with nullcontext() if settings is LOCKABLE else pytest.raises(ProtectionError):
-        check_lock({**options, "object_lock_mode": "COMPLIANCE", "object_lock_days": 7})
+        check_lock(spec({**options, "object_lock_mode": "COMPLIANCE", "object_lock_days": 7}))

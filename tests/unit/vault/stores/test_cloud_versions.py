@@ -15,8 +15,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessm
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.forecast import Usage, forecast_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.servers import server_files
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.names import UNKNOWN_TIME
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.sdk import Properties
+from lab.stores import open_store, spec
 from unit.vault.raft_log import test_log_archive as log
 from unit.vault.stores.test_cloud_faults import EXPIRED, LISTINGS, NAME
 from unit.vault.stores.test_cloud_faults import service as service  # noqa: PLC0414 - a fixture
@@ -103,7 +103,7 @@ def test_a_hidden_snapshot_is_read_without_listing_the_log(robbed):
 def test_a_hidden_program_is_downloaded(robbed, tmp_path):
     sha256 = hashlib.sha256(b"program").hexdigest()
     robbed.objects = {f"server-files/{sha256}-1.snap": b"program"}
-    assert server_files.download([robbed.options], sha256, 7, tmp_path).read_bytes() == b"program"
+    assert server_files.download([spec(robbed.options)], sha256, 7, tmp_path).read_bytes() == b"program"
 
 
 def test_a_hidden_log_is_read(robbed, tmp_path):

@@ -14,8 +14,9 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log.archive import open_archive
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log.chain import Member
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import filesystem, open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import filesystem
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.base import StoredSnapshot
+from lab.stores import open_store
 
 OLD_NAME, NEW_NAME = "vault-20261123T053000Z.snap", "vault-20261124T053000Z.snap"
 DAY = timedelta(days=1)

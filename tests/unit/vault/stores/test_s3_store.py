@@ -15,7 +15,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store, s3_upload
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import s3_upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.s3 import S3Store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.s3_client import (
     TRANSPORT,
@@ -28,6 +28,7 @@ from botocore import utils
 from botocore.awsrequest import AWSResponse
 from botocore.response import StreamingBody
 from botocore.stub import ANY, Stubber
+from lab.stores import open_store
 from urllib3 import HTTPResponse
 
 NOW = datetime(2026, 11, 24, 6, 0, tzinfo=timezone.utc)

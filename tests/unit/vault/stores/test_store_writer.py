@@ -39,7 +39,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.generations import read_generations
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.listing import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST, Request
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.base import is_valid_name
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.filesystem import FilesystemStore
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.s3 import S3Store
@@ -47,6 +46,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from botocore.response import StreamingBody
 from lab import archives
+from lab.stores import open_store
 from unit.vault.backup.test_job import serve, world  # noqa: F401 - world is a fixture
 from unit.vault.backup.world import NOW, MemoryStore, World
 from unit.vault.catalog.test_fetch import DAY, add

@@ -12,7 +12,6 @@ from __future__ import annotations
 import gzip
 import hashlib
 import os
-import posixpath
 import re
 import shutil
 import tarfile
@@ -35,6 +34,7 @@ from ...snapshot.manifest import FORMAT, Manifest
 from ...snapshot.names import UNKNOWN_TIME
 from ...stores import open_store
 from ...stores.base import Store, limit_size
+from ...stores.spec import StoreSpec
 from ..take import verify_new_copy
 from .configuration_files import INDEX, VARIABLES
 
@@ -49,14 +49,13 @@ _SAVED_OPTION = re.compile(
 )
 
 
-def _open(options: Mapping[str, Any], key: str) -> Store:
+def _open(options: StoreSpec, key: str) -> Store:
     if not options.get(key):
         raise ConfigurationError(
             f"A configuration snapshot is always encrypted, but the store has no {key}. Nothing was changed. See "
             "docs/guides/backups.md."
         )
-    name = "path" if options["type"] == "filesystem" else "prefix"
-    return open_store({**options, name: posixpath.join(options.get(name) or "", DIRECTORY)})
+    return open_store(options.in_folder(DIRECTORY))
 
 
 def _is_authentic(copy: Copy, manifest: Manifest, keyring: Keyring) -> bool:
@@ -95,7 +94,7 @@ def _check_name(name: str) -> str:
 
 
 def save(
-    stores: Sequence[Mapping[str, Any]], directory: Path, report: Callable[[Remark], None], *, check_mode: bool
+    stores: Sequence[StoreSpec], directory: Path, report: Callable[[Remark], None], *, check_mode: bool
 ) -> dict[str, Any]:
     """Store the archives ``HOST.tar.gz`` in a directory as one snapshot. Raises ConfigurationError and FileError."""
     opened, archives = [_open(one, "age_recipients") for one in stores], sorted(directory.glob("*.tar.gz"))
@@ -147,7 +146,7 @@ def save(
     return {"changed": changed, "copies": copies}
 
 
-def fetch(stores: Sequence[Mapping[str, Any]], name: str, directory: Path) -> dict[str, Any]:
+def fetch(stores: Sequence[StoreSpec], name: str, directory: Path) -> dict[str, Any]:
     """Verify and unpack a snapshot into a new subdirectory. Raises ConfigurationError and FileError.
 
     Args:

@@ -9,14 +9,15 @@ import glob
 from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import Annotated, Any
+from typing import Any
 
 from ....base.door.marks import FilePath, on_host
 from ....base.door.tasks import HostTask
 from ....base.errors import CustodesError
 from ....services.config import read_config
-from ...stores import STORES_SPEC
-from ...stores.options import lend_key, parse_stores
+from ...stores.installed import read_destinations
+from ...stores.options import lend_key
+from ...stores.spec import Stores
 from .configuration_files import DEFAULT_PATHS, collect
 from .configuration_snapshots import save
 
@@ -29,7 +30,7 @@ def read_key() -> dict[str, Any]:
     stores = []
     for path in (path for pattern in _AGENT_CONFIGS for path in sorted(glob.glob(pattern))):
         with suppress(CustodesError):
-            stores += parse_stores(read_config(path, {}).get("destinations"), "the agent's destinations")
+            stores += read_destinations(read_config(path, {}))
     return {"key": lend_key(stores)}
 
 
@@ -45,8 +46,6 @@ def pack(dest: FilePath, paths: Sequence[FilePath] = (), include_keys: bool = Fa
 
 
 @on_host
-def store(
-    task: HostTask, stores: Annotated[list[dict[str, Any]], STORES_SPEC["stores"]], directory: FilePath
-) -> dict[str, Any]:
+def store(task: HostTask, stores: Stores, directory: FilePath) -> dict[str, Any]:
     """Encrypt and store the archives HOST.tar.gz in `directory`, unless the newest copy has the same content."""
     return save(stores, Path(directory), task.report, check_mode=task.check_mode)

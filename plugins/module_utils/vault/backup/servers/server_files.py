@@ -24,25 +24,23 @@ from typing import IO, Any
 from ....base.disk.files import MAX_SECRET_BYTES, new_file
 from ....base.errors import CustodesError, ManifestError, StoreError
 from ....report.model import Note, OpenPoint, Remark
-from ...catalog.escrows import locate_folder
 from ...snapshot.manifest import FORMAT
 from ...snapshot.names import SERVER_FILES_FOLDER, SUFFIX, UNKNOWN_TIME
 from ...stores import open_store
 from ...stores.base import Store, StoredSnapshot, limit_size
 from ...stores.encrypted import EncryptedStore
+from ...stores.spec import AGE_OPTIONS, StoreSpec
 from ...streams import hash_chunks, iter_chunks, open_large
 from ..lock_times import get_longest_days, outlast_snapshots
 
-Options = Mapping[str, Any]
 
-
-def locate_plain(options: Options) -> Options:
+def _open_plain(store: StoreSpec) -> Store:
     """Return the folder of a store, without age. A node has no private key, so it checks the encrypted bytes."""
-    return {**locate_folder(options, SERVER_FILES_FOLDER), "age_recipients": None, "age_identity": None}
+    return open_store(store.in_folder(SERVER_FILES_FOLDER).without(AGE_OPTIONS))
 
 
 def upload(
-    options: Options,
+    options: StoreSpec,
     file: IO[bytes],
     sha256: str,
     report: Callable[[Remark], None],
@@ -55,8 +53,8 @@ def upload(
     An existing copy is compared by its size, and with `reads_back` by its content.
     """
     # A recovery must be able to read the program immediately, whatever the class of the snapshots.
-    folder = {**locate_folder(options, SERVER_FILES_FOLDER), "storage_class": None}
-    plain = open_store(locate_plain(options))
+    folder = options.in_folder(SERVER_FILES_FOLDER).without(["storage_class"])
+    plain = _open_plain(options)
     recipients = hashlib.sha256(str(sorted(options.get("age_recipients") or ())).encode()).hexdigest()
     copies = _list_copies(plain, sha256)
     number, lock_days = max(copies, default=0), get_longest_days(options)
@@ -87,11 +85,11 @@ def upload(
     return True
 
 
-def list_damaged(options: Options, checksums: Collection[str]) -> list[str]:
+def list_damaged(options: StoreSpec, checksums: Collection[str]) -> list[str]:
     """Return the checksums of the files that a store lacks, or cannot return. Raises CustodesError."""
     if not checksums:
         return []
-    folder = open_store(locate_plain(options))
+    folder = _open_plain(options)
     return [sha256 for sha256 in checksums if _inspect(folder, _list_copies(folder, sha256))]
 
 
@@ -99,12 +97,12 @@ def _inspect(folder: Store, copies: Mapping[int, StoredSnapshot]) -> str:
     return _find_damage(folder, copies[max(copies)]) if copies else "is missing"
 
 
-def keep(options: Options, sha256: str, program: str, report: Callable[[Remark], None]) -> bool:
+def keep(options: StoreSpec, sha256: str, program: str, report: Callable[[Remark], None]) -> bool:
     """Extend the lock of a file, or store it again if it is this host's `program`. Return whether it is usable.
 
     Raises CustodesError and OSError.
     """
-    folder = open_store(locate_plain(options))
+    folder = _open_plain(options)
     copies = _list_copies(folder, sha256)
     flaw = _inspect(folder, copies)
     if not flaw:
@@ -121,9 +119,9 @@ def keep(options: Options, sha256: str, program: str, report: Callable[[Remark],
     return False
 
 
-def is_intact(options: Options, sha256: str) -> bool:
+def is_intact(options: StoreSpec, sha256: str) -> bool:
     """Return whether a recovery finds a copy without visible damage. This reads only its start. Raises FileError."""
-    versions = _iter_versions(open_store(locate_plain(options)), sha256)
+    versions = _iter_versions(_open_plain(options), sha256)
     return any(not _find_damage(store, copy) for store in versions for copy in _list_copies(store, sha256).values())
 
 
@@ -134,12 +132,12 @@ def _extend_lock(folder: Store, name: str, days: float, report: Callable[[Remark
         report(OpenPoint(f"{error} When its lock ends, the backup's key can delete this file of the server."))
 
 
-def iter_exposures(options: Options, current: Collection[str]) -> Iterator[str]:
+def iter_exposures(options: StoreSpec, current: Collection[str]) -> Iterator[str]:
     """Yield a sentence for each script or key that an earlier version may have uploaded. Raises CustodesError.
 
     The operator deletes such a copy, because an older kit needs it, and the agent cannot delete a locked version.
     """
-    folder = open_store(locate_plain(options))
+    folder = _open_plain(options)
     for copy in folder.list_snapshots():
         if copy.name.partition("-")[0] in current or _read_manifest(folder, copy).get("is_public"):
             continue
@@ -169,13 +167,13 @@ def read_start(store: Store, copy: StoredSnapshot) -> bytes | None:
         raise
 
 
-def _read_manifest(store: Store, copy: StoredSnapshot) -> Options:
+def _read_manifest(store: Store, copy: StoredSnapshot) -> Mapping[str, Any]:
     with suppress(ManifestError):
         return store.read_manifest(copy.name) or {}
     return {}
 
 
-def download(stores: Sequence[Options], sha256: str, size: int, directory: Path | None) -> Path | None:
+def download(stores: Sequence[Mapping[str, Any]], sha256: str, size: int, directory: Path | None) -> Path | None:
     """Return ``directory/SHA256``, verified against this checksum from the kit. Raises FileError.
 
     Without a directory, only verify the file in the store.
@@ -203,10 +201,10 @@ def _copy(store: Store, name: str, sha256: str, size: int, path: Path | None) ->
             raise StoreError(f"{store.label}/{name} does not have the checksum that the kit expects.")
 
 
-def _iter_sources(stores: Sequence[Options], sha256: str, problems: list[str]) -> Iterator[tuple[Store, str]]:
+def _iter_sources(stores: Sequence[Mapping[str, Any]], sha256: str, problems: list[str]) -> Iterator[tuple[Store, str]]:
     for options in stores:
         try:
-            for store in _iter_versions(open_store(locate_folder(options, SERVER_FILES_FOLDER)), sha256):
+            for store in _iter_versions(open_store(StoreSpec(options).in_folder(SERVER_FILES_FOLDER)), sha256):
                 copies = _list_copies(store, sha256)
                 yield from ((store, copies[number].name) for number in sorted(copies, reverse=True))
         except CustodesError as error:

@@ -27,19 +27,16 @@ from ...stores import open_store
 from ...stores.base import Store, limit_size
 from ...stores.encrypted import FIELD
 from ...stores.filesystem import FilesystemStore
-from ...stores.options import parse_stores
+from ...stores.spec import AGE_OPTIONS, StoreSpec
 from ..take import ABANDONED_AGE
 
 KEPT, CANDIDATES = 2, 3
 _AGE_HEADER = b"age-encryption.org/v1\n"
 
 
-def open_sources(destinations: object) -> list[tuple[Store, bool]]:
+def open_sources(destinations: Sequence[StoreSpec]) -> list[tuple[Store, bool]]:
     """Return each destination of a backup without its encryption, and whether it is required. Raises StoreError."""
-    return [
-        (open_store({**options, "age_recipients": None, "age_identity": None}), options.get("required") is not False)
-        for options in parse_stores(destinations, "destinations")
-    ]
+    return [(open_store(store.without(AGE_OPTIONS)), store.get("required") is not False) for store in destinations]
 
 
 def list_staged(directory: str, now: datetime) -> list[Copy]:

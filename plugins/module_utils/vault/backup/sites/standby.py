@@ -21,6 +21,7 @@ from ....report.outcome import Outcome
 from ....vault_api.client import VaultClient
 from ....vault_api.connection import Connection
 from ....vault_api.sites import record as sites
+from ...stores.installed import read_destinations
 from ..schedule import DEFAULT_RPO, read_rpo
 from .own_site import read_own_record
 from .staging import list_staged, open_sources, stage_newest
@@ -74,7 +75,7 @@ def _stage(config: Mapping[str, Any], record: sites.SiteRecord, report: Report) 
     report.copy_time = staged[0].entry.taken_at.timestamp() if staged else None
     # A download can be long, and the alerts must know now that this server is stopped on purpose.
     _write_metrics(config, record, report.copy_time)
-    report.problems, report.remarks = stage_newest(open_sources(config.get("destinations")), directory, now)
+    report.problems, report.remarks = stage_newest(open_sources(read_destinations(config)), directory, now)
     if staged := list_staged(directory, now):
         report.copy_time = staged[0].entry.taken_at.timestamp()
         report.summary += f" {Path(directory, staged[0].entry.name)} is staged."

@@ -19,16 +19,15 @@ from ....base.text import shorten_output
 from ....base.untrusted import load_json
 from ....report.model import Note, OpenPoint, load_remark
 from ....services.program import AGENT
-from ...stores.identity import identify
+from ...stores.installed import read_destinations
 
 
 def identify_buckets(agent_name: str) -> str:
     """Return a text that is equal on hosts with the same buckets, or "" if a store may be only this host's."""
     with suppress(FileNotFoundError, FileError):
-        stores = read_json(_locate_config(agent_name)).get("destinations", [])
-        if all(isinstance(store, dict) and store.get("type", "filesystem") != "filesystem" for store in stores):
-            locations = [identify(store) for store in stores]
-            return hashlib.sha256(json.dumps(locations).encode()).hexdigest()
+        stores = read_destinations(read_json(_locate_config(agent_name)))
+        if not any(store.is_directory for store in stores):
+            return hashlib.sha256(json.dumps([store.identity for store in stores]).encode()).hexdigest()
     return ""
 
 

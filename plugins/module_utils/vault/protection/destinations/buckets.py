@@ -17,25 +17,24 @@ from ....base.errors import ProtectionError, RefusedError, S3Error, StoreError
 from ....report.model import Note
 from ....settings.declaration import Options
 from ...stores import open_store
-from ...stores.credentials import has_credentials
-from ...stores.identity import identify
 from ...stores.regions import is_aws
 from ...stores.s3_encryption import is_chosen, list_choices, open_for_tests, read_default_key, try_upload
 from ...stores.sdk import SdkStore
+from ...stores.spec import StoreSpec
 
 _OF_THE_CONTROLLER = ("profile", "ca_cert", "age_identity", "log_key")
 _SET_KEY = "add server_side_encryption=aws:kms and kms_key_id to vault_store"
 
 
 def prepare_bucket(
-    store: Options,
+    store: StoreSpec,
     seal_key: str,
-    installed: Sequence[Options],
+    installed: Sequence[StoreSpec],
     report: Callable[[Note], None],
     kit_key: Options | None = None,
     resolve_seal_key: Callable[[], str] = str,
-) -> Options:
-    """Return the options of an S3 store with its region and encryption, after a test upload that stores nothing.
+) -> StoreSpec:
+    """Return an S3 store with its region and encryption, after a test upload that stores nothing.
 
     Args:
         seal_key: the AWS KMS key of Vault's seal, "?" if it is unknown, or "" for another type of seal.
@@ -56,14 +55,14 @@ def prepare_bucket(
         seal_key = resolve_seal_key() or seal_key
     if seal_key and _get_key_id(str(store.get("kms_key_id"))) in map(_get_key_id, (configured_key, seal_key)):
         raise ProtectionError(
-            f"The kms_key_id of {identify(store).label} is Vault's seal key, so a loss of that key would also destroy "
+            f"The kms_key_id of {store.label} is Vault's seal key, so a loss of that key would also destroy "
             "the escrow snapshots. Set another key."
         )
-    region, default_key = _read_settings(store if has_credentials(store) else {**store, **(kit_key or {})})
+    region, default_key = _read_settings(store if store.has_credentials else store | (kit_key or {}))
     if region and not installed and _needs_region(store, region):
-        store = {"region": region, **store}
+        store = StoreSpec({"region": region}) | store
     if installed or is_chosen(store):
-        if has_credentials(store):
+        if store.has_credentials:
             _try_upload(store)
         return store
     may_be_seal_key = _may_be_same_key(default_key or "", seal_key)
@@ -81,9 +80,9 @@ def prepare_bucket(
     return chosen
 
 
-def check_lock(store: Options) -> None:
+def check_lock(store: StoreSpec) -> None:
     """Raise ProtectionError if a store of Google or Azure asks for a lock that it cannot have."""
-    if not store.get("object_lock_mode") or store.get("on_missing_protection") == "warn" or not has_credentials(store):
+    if not store.get("object_lock_mode") or store.get("on_missing_protection") == "warn" or not store.has_credentials:
         return
     # The wrappers of a store pass these members on.
     objects: SdkStore = cast(Any, open_store(store))
@@ -96,16 +95,16 @@ def check_lock(store: Options) -> None:
             )
 
 
-def _differs(store: Options, installed: Options) -> bool:
+def _differs(store: StoreSpec, installed: StoreSpec) -> bool:
     return any(installed.get(name) != value for name, value in store.items() if name not in _OF_THE_CONTROLLER)
 
 
-def _needs_region(store: Options, reported: str) -> bool:
+def _needs_region(store: StoreSpec, reported: str) -> bool:
     """Outside of AWS, the option is the user's name for a site. Add it only if the controller signs with it."""
     return is_aws(store) or reported == open_for_tests(store).signing_region
 
 
-def _read_settings(store: Options) -> tuple[str, str | None]:
+def _read_settings(store: StoreSpec) -> tuple[str, str | None]:
     """Return the region, and the KMS key of the default encryption. The key is None if it cannot be read."""
     try:
         bucket = open_for_tests(store)
@@ -116,7 +115,7 @@ def _read_settings(store: Options) -> tuple[str, str | None]:
     return region, read_default_key(bucket)
 
 
-def _ask_region(store: Options) -> str:
+def _ask_region(store: StoreSpec) -> str:
     """If only the nodes have a role, the controller cannot read the bucket."""
     if is_aws(store) and not store.get("region"):
         return open_for_tests(store).ask_without_key().get("x-amz-bucket-region", "")
@@ -137,22 +136,22 @@ def _is_alias(key: str) -> bool:
     return _get_key_id(key).startswith(("alias/", "?"))
 
 
-def _choose_encryption(store: Options, choices: list[Options]) -> Options:
-    if not has_credentials(store):
-        return {**store, **choices[0 if "kms_key_id" in choices[0] else -1]}
+def _choose_encryption(store: StoreSpec, choices: list[Options]) -> StoreSpec:
+    if not store.has_credentials:
+        return store | choices[0 if "kms_key_id" in choices[0] else -1]
     for choice in choices[:-1]:
         with suppress(S3Error):
-            if _try_upload({**store, **choice}):
-                return {**store, **choice}
-    _try_upload({**store, **choices[-1]})
-    return {**store, **choices[-1]}
+            if _try_upload(store | choice):
+                return store | choice
+    _try_upload(store | choices[-1])
+    return store | choices[-1]
 
 
-def _describe_fallback(store: Options, default_key: str | None, may_be_seal_key: bool) -> str:
+def _describe_fallback(store: StoreSpec, default_key: str | None, may_be_seal_key: bool) -> str:
     """Return why the snapshots do not use the default key of their bucket, or ""."""
     if store["server_side_encryption"] != "AES256" or default_key == "":
         return ""
-    start = f"The snapshots in {identify(store).label} are encrypted with AES256"
+    start = f"The snapshots in {store.label} are encrypted with AES256"
     if default_key is None:
         return f"{start}, because the bucket's default encryption cannot be read. To use a KMS key, {_SET_KEY}."
     if may_be_seal_key:
@@ -163,5 +162,5 @@ def _describe_fallback(store: Options, default_key: str | None, may_be_seal_key:
     )
 
 
-def _try_upload(store: Options) -> bool:
+def _try_upload(store: StoreSpec) -> bool:
     return try_upload(open_for_tests(store), store)

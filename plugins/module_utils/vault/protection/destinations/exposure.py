@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import secrets
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from itertools import zip_longest
 from typing import Any, cast
@@ -17,7 +17,6 @@ from ....report.risks import Risk
 from ....settings.declaration import Options
 from ...backup.weakness import UNLOCKED_STORE, describe_exposure, find_weakness
 from ...kit.former_stores import list_with_keys
-from ...kit.staleness import for_record
 from ...stores import open_store
 from ...stores.credentials import CREDENTIALS, TEMPORARY_CREDENTIALS, is_refusal
 from ...stores.lock_probe import is_allowed, read_probe
@@ -118,7 +117,7 @@ def drop_writing_keys(history: Sequence[StoreSpec], stores: Sequence[StoreSpec],
     kept = []
     for former in history:
         without_key = former.without(CREDENTIALS)
-        if not _test_key(StoreSpec(for_record(former)), [*stores, *history]):
+        if not _test_key(former.for_record(), [*stores, *history]):
             kept.append(former)
         elif list_with_keys(without_key, stores):
             kept.append(without_key)
@@ -131,7 +130,7 @@ def _test_key(holder: StoreSpec, others: Sequence[StoreSpec]) -> str:
     for place in places.values():
         for store in list_with_keys(place.without(CREDENTIALS), [holder]):
             try:
-                if ability := _find_ability(for_record(store)):
+                if ability := _find_ability(store.for_record()):
                     return f"The kit's key for {holder.label} can {ability} in {store.label}."
             except StoreError as error:
                 return f"It is not known whether the kit's key for {holder.label} only reads. {error}"
@@ -140,7 +139,7 @@ def _test_key(holder: StoreSpec, others: Sequence[StoreSpec]) -> str:
 
 def find_write_refusal(store: StoreSpec) -> str:
     """Return the error if a bucket refuses an upload with its key, or "". Raises StoreError if that is not known."""
-    objects: ObjectStore = cast("Any", open_store(for_record(store)))
+    objects: ObjectStore = cast("Any", open_store(store.for_record()))
     try:
         if store["type"] == "s3":
             check_upload(store, objects.prefix)
@@ -161,7 +160,7 @@ def _name_test_object() -> str:
     return f"custodes-access-check-{secrets.token_hex(8)}"
 
 
-def _find_ability(store: Mapping[str, Any]) -> str:
+def _find_ability(store: StoreSpec) -> str:
     """Return the change that the key may make, or "". The requests name an object that does not exist."""
     objects: ObjectStore = cast("Any", open_store(store))
     name = _name_test_object()

@@ -5,15 +5,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any, cast
 
 from ....base.errors import ProtectionError, S3Error, StoreError
 from ....base.hiding.secret_values import clean_secrets
 from ....settings.declaration import Options
-from ...catalog.escrows import locate_folder
-from ...kit.staleness import for_record
 from ...snapshot.names import ESCROW_FOLDER, SERVER_FILES_FOLDER
 from ...stores import open_store
 from ...stores.base import KIT_RECORD, MANIFEST_SUFFIX
@@ -75,7 +73,7 @@ def iter_read_problems(stores: Sequence[StoreSpec]) -> Iterator[str]:
     for store in stores:
         try:
             if store.has_credentials:
-                _read_like_a_recovery(for_record(store))
+                _read_like_a_recovery(store.for_record())
         except StoreError as error:
             yield (
                 f"A recovery from the kit would fail, because its key cannot read {store.label}. {error} Give that "
@@ -83,9 +81,9 @@ def iter_read_problems(stores: Sequence[StoreSpec]) -> Iterator[str]:
             )
 
 
-def _read_like_a_recovery(options: Mapping[str, Any]) -> None:
+def _read_like_a_recovery(options: StoreSpec) -> None:
     """Each kind of object may have its own KMS key. Before the first snapshot, the probe of the lock replaces it."""
-    for place in (options, locate_folder(options, ESCROW_FOLDER), locate_folder(options, SERVER_FILES_FOLDER)):
+    for place in (options, options.in_folder(ESCROW_FOLDER), options.in_folder(SERVER_FILES_FOLDER)):
         # The wrappers of a store pass these members on.
         store: VersionedStore = cast("Any", open_store(place))
         names = [PROBE, KIT_RECORD + MANIFEST_SUFFIX] if place is options else []

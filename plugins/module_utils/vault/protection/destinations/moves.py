@@ -17,7 +17,6 @@ from ....base.hiding.redaction import find_inline_secrets
 from ....settings.declaration import Options
 from ...catalog.kit_record import KitRecord, describe_kit, explain_missing_note, leave_note, write_everywhere
 from ...kit.former_stores import list_with_keys
-from ...kit.staleness import for_record
 from ...stores import open_store
 from ...stores.identity import Identity
 from ...stores.spec import StoreSpec
@@ -25,18 +24,18 @@ from ...stores.spec import StoreSpec
 NO_RECORD = "Cannot record the kit in the store, so its copies may be misjudged until protect_vault succeeds."
 
 
-def list_former(earlier: Sequence[StoreSpec], current: Sequence[StoreSpec]) -> list[Options]:
+def list_former(earlier: Sequence[StoreSpec], current: Sequence[StoreSpec]) -> list[StoreSpec]:
     """Return each earlier store that gets no more backups. If it is listed twice, its later options win."""
     kept = {store.identity for store in current}
     former: dict[Identity, StoreSpec] = {}
     for store in earlier:
         if store.identity not in kept:
             former[store.identity] = former.get(store.identity, store).merge(store)
-    return list(map(for_record, former.values()))
+    return [store.for_record() for store in former.values()]
 
 
 def prepare_for_agents(
-    former: Sequence[Options], stores: Sequence[Options], record: Options
+    former: Sequence[StoreSpec], stores: Sequence[StoreSpec], record: Options
 ) -> tuple[Options, list[str]]:
     """Write the notes that need a key, which the agents no longer have. Return their request, and the problems.
 
@@ -46,7 +45,7 @@ def prepare_for_agents(
         record: the arguments of `describe_kit`.
     """
     for_agents, problems = [], []
-    for store in map(StoreSpec, former):
+    for store in former:
         if list_with_keys(store, stores):
             problems += _leave_note(store, stores, describe_kit(**record))
         else:
@@ -55,13 +54,13 @@ def prepare_for_agents(
 
 
 def write_from_controller(
-    former: Sequence[Options], stores: Sequence[Options], record: Options
+    former: Sequence[StoreSpec], stores: Sequence[StoreSpec], record: Options
 ) -> tuple[bool, list[str]]:
     """Write the notes and the record in a run without an agent. Return whether the record has changed, and problems."""
     described = describe_kit(**record)
     problems = []
     # The notes come first, because a former store may be a current one under another name.
-    for store in map(StoreSpec, former):
+    for store in former:
         problems += _leave_note(store, stores, described)
     try:
         has_changed, errors = write_everywhere(map(open_store, stores), described, time.time())
@@ -70,8 +69,8 @@ def write_from_controller(
     return has_changed, problems + [f"{NO_RECORD} {error}" for error in errors]
 
 
-def _leave_note(former: StoreSpec, stores: Sequence[Options], record: KitRecord) -> list[str]:
-    moved_to = [StoreSpec(store).label for store in stores]
+def _leave_note(former: StoreSpec, stores: Sequence[StoreSpec], record: KitRecord) -> list[str]:
+    moved_to = [store.label for store in stores]
     errors = []
     for options in list_with_keys(former, stores) or [former]:
         try:

@@ -16,8 +16,6 @@ from ....report.risks import Risk
 from ....vault_api.client import VaultClient
 from ...backup.download import SNAPSHOT_API
 from ...backup.forecast import Usage, forecast_recommended, forecast_store
-from ...catalog.escrows import locate_folder
-from ...kit.staleness import for_record
 from ...snapshot.names import ESCROW_FOLDER, SERVER_FILES_FOLDER
 from ...stores import open_store
 from ...stores.s3_encryption import open_for_tests
@@ -58,7 +56,7 @@ def look_ahead(plan: Plan, agents: Sequence[HostSettings | PodSettings], reader:
         size = snapshot_bytes or _EXAMPLE_BYTES
         lasting_bytes = _count_lasting(plan, store, programs)
         usage = Usage.of(destination, run.objective.snapshots, log_days, cluster, size, lasting_bytes)
-        forecast = forecast_store(open_store(for_record(store)), usage)
+        forecast = forecast_store(open_store(store.for_record()), usage)
         # The agents read the rules with their own role each day, and alert.
         problems += forecast.warnings if store.has_credentials else forecast.problems
         problems += _describe_event_hold(store)
@@ -81,7 +79,7 @@ def _count_lasting(plan: Plan, store: StoreSpec, programs: Collection[int]) -> i
 
 def _list_sizes(store: StoreSpec, folder: str) -> list[int]:
     with suppress(StoreError):
-        return [entry.size for entry in open_store(locate_folder(for_record(store), folder)).list_snapshots()]
+        return [entry.size for entry in open_store(store.for_record().in_folder(folder)).list_snapshots()]
     return []
 
 
@@ -94,7 +92,7 @@ def _measure_snapshot(plan: Plan, store: StoreSpec, reader: Reader) -> int:
 
     with suppress(CustodesError):
         if plan.protection.history and plan.protection.history["newest"]:
-            return max((stored.size for stored in open_store(for_record(store)).list_snapshots()[:1]), default=0)
+            return max((stored.size for stored in open_store(store.for_record()).list_snapshots()[:1]), default=0)
         if takes_snapshot(plan.run, plan.cluster):
             return reader.read(download) or 0
     return 0

@@ -17,17 +17,19 @@ from functools import cached_property, reduce
 
 from ....base.errors import CustodesError, ProtectionError, StoreError
 from ....base.hiding.secret_values import clean_secrets
-from ....settings.declaration import Options
+from ....settings.declaration import Basis, Options
 from ...assessment.cluster import read_present_keys
+from ...kit.stores import POD_STORES, list_stores
 from ...stores import open_store
 from ...stores.base import get_type
 from ...stores.credentials import CREDENTIALS, QUESTIONS, is_refusal
 from ...stores.s3_encryption import open_for_tests
-from ...stores.spec import StoreSpec, read_stores
+from ...stores.spec import StoreSpec
 from ..for_kit.saved_agent import SavedAgent, lacks_writing_key, recall_kit_key
 from ..observation import Cluster, Reader
 from ..questions import Interview
 from ..run import Run
+from ..settings import RunSettings
 from . import buckets, storage
 from .bucket_setup import HOW_TO_GET
 
@@ -55,7 +57,7 @@ class StoreChoice:
 
     def _list_in_kit(self) -> list[StoreSpec]:
         kit = self._run.kit
-        stores = read_stores(kit.get("vault_protect_store") or kit.get("vault_recovery_store"), "the store of the kit")
+        stores = list_stores(kit, POD_STORES) or list_stores(kit)
         if not self._run.installed_agents:
             stores = list(map(SavedAgent.from_kit(kit).complete, stores))
         return [store.without(CREDENTIALS) if recall_kit_key(kit, store) else store for store in stores]
@@ -81,7 +83,7 @@ class StoreChoice:
             has_given_key = bool(self._run.settings.stores) and given.has_credentials
             if not (store.is_directory or has_given_key):
                 store = self._add_credentials(store, is_known=bool(known) or given.has_credentials)
-            self._interview.secrets += [store.get(name) for name in CREDENTIALS]
+            self._interview.secrets += store.key.values()
             stores.append(store)
         return sorted(stores, key=lambda store: store.is_directory)
 
@@ -98,7 +100,7 @@ class StoreChoice:
         if own := self._run.list_own_destinations():
             return list(map(storage.for_controller, own))
         answer = self._interview.require("vault_store", "Store for the snapshots, such as s3://BUCKET/PREFIX")
-        return read_stores(answer, "vault_store")
+        return RunSettings.read(Basis({"vault_store": answer})).stores
 
     def _list_on_hosts(self) -> list[StoreSpec]:
         """Return the stores of the last vault_store in their order, or without one the user's own destinations."""
@@ -186,13 +188,13 @@ class StoreChoice:
 
         if store["type"] == "s3":
             seal_key = cluster.seal_options.get("kms_key_id", "?") if cluster.seal_type == "awskms" else ""
-            in_use = [dict(one) for one in self._installed + self._own if store.find_in([one])]
+            in_use = [one for one in self._installed + self._own if store.find_in([one])]
             # A plan without a key would only note that it cannot read the bucket.
             is_blind = self._run.check_mode and not (store.has_credentials or kit_key)
             report = (lambda _note: None) if is_blind else self._run.report
-            store = StoreSpec(buckets.prepare_bucket(dict(store), seal_key, in_use, report, kit_key, read_seal_key))
+            store = buckets.prepare_bucket(store, seal_key, in_use, report, kit_key, read_seal_key)
         else:
-            buckets.check_lock(dict(store))
+            buckets.check_lock(store)
         opened = open_store(store)
         if store.has_credentials:
             opened.list_snapshots()

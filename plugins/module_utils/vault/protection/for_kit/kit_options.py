@@ -11,9 +11,9 @@ from dataclasses import asdict
 from ....settings.declaration import Kept, Options
 from ....vault_api.connection import Connection
 from ....vault_api.own_objects import CANARY, RECOVERY
-from ...backup.recovery_kit import drop_backup_options
 from ...kit.content import Content, Request
 from ...kit.former_stores import HISTORY, describe_history
+from ...kit.stores import POD_STORES, STORES, drop_backup_options
 from ...stores.spec import StoreSpec
 from ..access import Logins
 from ..destinations import storage, store_key
@@ -76,10 +76,8 @@ def _list_stores(plan: Plan, since: str) -> Options:
     stores = answers.kit_stores
     further = list(zip(answers.stores, answers.kit_keys))[1:]
     variables = {
-        "vault_recovery_store": [
-            dict(storage.for_recovery(store_key.add_since(run.kit, store, since))) for store in stores
-        ],
-        "vault_escrow_stores": [dict(store) for store in list_escrow_stores(run)],
+        STORES: [storage.for_recovery(store_key.add_since(run.kit, store, since)) for store in stores],
+        "vault_escrow_stores": list_escrow_stores(run),
         "vault_recovery_rpo": run.merged["vault_rpo"],
         KIT_KEY: answers.kit_keys[0],
         FURTHER_KEYS: {store.label: _needs_writing_key(plan, store) for store, key in further if key},
@@ -89,7 +87,7 @@ def _list_stores(plan: Plan, since: str) -> Options:
     }
     if run.is_in_pods:
         # No host remembers the retention, the object lock and the heartbeat of a CronJob.
-        variables["vault_protect_store"] = [dict(store.without(["age_identity"])) for store in stores]
+        variables[POD_STORES] = [store.without(["age_identity"]) for store in stores]
         variables[POD_HEARTBEAT] = plan.pod_heartbeat
     return variables
 

@@ -15,8 +15,8 @@ from dataclasses import dataclass, field, fields
 from typing import Any
 
 from ....settings.declaration import Options
-from ...stores.credentials import CREDENTIALS
-from ...stores.spec import StoreSpec, read_stores
+from ...kit.stores import list_stores
+from ...stores.spec import StoreSpec
 
 AGENT, HEARTBEAT = "vault_protect_agent", "vault_protect_heartbeat"
 """The variables of the kit. Only the second one has a secret."""
@@ -67,15 +67,15 @@ class SavedAgent:
 
 def list_own_keys(kit: Mapping[str, Any]) -> list[StoreSpec]:
     """Return the stores of a kit whose key is not that of the agents."""
-    stores = read_stores(kit.get("vault_recovery_store"), "the store of the kit")
+    stores = list_stores(kit)
     further = [store for store in stores[1:] if store.label in kit.get(FURTHER_KEYS, {})]
     return [*(stores[:1] if kit.get(KIT_KEY) else ()), *further]
 
 
 def recall_kit_key(kit: Mapping[str, Any], store: StoreSpec) -> Options:
     """Return the kit's own key for a store, or {}."""
-    saved: Mapping[str, Any] = store.find_in(list_own_keys(kit)) or {}
-    return {name: saved[name] for name in CREDENTIALS if saved.get(name)}
+    saved = store.find_in(list_own_keys(kit))
+    return saved.key if saved else {}
 
 
 def lacks_writing_key(kit: Mapping[str, Any], store: StoreSpec) -> bool:

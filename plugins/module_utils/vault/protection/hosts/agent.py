@@ -7,10 +7,9 @@ from __future__ import annotations
 
 import json
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
-from typing import Any
 
 from ....base.errors import ConfigError
 from ....services.needs import check_credential_support
@@ -47,11 +46,6 @@ class HostAgent:
     settings: HostSettings
     data_directory: str = ""
     notes: list[str] = field(default_factory=list)
-
-    @classmethod
-    def from_dict(cls, values: Mapping[str, Any]) -> HostAgent:
-        """Return the specification that Ansible has carried between tasks."""
-        return cls(HostSettings.from_dict(values["settings"]), values["data_directory"], values["notes"])
 
     @property
     def lacks_login(self) -> bool:
@@ -191,7 +185,7 @@ def complete(
         settings = replace(settings, randomized_delay="0")
     deployed = [agent.deployed for agent in (host.agent, *peers)]
     plan = derive_plan(settings.rpo, now, settings.destinations, deployed, settings.randomized_delay)
-    settings = replace(settings, destinations=[StoreSpec(store) for store in plan.destinations])
+    settings = replace(settings, destinations=list(plan.destinations))
     data_directory = _find_data_directory(host, settings, data_path) if plan.log_rpo else ""
     return HostAgent(settings, data_directory, list(map(str, plan.remarks)))
 

@@ -13,7 +13,8 @@ from ....settings.declaration import Basis, Kept, Options, Settings
 from ....vault_api.own_objects import AUTH_MOUNT, CANARY, RECOVERY, get_role_path
 from ...backup.objective import Deployed, Objective
 from ...node.agent.jobs import SECRET_ID
-from ...stores.spec import StoreSpec, read_stores
+from ...stores.installed import read_destinations
+from ...stores.spec import StoreSpec
 from ..host import UNIT_OPTIONS, Facts
 from ..merge import Installed
 from ..settings import HostSettings, RestoreTestSettings
@@ -51,7 +52,7 @@ class InstalledAgent:
     @cached_property
     def destinations(self) -> list[StoreSpec]:
         """Its stores. They refer to their secrets by name."""
-        return read_stores(self.config.get("destinations"), "the agent's destinations")
+        return read_destinations(self.config)
 
     @property
     def added_stores(self) -> list[StoreSpec]:

@@ -5,18 +5,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
-from typing import Any
 
 from ....base.errors import ConfigError
 from ....settings.declaration import Basis, Options, Variables
 from ....vault_api.own_objects import AUTH_MOUNT, CANARY
-from ...stores.spec import StoreSpec, read_stores
+from ...stores.spec import StoreSpec
 from ..access import Login
 from ..destinations import storage
 from ..destinations.storage import Attachments
-from ..settings import RestoreTestSettings
+from ..settings import RestoreTestSettings, read_given_stores
 
 POD_PROGRAM = "/var/lib/custodes/restore-test/pod-server"
 """The copy of a pod's program on a host of the restore test."""
@@ -38,11 +36,6 @@ class RestoreTest:
                 "Rename the credentials."
             )
 
-    @classmethod
-    def from_dict(cls, values: Mapping[str, Any]) -> RestoreTest:
-        """Return the specification that Ansible has carried between tasks."""
-        return cls(RestoreTestSettings.from_dict(values["settings"]), values["server"])
-
     @property
     def is_wanted(self) -> bool:
         """False if the host must lose its restore test."""
@@ -52,7 +45,7 @@ class RestoreTest:
 def specify_for_role(variables: Variables) -> RestoreTest:
     """Return the test for a run of the role. Raises CustodesError."""
     settings = RestoreTestSettings.read(Basis(variables))
-    stores = settings.stores or read_stores(variables.get("vault_store"), "vault_store")
+    stores = settings.stores or read_given_stores(variables, "vault_store")
     test = RestoreTest(replace(settings, stores=stores))
     if test.is_wanted and not stores:
         raise ConfigError("The restore test has no store. Nothing was changed. Set vault_store.")

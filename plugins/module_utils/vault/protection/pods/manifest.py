@@ -19,7 +19,7 @@ from ....net.kubernetes_objects import get_field
 from ....settings.declaration import Basis, Options
 from ....vault_api.pods.statefulset import SNAPSHOT_CRONJOB
 from ...backup.objective import Deployed, derive_plan
-from ...stores.spec import read_stores
+from ...stores.installed import read_destinations
 from ..settings import PodSettings, get_ca_directory
 
 Object = Mapping[str, Any]
@@ -190,7 +190,7 @@ def read_deployed(objects: Sequence[Object]) -> Deployed:
         deadline = get_field(one, "spec", "jobTemplate", "spec", "activeDeadlineSeconds") or deadline
     try:
         options = load_json(config, dict)
-        return Deployed(options, read_stores(options.get("destinations")), str(deadline))
+        return Deployed(options, read_destinations(options), str(deadline))
     except (ValueError, CustodesError):
         return Deployed(timeout=str(deadline))
 

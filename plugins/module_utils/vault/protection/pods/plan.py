@@ -7,10 +7,9 @@ from __future__ import annotations
 
 import json
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timezone
-from typing import Any
 from urllib.parse import urlsplit
 
 from ....base.errors import ConfigError, ProtectionError
@@ -44,11 +43,6 @@ class CronJob:
     notes: list[str]
     secret: Options = field(default_factory=dict)
     applies: bool = False
-
-    @classmethod
-    def from_dict(cls, values: Mapping[str, Any]) -> CronJob:
-        """Return the specification that Ansible has carried between tasks."""
-        return cls(PodSettings.from_dict(values["settings"]), values["notes"], values["secret"], values["applies"])
 
     @property
     def secret_file(self) -> str:
@@ -132,22 +126,21 @@ def _add_key(destination: StoreSpec, stores: Sequence[StoreSpec], attachments: A
 
 def _keep_key(destination: StoreSpec, deployed: Deployed) -> StoreSpec:
     """The inventory does not have the key that protect_vault has generated."""
-    installed = destination.find_in(map(StoreSpec, deployed.destinations)) or destination
+    installed = destination.find_in(deployed.destinations) or destination
     return destination.merge(select_log_key(destination) or select_log_key(installed))
 
 
 def _add_store(store: StoreSpec, attachments: Attachments) -> StoreSpec:
     if store.is_directory:
         raise ProtectionError(f"Cannot use {store['path']}: a pod's files are deleted with it. Use a bucket.")
-    removed = [name for name, value in store.items() if value is None]
-    return attachments.add_store(store.without(removed))
+    return attachments.add_store(store.without_unset())
 
 
 def _complete(settings: PodSettings, deployed: Deployed) -> CronJob:
     if problem := _find_problem(settings):
         raise ConfigError(f"Cannot write the CronJob: {problem}")
     plan = derive_plan(settings.rpo, datetime.now(timezone.utc), settings.destinations, [deployed])
-    settings = replace(settings, destinations=[StoreSpec(store) for store in plan.destinations])
+    settings = replace(settings, destinations=list(plan.destinations))
     return CronJob(settings, list(map(str, plan.remarks)))
 
 

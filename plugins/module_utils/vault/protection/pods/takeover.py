@@ -18,15 +18,13 @@ from ....settings.declaration import Options
 from ...backup import restore_note
 from ...kit.content import read_certificates
 from ...kit.namespace import SECRET, SavedNamespace
-from ...stores.spec import read_stores
+from ...kit.stores import POD_STORES, STORES, list_stores
 from ..destinations.storage import name_secret
 from ..for_kit.saved_agent import FURTHER_CREDENTIALS, KIT_KEY
 from ..for_kit.saved_namespace import drop_key, withhold_key
 from . import job
 from .manifest import CONFIG_FILE, get_volumes, name_revision
 from .target import open_kubectl
-
-_STORE = "vault_recovery_store"
 
 
 def plan_takeover(
@@ -38,7 +36,7 @@ def plan_takeover(
     """
     pods, variables = request["kubernetes"], _update_variables(kit, request)
     secret, *cronjob = (_move(resource, saved, pods) for resource in (secret, *saved.cronjob))
-    stores = read_stores(kit[_STORE], _STORE)
+    stores = list_stores(kit)
     keys = {stores[0].label: request.get("store_credentials"), **request.get(FURTHER_CREDENTIALS, {})}
     for store in stores:
         if key := keys.get(store.label):
@@ -61,10 +59,9 @@ def _update_variables(kit: Mapping[str, Any], request: Mapping[str, Any]) -> Opt
         if request[name]:
             variables[f"vault_recovery_{name}"] = request[name]
     if key := request.get("kit_store_credentials" if kit.get(KIT_KEY) else "store_credentials"):
-        for name in (_STORE, "vault_protect_store"):
-            stores = read_stores(kit[name], name)
-            stores[0] = stores[0].merge(key)
-            variables[name] = list(map(dict, stores))
+        for name in (STORES, POD_STORES):
+            first, *further = list_stores(kit, name)
+            variables[name] = [first.merge(key), *further]
         if kit.get(KIT_KEY):
             variables[KIT_KEY] = key
     return variables

@@ -215,7 +215,7 @@ class Settings(declaration.Settings):
 
     def list_escrow_stores(self, stores: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
         """Return the places of the escrow snapshots that belong to these stores."""
-        return [*map(locate_escrow, stores), *map(self.add_age_key, self.escrow_stores)]
+        return [*(dict(locate_escrow(store)) for store in stores), *map(self.add_age_key, self.escrow_stores)]
 
     def add_age_key(self, store: dict[str, Any]) -> dict[str, Any]:
         """Return a store. If it is encrypted and has no private key of its own, it gets the common one."""

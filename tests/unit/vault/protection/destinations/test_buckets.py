@@ -15,6 +15,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
     bucket_setup,
     buckets,
 )
+from lab.stores import spec
 
 KEY = "arn:aws:kms:eu-west-1:111122223333:key/default"
 STORE = {"type": "s3", "bucket": "new", "prefix": "prod", "region": "eu-west-1", "access_key": "a", "secret_key": "s"}
@@ -40,7 +41,7 @@ class Account:
 
     def prepare(self, store=STORE, installed=(), seal_key="", real_seal_key=""):
         self.said = []
-        return buckets.prepare_bucket(store, seal_key, installed, self.said.append, {}, lambda: real_seal_key)
+        return buckets.prepare_bucket(spec(store), seal_key, installed, self.said.append, {}, lambda: real_seal_key)
 
     def attach_policy(self):
         policy = json.loads(bucket_setup.format_iam_policy(STORE, has_kms=True))
