@@ -115,8 +115,8 @@
         - name: Install host detection
           ansible.builtin.import_role:
             name: custodes.security_dr.host_detection
-          # A batch waits for its slowest host, so the first host shows how long an installation may take.
-          timeout: "{{ hostvars[ansible_play_hosts_all[0]].__host_detection_result.time_limit | default(600) }}"
+          # A batch waits for its slowest host, so the check of each host has chosen a limit.
+          timeout: "{{ __host_detection_result.time_limit | default(600) }}"
       rescue:
         - name: Save the installation error
           ansible.builtin.set_fact:

@@ -69,6 +69,12 @@
             tasks_from: begin
           run_once: true # noqa: run-once[task]
 
+        - name: Declare the changes on the nodes that the recovery works on
+          ansible.builtin.import_tasks: tasks/begin_changes.yml
+          when: inventory_hostname in vault_recovery_result.request.operations | default([]) | map(attribute='host') | reject('eq', 'localhost')
+          # The recovery must not depend on the scanner.
+          <<: &optional {become: true, timeout: 60, ignore_errors: true, ignore_unreachable: true}
+
         - name: Step 2 - Check the cluster and plan the recovery
           ansible.builtin.import_role:
             name: custodes.security_dr.vault_recovery
@@ -104,6 +110,10 @@
           ansible.builtin.import_role:
             name: custodes.security_dr.vault_recovery
             tasks_from: unlock
+  post_tasks:
+    - name: Accept the changes
+      ansible.builtin.import_tasks: tasks/end_changes.yml
+      <<: *optional
 
 - name: Report the open points and the notes
   ansible.builtin.import_playbook: plays/_end_job.yml

@@ -40,8 +40,8 @@
     - name: Declare the changes
       ansible.builtin.import_tasks: tasks/begin_changes.yml
       when: inventory_hostname != 'localhost'
-      become: true
-      ignore_unreachable: true
+      # The replacement must not depend on the scanner.
+      <<: &optional {become: true, timeout: 60, ignore_errors: true, ignore_unreachable: true}
   tasks:
     - name: Build and join the new node, and remove the lost one
       ansible.builtin.import_role:
@@ -50,7 +50,7 @@
   post_tasks:
     - name: Accept the changes
       ansible.builtin.import_tasks: tasks/end_changes.yml
-      become: true
+      <<: *optional
 
 - name: Report the open points and the notes
   ansible.builtin.import_playbook: plays/_end_job.yml

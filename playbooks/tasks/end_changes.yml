@@ -1,7 +1,7 @@
 ---
 - name: Accept the changes of this play in host detection
   custodes.security_dr._call:
-    on_host: detection.fleet.finding_tasks.end_changes
+    on_controller: detection.changes.end
     declaration: "{{ __custodes_declaration.declaration }}"
   when: __custodes_declaration.declaration | default('') | length > 0
   tags: always

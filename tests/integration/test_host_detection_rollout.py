@@ -23,7 +23,7 @@ def check(task):
         raise AnsibleConnectionFailure("Connection timed out")
     if outcome == "sudo":
         return {"failed": True, "msg": "Missing sudo password"}
-    return {"needs_change": True, "was_failing": outcome == "failing"}
+    return {"needs_change": True, "was_failing": outcome == "failing", **task.variables.get("checked", {})}
 
 
 @on_controller
@@ -164,12 +164,12 @@ def test_the_failures_of_all_batches_count(fleet: Fleet) -> None:
     assert list(result.hosts) == [f"app-0{number}" for number in range(1, 5)]
 
 
-def test_a_hanging_host_gets_only_the_time_limit_that_follows_from_the_first_host(fleet: Fleet) -> None:
-    outcomes = ["good", "hanging", "good"]
-    variables = {"host_detection_batches": [1, 2], "more": {"time_limit": 10}}
-    result = fleet.run(outcomes, **variables)
-    assert result.hosts == {"app-01": "changed", "app-02": "failed", "app-03": "changed"}, result.output
-    assert re.search(r"\napp-02  failed .*\b10\b", result.output), result.output
+@pytest.mark.parametrize(("outcomes", "batches"), [(["hanging", "good"], [1]), (["good", "hanging", "good"], [1, 2])])
+def test_a_hanging_host_gets_only_the_time_limit_of_its_check(fleet: Fleet, outcomes, batches) -> None:
+    result = fleet.run(outcomes, host_detection_batches=batches, checked={"time_limit": 10})
+    hanging = f"app-0{outcomes.index('hanging') + 1}"
+    assert [host for host, state in result.hosts.items() if state != "changed"] == [hanging], result.output
+    assert re.search(rf"\n{hanging}  failed .*\b10\b", result.output), result.output
 
 
 def test_check_mode_writes_nothing(fleet: Fleet) -> None:

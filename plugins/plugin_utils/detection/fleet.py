@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import os
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
@@ -15,8 +14,7 @@ from typing import Any
 
 from ansible.utils.display import Display
 
-from ...module_utils.base.door.marks import as_lookup, on_controller
-from ...module_utils.base.host.user import user_name
+from ...module_utils.base.door.marks import on_controller
 from ...module_utils.base.playbooks.patterns import protect_names
 from ...module_utils.detection.fleet import acceptance, answers, report, selection, view
 from ...module_utils.detection.fleet.settings import AssessmentSettings
@@ -29,6 +27,7 @@ from ..ansible_core import Result, match_hosts, to_plain
 from ..door.task import Task
 from ..inputs.variables import Reader
 from ..terminal.reports import conclude, to_result
+from .changes import name_operator
 from .period import read_start
 
 
@@ -71,13 +70,6 @@ def show_assessment(task: Task) -> Result:
 def plan_acceptance(task: Task, ids: Any) -> Result:
     """Return the arguments of `hosts.accept` as ``settings``. `ids` is a list, or a text with commas."""
     return {"settings": {"ids": parse_ids(ids), "operator": name_operator(task.variables)}}
-
-
-@as_lookup
-def name_operator(variables: Mapping[str, Any]) -> str:
-    """Return the name that an acceptance records."""
-    login = os.environ.get("SUDO_USER") or user_name()
-    return str(variables.get("awx_user_name") or f"{login}@{os.uname().nodename}")
 
 
 @on_controller

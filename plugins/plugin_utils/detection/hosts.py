@@ -98,6 +98,7 @@ def check(task: Task) -> Result:
 
     This includes the derivation, because a task of its own would cost time on every host.
     """
+    start = time.monotonic()
     derived = derive_checks(task)
     settings = RoleSettings.read(task, derived)
     needs = {
@@ -111,13 +112,18 @@ def check(task: Task) -> Result:
         digest_key.choose(task, installed_key)
     if _is_done(task, host):
         return {**_keep(task, settings, host), **derived}
-    return {"needs_change": True, "was_failing": host["was_failing"], "is_new": not installed_key, **derived}
+    return {
+        "needs_change": True,
+        "was_failing": host["was_failing"],
+        "is_new": not installed_key,
+        "time_limit": choose_time_limit(time.monotonic() - start, settings.get("timeout")),
+        **derived,
+    }
 
 
 @on_controller
 def install(task: Task, request: Flat[Request]) -> Result:
     """Install or remove the scanner, and end the role. A task of its own for that would cost time on every host."""
-    start = time.monotonic()
     settings = RoleSettings.read(task, task.variables["__host_detection_derived"])
     if request.state == "absent":
         result = _ensure_service(task, settings, request.to_arguments())
@@ -125,7 +131,7 @@ def install(task: Task, request: Flat[Request]) -> Result:
         result = _install(task, request, settings)
     if result.get("failed"):
         return result
-    return {**result, "time_limit": choose_time_limit(time.monotonic() - start), **end_role(task)}
+    return {**result, **end_role(task)}
 
 
 def _install(task: Task, request: Request, settings: RoleSettings) -> Result:

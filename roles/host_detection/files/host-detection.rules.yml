@@ -25,7 +25,7 @@ groups:
       description: node_exporter is up but exposes no host detection metrics. Either host detection was never installed, its metrics file was removed, or node_exporter does not read the metrics directory.
       runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-failed.md
   - alert: HostDetectionFailed
-    expr: host_detection_last_run_success == 0
+    expr: host_detection_last_run_success == 0 unless on (cluster, instance) host_detection_findings_paged{rule=~"state.unwritable|config.invalid"}
     for: 10m
     keep_firing_for: 1m
     labels:
@@ -35,7 +35,7 @@ groups:
       description: Scans start but fail. For the reason, see the journal of custodes-detection.service on {{ $labels.instance }}.
       runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-failed.md
   - alert: HostDetectionFinding
-    expr: sum by (cluster, instance, rule) (host_detection_findings{severity="critical"}) > 0
+    expr: sum by (cluster, instance, rule) (host_detection_findings{severity="critical"} unless host_detection_findings == host_detection_findings_paged) > 0
     keep_firing_for: 1m
     labels:
       severity: critical

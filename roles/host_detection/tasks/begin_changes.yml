@@ -1,8 +1,7 @@
 ---
 - name: Declare the changes of this play to host detection
   custodes.security_dr._call:
-    on_host: detection.fleet.finding_tasks.begin_changes
-    operator: "{{ lookup('custodes.security_dr._call', 'detection.fleet.name_operator') }}, {{ ansible_play_name }}"
+    on_controller: detection.changes.begin
     seconds: "{{ host_detection_changes_timeout }}"
   become: true
   register: __host_detection_declaration

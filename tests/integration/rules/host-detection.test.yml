@@ -73,10 +73,15 @@ tests:
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-failed.md
       - {eval_time: 80m, alertname: HostDetectionSilent}
 
-  - name: Every run fails; a single failed run does not fire
+  - name: Every run fails; a single failed run does not fire, and neither does a cause that has paged
     interval: 1m
     input_series:
       - {series: 'host_detection_last_run_success{job="node", instance="app-1"}', values: 1x10 0x5 1x10 0x30}
+      - {series: 'host_detection_findings_paged{job="node", instance="app-1", severity="high", rule="schedule.cron"}', values: 1x60}
+      - {series: 'host_detection_last_run_success{job="node", instance="app-2"}', values: 0x60}
+      - {series: 'host_detection_findings_paged{job="node", instance="app-2", severity="high", rule="state.unwritable"}', values: 1x60}
+      - {series: 'host_detection_last_run_success{job="node", instance="app-3"}', values: 0x60}
+      - {series: 'host_detection_findings_paged{job="node", instance="app-3", severity="high", rule="config.invalid"}', values: 1x60}
     alert_rule_test:
       - {eval_time: 20m, alertname: HostDetectionFailed}
       - {eval_time: 30m, alertname: HostDetectionFailed}
@@ -90,7 +95,7 @@ tests:
                 Scans start but fail. For the reason, see the journal of custodes-detection.service on app-1.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-failed.md
 
-  - name: Findings of two rules; lower severities do not fire, and neither does a high finding that has paged
+  - name: Findings of two rules; lower severities do not fire, and neither does a finding that has paged
     interval: 1m
     input_series:
       - {series: 'host_detection_findings{job="node", instance="app-1", severity="critical", rule="process.miner_name"}', values: _x5 2x20}
@@ -99,6 +104,8 @@ tests:
       - {series: 'host_detection_findings{job="node", instance="app-1", severity="medium", rule="persistence.unit"}', values: 4x25}
       - {series: 'host_detection_findings{job="node", instance="app-2", severity="high", rule="schedule.cron"}', values: _x5 2x20}
       - {series: 'host_detection_findings_paged{job="node", instance="app-2", severity="high", rule="schedule.cron"}', values: _x5 2x20}
+      - {series: 'host_detection_findings{job="node", instance="app-2", severity="critical", rule="process.miner_name"}', values: _x5 1x20}
+      - {series: 'host_detection_findings_paged{job="node", instance="app-2", severity="critical", rule="process.miner_name"}', values: _x5 1x20}
     alert_rule_test:
       - {eval_time: 4m, alertname: HostDetectionFinding}
       - eval_time: 7m

@@ -4,7 +4,7 @@
 """Keep a receipt for each unit, program and logrotate file that the collection writes on a host with host detection.
 
 The scanner reports no file that matches its receipt, and a scanner that differs from its receipts counts as changed.
-Unlike the declaration of a play, a receipt needs no end and has no time limit, so it also serves recoveries and drills.
+Unlike the declaration of a play, a receipt needs no end and has no time limit, so it also serves drills and failovers.
 A missing receipt only causes a finding, so no error here may stop a deployment or a recovery.
 """
 

@@ -6,20 +6,13 @@
 from __future__ import annotations
 
 import json
-import os
 from collections.abc import Sequence
 from typing import Any
 
 from ...base.door.marks import Seconds, on_host
 from ...base.door.tasks import HostTask
-from ...base.errors import DetectionError
-from ...report.model import Note
-from ..health import CONFIG
 from . import host
 from .calls import open_scanner
-
-_NOT_DECLARED = "Host detection will report the changes of this play as findings."
-"""A broken scanner fails no play, because the play may be the one that repairs this host."""
 
 
 @on_host
@@ -36,25 +29,13 @@ def accept(task: HostTask, ids: Sequence[str], operator: str) -> dict[str, Any]:
 
 
 @on_host
-def begin_changes(task: HostTask, operator: str, seconds: Seconds) -> dict[str, Any]:
-    """Return the token of the ``declaration``, or "" on a host without a working scanner."""
-    token = ""
-    if os.path.exists(CONFIG) and not task.check_mode:
-        try:
-            token = host.begin_changes(open_scanner(task), operator, seconds)
-        except DetectionError as error:
-            task.report(Note(f"{_NOT_DECLARED} {error}"))
-    return {"declaration": token}
+def begin_changes(task: HostTask, operator: str, seconds: Seconds) -> dict[str, str]:
+    """Answer with the token of a new declaration."""
+    return {"answer": host.begin_changes(open_scanner(task), operator, seconds)}
 
 
 @on_host
-def end_changes(task: HostTask, declaration: str) -> dict[str, Any]:
-    """Accept the changes since `begin_changes`, unless the play has removed the scanner."""
+def end_changes(task: HostTask, declaration: str) -> dict[str, str]:
+    """Accept the changes since `begin_changes`, if the scanner is still there. Answer with a line for each."""
     scanner = open_scanner(task)
-    try:
-        lines = host.end_changes(scanner, declaration) if scanner.is_installed else []
-    except DetectionError as error:
-        task.report(Note(f"{_NOT_DECLARED} {error}"))
-        lines = []
-    task.report(*(Note(f"Host detection has accepted: {line}") for line in lines))
-    return {"changed": bool(lines)}
+    return {"answer": "\n".join(host.end_changes(scanner, declaration) if scanner.is_installed else [])}

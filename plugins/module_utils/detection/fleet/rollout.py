@@ -14,6 +14,7 @@ from typing import Any, NamedTuple, Optional
 
 from ...base.disk.files import explain, new_file, read_json, write_json
 from ...base.disk.paths import make_directory
+from ...base.durations import parse_duration
 from ...base.errors import FileError
 from ...base.playbooks.patterns import name_exactly
 from ...base.text import escape_line, join_names
@@ -32,6 +33,7 @@ CANNOT_NOTIFY = (
     "host_detection_delivery, or start node_exporter with --collector.textfile.directory. Then run "
     "deploy_host_detection."
 )
+_MIN_INSTALL_SECONDS = 120
 _SEVERITY_ORDER = SEVERITIES[::-1]
 
 _FAILURE_STATES = ("failed", "unreachable")
@@ -97,9 +99,17 @@ def choose_batches(count: int) -> list[int]:
     return [1, max(count // 10, 3), max(count // 4, 20)]
 
 
-def choose_time_limit(seconds: float) -> int:
-    """Return the seconds that each later host gets for its installation, given those that the first host has taken."""
-    return min(max(round(5 * seconds), 120), 600)
+def choose_time_limit(check_seconds: float, scan_timeout: object) -> int:
+    """Return the seconds that a host gets for its installation, which ends with a scan.
+
+    Args:
+        check_seconds: the duration of the host's check, which shows how slow the host and its connection are.
+        scan_timeout: host_detection_timeout. The installation reports an invalid value.
+    """
+    scan_seconds = 0.0
+    with suppress(ValueError):
+        scan_seconds = parse_duration(scan_timeout)
+    return round(max(scan_seconds, _MIN_INSTALL_SECONDS) + 5 * check_seconds)
 
 
 def name_hosts(hosts: Sequence[str], limit: int = 10) -> str:

@@ -3,8 +3,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Recognize the server of a unit that the collection's playbooks have written. See base/host/receipts.py.
 
-A unit's control group also holds whatever an intruder starts through its server. So only the process counts that runs
-the ExecStart line of a file with a matching receipt.
+A play's declaration cannot cover these ports, because some open after the play: Vault's cluster port at the unseal, and
+all ports of a standby at the failover. A unit's control group also holds whatever an intruder starts through its
+server. So only the process counts that runs the ExecStart line of a file with a matching receipt.
 
 Source: systemd.service(5), "Command Lines".
 """

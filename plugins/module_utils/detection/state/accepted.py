@@ -14,11 +14,11 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple, Optional
 
-from ...base.disk.files import damaged_file_error, read_own_json, write_json
+from ...base.disk.files import write_json
 from ...base.errors import ConfigError, DetectionError
-from ...base.formats import check_format
 from ...base.untrusted import DataError, check_types
 from ..rules import can_accept
+from . import records
 
 FORMAT = 1
 NAME = "accepted.json"
@@ -73,16 +73,7 @@ def check_rule(finding_id: str, rule: str) -> None:
 
 def load(directory: str) -> list[Acceptance]:
     """Return the record in a state directory, oldest first. Raises FileError."""
-    path = os.path.join(directory, NAME)
-    try:
-        content = read_own_json(path)
-    except FileNotFoundError:
-        return []
-    check_format(content, path, FORMAT)
-    try:
-        return [_parse(row) for row in content["accepted"]]
-    except (DataError, KeyError, TypeError) as error:
-        raise damaged_file_error(path, "an entry is invalid") from error
+    return records.load(os.path.join(directory, NAME), FORMAT, "accepted", _parse)
 
 
 def _parse(row: Mapping[str, Any]) -> Acceptance:

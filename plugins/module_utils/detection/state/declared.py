@@ -12,12 +12,11 @@ from __future__ import annotations
 import os
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
-from ...base.disk.files import damaged_file_error, read_own_json, write_json
+from ...base.disk.files import write_json
 from ...base.errors import FileError
-from ...base.formats import check_format
-from ...base.untrusted import DataError, check_types
+from ...base.untrusted import check_types
 from ..findings import POSTPONED, UNCHECKED, Finding, Scan
 from ..rules import RULES, can_accept
 from . import records
@@ -107,20 +106,14 @@ def postpone(directory: str, scans: Mapping[str, Scan], now: float, root: str) -
 
 def load(directory: str) -> list[Declaration]:
     """Return the declarations in a state directory. Raises FileError."""
-    path = os.path.join(directory, records.DECLARED)
-    try:
-        content = read_own_json(path)
-    except FileNotFoundError:
-        return []
-    check_format(content, path, FORMAT)
-    try:
-        declarations = [Declaration(**row) for row in content["declarations"]]
-        for declaration in declarations:
-            for value, schema in zip(declaration, (str, str, float, float, [str], [str], [str])):
-                check_types(value, schema)
-    except (DataError, KeyError, TypeError) as error:
-        raise damaged_file_error(path, "an entry is invalid") from error
-    return declarations
+    return records.load(os.path.join(directory, records.DECLARED), FORMAT, "declarations", _parse)
+
+
+def _parse(row: Mapping[str, Any]) -> Declaration:
+    declaration = Declaration(**row)
+    for value, schema in zip(declaration, (str, str, float, float, [str], [str], [str])):
+        check_types(value, schema)
+    return declaration
 
 
 def save(directory: str, declarations: Sequence[Declaration], now: float) -> None:

@@ -36,6 +36,8 @@ def test_a_small_fleet_has_at_most_three_batches(hosts, sizes):
     assert rollout.choose_batches(hosts) == sizes
 
 
-@pytest.mark.parametrize(("seconds", "limit"), [(0.5, 120), (40, 200), (500, 600)])
-def test_a_slow_first_host_gives_the_others_more_time(seconds, limit):
-    assert rollout.choose_time_limit(seconds) == limit
+@pytest.mark.parametrize(
+    ("seconds", "timeout", "limit"), [(1, "2min", 125), (40, "2min", 320), (1, "20min", 1205), (1, "soon", 125)]
+)
+def test_a_slow_host_and_a_long_scan_get_more_time(seconds, timeout, limit):
+    assert rollout.choose_time_limit(seconds, timeout) == limit

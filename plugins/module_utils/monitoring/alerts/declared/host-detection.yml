@@ -31,8 +31,11 @@ rules:
         metrics file was removed, or node_exporter does not read the metrics directory.
     needs: host detection on each host with node_exporter
 
+  # A finding that the host has sent to a pager has its incident already. These two findings make each run fail.
   - alert: HostDetectionFailed
-    expr: host_detection_last_run_success == 0
+    expr: >-
+      host_detection_last_run_success == 0
+      unless on (cluster, instance) host_detection_findings_paged{rule=~"state.unwritable|config.invalid"}
     for: 10m
     keep_firing_for: 1m
     labels: {severity: critical}
@@ -43,7 +46,9 @@ rules:
         {{ $labels.instance }}.
 
   - alert: HostDetectionFinding
-    expr: sum by (cluster, instance, rule) (host_detection_findings{severity="critical"}) > 0
+    expr: >-
+      sum by (cluster, instance, rule)
+      (host_detection_findings{severity="critical"} unless host_detection_findings == host_detection_findings_paged) > 0
     keep_firing_for: 1m
     labels: {severity: critical}
     annotations:
@@ -53,7 +58,6 @@ rules:
         {{ $labels.instance }}.
     per: [rule]
 
-  # A finding that the host has sent to a pager has its incident already.
   - alert: HostDetectionFinding
     expr: >-
       sum by (cluster, instance, rule)
