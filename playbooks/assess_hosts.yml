@@ -16,7 +16,7 @@
       custodes.security_dr._call:
         on_controller: inputs.selection.check
         playbook: assess_hosts
-        preload: [detection.hosts.describe]
+        preload: [detection.replies.describe]
         any_host_in: ["{{ host_detection_hosts | default('all') }}"]
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
@@ -33,7 +33,7 @@
   tasks:
     - name: Read the state of the scanner and its findings
       custodes.security_dr._call:
-        on_controller: detection.hosts.describe
+        on_controller: detection.replies.describe
       become: true
       register: __host_detection_reply
       # A host that fails or hangs is blind, and must not hold up the others.

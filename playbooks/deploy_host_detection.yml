@@ -51,7 +51,7 @@
 
     - name: Accept the findings on the hosts that have them
       custodes.security_dr._call:
-        on_controller: detection.hosts.accept
+        on_controller: detection.replies.accept
         arguments: "{{ __host_detection_acceptance.settings }}"
       become: true
       register: __host_detection_reply

@@ -16,6 +16,9 @@ from lab.fleet import COLLECTION, replace_host_calls
 from lab.playbook import Playbook
 
 SIMULATED_CALLS = """
+from ansible.errors import AnsibleConnectionFailure
+
+
 @on_controller
 def check(task):
     outcome = task.variables.get("outcome", "good")

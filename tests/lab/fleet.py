@@ -10,7 +10,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 COLLECTION = "ansible_collections/custodes/security_dr"
-_CALLS = Path("plugins/plugin_utils/detection/hosts.py")
+_CALLS = Path("plugins/plugin_utils/detection")
 
 _ANSWERS = """
 import json
@@ -41,20 +41,20 @@ def describe(task):
 """
 
 
-def replace_host_calls(directory: Path, source: str) -> None:
-    """Fill a collections path with links to this collection. The functions in `source` replace those of _CALLS."""
-    collection = directory / COLLECTION
-    (collection / _CALLS).parent.mkdir(parents=True)
-    for replaced in (_CALLS, *_CALLS.parents[:-1]):
+def replace_host_calls(directory: Path, source: str, name: str = "hosts.py") -> None:
+    """Fill a collections path with links to this collection. `source` replaces functions of the file `name`."""
+    collection, file = directory / COLLECTION, _CALLS / name
+    (collection / _CALLS).mkdir(parents=True)
+    for replaced in (file, *file.parents[:-1]):
         for path in (ROOT / replaced.parent).iterdir():
             if path.name not in (replaced.name, ".venv", ".git", "__pycache__"):
                 (collection / replaced.parent / path.name).symlink_to(path)
-    (collection / _CALLS).write_text((ROOT / _CALLS).read_text() + source)
+    (collection / file).write_text((ROOT / file).read_text() + source)
 
 
 def simulate_fleet(directory: Path, count: int) -> dict[str, str]:
     """Write inventory.json, and return the environment in which its hosts answer assess_hosts."""
-    replace_host_calls(directory, _ANSWERS)
+    replace_host_calls(directory, _ANSWERS, "replies.py")
     hosts = {f"host-{number}": {"number": number} for number in range(count)}
     inventory = {"all": {"hosts": hosts, "vars": {"ansible_connection": "local"}}}
     (directory / "inventory.json").write_text(json.dumps(inventory))

@@ -12,6 +12,8 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from ansible.inventory.manager import InventoryManager
+from ansible.parsing.dataloader import DataLoader
 from ansible.utils.display import Display
 
 from ...module_utils.base.door.marks import on_controller
@@ -36,6 +38,12 @@ def _iter_replies(task: Task) -> Iterator[tuple[str, Mapping[str, Any]]]:
         yield to_plain(host), task.variables["hostvars"][host].get("__host_detection_reply") or {}
 
 
+def _are_sound_files(sources: Sequence[str]) -> bool:
+    """Static files have the same hosts at each reading, so they need no second process, which takes a second."""
+    inventory = InventoryManager(DataLoader(), parse=False)
+    return all(selection.is_static(source) and inventory.parse_source(source) for source in sources)
+
+
 @on_controller
 def show_assessment(task: Task) -> Result:
     """Show and save the report of assess_hosts."""
@@ -47,7 +55,7 @@ def show_assessment(task: Task) -> Result:
     known = to_plain(task.variables["groups"]["all"])
     patterns = protect_names([settings.hosts] if isinstance(settings.hosts, str) else settings.hosts, known)
     incomplete = [
-        *selection.find_unread_sources(inventory, known),
+        *(() if _are_sound_files(inventory) else selection.find_unread_sources(inventory, known)),
         *selection.find_empty_patterns([*patterns, limit], partial(match_hosts, task.templar)),
     ]
     scope = f"{pattern}, limited to {limit}" if limit else pattern
@@ -68,7 +76,7 @@ def show_assessment(task: Task) -> Result:
 
 @on_controller
 def plan_acceptance(task: Task, ids: Any) -> Result:
-    """Return the arguments of `hosts.accept` as ``settings``. `ids` is a list, or a text with commas."""
+    """Return the arguments of `replies.accept` as ``settings``. `ids` is a list, or a text with commas."""
     return {"settings": {"ids": parse_ids(ids), "operator": name_operator(task.variables)}}
 
 

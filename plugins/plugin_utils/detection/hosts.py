@@ -1,24 +1,21 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Work on one host of a fleet. The host may be compromised, so only the expected part of its result is kept."""
+"""Check and install one host of a fleet. It may be compromised, so only the expected part of its result is kept."""
 
 from __future__ import annotations
 
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import asdict, dataclass
 from typing import Any
 
-from ansible.errors import AnsibleConnectionFailure
-
 from ...module_utils.base.door.marks import Flat, Private, Secret, on_controller
-from ...module_utils.base.errors import ConfigError, DetectionError
+from ...module_utils.base.errors import DetectionError
 from ...module_utils.base.hiding.redaction import list_values, mask_values
 from ...module_utils.base.text import escape_result
 from ...module_utils.base.untrusted import load_json
 from ...module_utils.detection import keyed
-from ...module_utils.detection.findings import one_line
 from ...module_utils.detection.fleet import answers, installation
 from ...module_utils.detection.fleet.rollout import CANNOT_NOTIFY, choose_time_limit
 from ...module_utils.notify.receivers import list_notes
@@ -30,7 +27,6 @@ from ..door.task import Task
 from ..inputs.derivation import derive_checks
 from ..terminal.remarks import end_role
 from . import digest_key
-from .period import read_start
 from .role_settings import RoleSettings
 
 
@@ -58,38 +54,6 @@ class Request:
         secret = fields.pop("digest_key")
         fields["config"]["digest_key"] = digest_key.derive(secret) if secret else usual_key
         return fields
-
-
-@on_controller
-def describe(task: Task) -> Result:
-    """Return the host's reply for the assessment."""
-    try:
-        start = read_start(task.templar, task.variables)
-    except ConfigError as error:
-        # The report's task fails once for all hosts.
-        return {"skipped": True, "msg": str(error)}
-    # The host's clock may be wrong, so it gets the length of the period.
-    period = {"seconds": time.time() - start} if start else {}
-    try:
-        result = task.call("detection.fleet.finding_tasks.describe", period)
-    except AnsibleConnectionFailure as error:
-        return _describe_unreachable(error)
-    return answers.keep_reply(result, time.time())
-
-
-@on_controller
-def accept(task: Task, ids: Sequence[str], operator: str) -> Result:
-    """Accept the findings that the host has, and return its reply."""
-    try:
-        result = task.call("detection.fleet.finding_tasks.accept", {"ids": ids, "operator": operator})
-    except AnsibleConnectionFailure as error:
-        return _describe_unreachable(error)
-    return {"changed": bool(result.get("changed")), **answers.keep_reply(result, time.time())}
-
-
-def _describe_unreachable(error: AnsibleConnectionFailure) -> Result:
-    """The message includes the host's output, of any length."""
-    return {"unreachable": True, "msg": one_line(str(error).strip())}
 
 
 @on_controller

@@ -78,6 +78,14 @@ def find_unread_sources(sources: Sequence[str], hosts: Collection[str]) -> Itera
         yield f"A second reading of the inventory has hosts that this run lacks: {name_hosts(missing)}."
 
 
+def is_static(source: str) -> bool:
+    """Return whether a source is a plain file with hosts, and no script or configuration of an inventory plugin."""
+    if os.path.isfile(source) and _can_read_again(source) and not os.access(source, os.X_OK):
+        with suppress(OSError):
+            return b"plugin" not in read_regular(os.path.realpath(source), MAX_BYTES)
+    return False
+
+
 def _can_read_again(source: str) -> bool:
     """A pipe has been used up, and another process lacks the password of an encrypted file."""
     is_pipe = os.path.exists(source) and not (os.path.isfile(source) or os.path.isdir(source))

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import selection
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.detection import fleet
 
 
 @pytest.mark.parametrize(
@@ -53,3 +54,19 @@ def test_a_second_source_must_be_read_completely(tmp_path, text, word):
     problems = list(selection.find_unread_sources([str(first), str(second)], ["web"]))
     assert [word in problem for problem in problems] == [True] * bool(word), problems
     assert "Sesame" not in str(problems)
+
+
+@pytest.mark.parametrize(
+    ("text", "is_sound"),
+    [
+        ("[web]\nweb-1\n", True),
+        ('{"all": {"hosts": {"web-1": {}}}}', True),
+        ("web-1\n[broken\n", False),
+        ("#!/bin/sh\necho {}\n", False),
+        ("plugin: ansible.builtin.constructed\n", False),
+    ],
+)
+def test_only_a_static_file_that_ansible_can_read_needs_no_second_process(tmp_path, text, is_sound):
+    (source := tmp_path / "hosts").write_text(text)
+    source.chmod(0o700 if text.startswith("#!") else 0o600)
+    assert fleet._are_sound_files([str(source)]) == is_sound
