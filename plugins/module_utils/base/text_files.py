@@ -36,21 +36,6 @@ def decode_text(data: bytes, errors: str = "strict") -> str:
     return re.sub(r"\r\r\n|\r\n?", "\n", text).replace("\n\ufeff", "\n")
 
 
-def decode_certificates(data: bytes) -> str:
-    """Return a certificate file as PEM in ASCII, without indentation. Windows exports a certificate as DER."""
-    if data.startswith(b"\x30\x82"):
-        import ssl  # noqa: PLC0415 - most runs of the agent do not need it
-
-        return ssl.DER_cert_to_PEM_cert(data)
-    return re.sub(r"(?m)^[ \t]+", "", decode_text(data, "replace").encode("ascii", "ignore").decode())
-
-
-def select_certificates(text: str) -> str:
-    """Return each certificate of a PEM text once, without the private key that the text may also have."""
-    blocks = re.findall(r"(?s)-----BEGIN (?:TRUSTED )?CERTIFICATE-----.*?CERTIFICATE-----", text)
-    return "".join(f"{block}\n" for block in dict.fromkeys(blocks))
-
-
 def trim_pasted(text: str) -> str:
     """Return a name or an address without the blanks, zero-width characters and quotes that a copy brings along."""
     value = text.strip(_PADDING)

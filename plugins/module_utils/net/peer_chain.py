@@ -13,6 +13,7 @@ import sys
 from typing import TYPE_CHECKING, Any, NamedTuple, Optional
 
 from ..base.untrusted import replace_private
+from ..formats.pem import to_der
 
 if TYPE_CHECKING:
     import ssl
@@ -48,7 +49,6 @@ class ChainReader:
 
     def read(self, sock: Any) -> PeerChain:
         """Return the chain of an ssl.SSLSocket after its handshake."""
-        import ssl  # noqa: PLC0415 - a scan without TLS does not need it
 
         if not HAS_VERIFIED_CHAIN:
             served = split_certificates(self._message, is_tls13=sock.version() == "TLSv1.3")
@@ -57,7 +57,7 @@ class ChainReader:
         if hasattr(sock, "get_verified_chain"):
             return PeerChain(sock.get_verified_chain())
         path = sock._sslobj.get_verified_chain()  # noqa: SLF001 - see above
-        return PeerChain([ssl.PEM_cert_to_DER_cert(one.public_bytes()) for one in path])
+        return PeerChain([to_der(one.public_bytes()) for one in path])
 
 
 def split_certificates(message: bytes, *, is_tls13: bool) -> list[bytes]:

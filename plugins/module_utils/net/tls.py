@@ -9,7 +9,6 @@ OpenSSL gets only the content of a CA file, because it would follow links and bl
 from __future__ import annotations
 
 import os
-import re
 import ssl
 import weakref
 from collections.abc import Iterable, Sequence
@@ -19,8 +18,9 @@ from typing import IO, Any
 
 from ..base.disk.files import read_regular
 from ..base.errors import ConfigError, CustodesError
-from ..base.text_files import decode_certificates, select_certificates
 from ..base.untrusted import MAX_BYTES
+from ..formats.pem import BEGIN, decode_certificates, select_certificates
+from ..formats.x509 import is_der_sequence
 
 _PARTIAL_CHAIN = 0x80000
 """ssl.VERIFY_X509_PARTIAL_CHAIN, which Python 3.9 lacks."""
@@ -97,11 +97,11 @@ def _convert(path: str | None, is_key: bool = False) -> bytes | None:
     except OSError:
         # The library reads a directory itself, and reports any other problem.
         return None
-    if is_key and data.startswith(b"\x30\x82"):  # A key in DER would be labeled as a certificate.
+    if is_key and is_der_sequence(data):  # A key in DER would be labeled as a certificate.
         return None
-    pem = decode_certificates(data).encode()
-    readable = re.findall(rb"(?m)^-----BEGIN [^\r\n]*\r?$", data)
-    return None if len(readable) >= pem.count(b"-----BEGIN ") else pem
+    pem = decode_certificates(data)
+    readable = [line for line in data.split(b"\n") if line.startswith(BEGIN.encode()) and b"\r" not in line[:-1]]
+    return None if len(readable) >= pem.count(BEGIN) else pem.encode()
 
 
 @cache

@@ -23,6 +23,7 @@ from typing import Any, Optional
 
 from ..base.errors import TlsError
 from ..base.text_files import decode_text
+from ..formats.pem import CERTIFICATE, CERTIFICATE_LABELS, find_like_a_client
 from .roots import temporary_pem
 
 # Callers check chain.IMPORT_ERROR for missing libraries.
@@ -45,13 +46,6 @@ except ImportError as error:
     IMPORT_ERROR: Optional[ImportError] = error
 else:
     IMPORT_ERROR = None
-
-# Clients recognize the boundaries only as whole lines, or after a byte order mark at the start of the file.
-_PEM = re.compile(
-    rb"(?m)(?:^|\A\xef\xbb\xbf)(-----BEGIN CERTIFICATE-----[ \t\r]*\n[^-]*-----END CERTIFICATE-----)[ \t\r]*$"
-)
-_BEGIN = re.compile(rb"(?m)(?:^|-----)-----BEGIN CERTIFICATE-----")
-_OTHER_LABEL = re.compile(rb"(?m)^-----BEGIN ((?:TRUSTED|X509) CERTIFICATE)-----")
 
 # X509_V_ERR_… error codes from OpenSSL's x509_vfy.h.
 _UNABLE_TO_GET_ISSUER = (2, 20)
@@ -229,9 +223,9 @@ class Bundle:
         self.source = source
         self.roots: dict[str, crypto.X509] = {}
         # OpenSSL parses the roots, because distributions ship roots that cryptography rejects.
-        for block in _PEM.findall(decode_text(pem, "replace").encode()):
-            with suppress(crypto.Error):
-                root = crypto.load_certificate(crypto.FILETYPE_PEM, block)
+        for block in find_like_a_client(decode_text(pem, "replace").encode(), CERTIFICATE):
+            with suppress(ValueError, crypto.Error):
+                root = crypto.load_certificate(crypto.FILETYPE_ASN1, block.decode())
                 self.roots[root.digest("sha256").decode().replace(":", "").lower()] = root
         self.problems = [f"{source}: {problem}" for problem in _find_file_problems(pem)]
         if not self.roots:
@@ -239,8 +233,8 @@ class Bundle:
 
 
 def _find_file_problems(pem: bytes) -> Iterator[str]:
-    if match := _OTHER_LABEL.search(pem):
-        yield f"The module ignores each {match[1].decode()}, as Go clients do. Convert it with openssl x509."
+    if ignored := [block for block in find_like_a_client(pem, *CERTIFICATE_LABELS) if block.label != CERTIFICATE]:
+        yield f"The module ignores each {ignored[0].label}, as Go clients do. Convert it with openssl x509."
     # Only OpenSSL's file loader also reads the CRLs in a bundle.
     with temporary_pem(pem) as path:
         try:
@@ -255,13 +249,13 @@ def parse_certificates(pem: bytes, source: str) -> list[x509.Certificate]:
     Raises TlsError if a certificate is damaged.
     """
     certificates = []
-    for number, block in enumerate(_PEM.findall(pem), 1):
+    for number, block in enumerate(find_like_a_client(pem, CERTIFICATE), 1):
+        if not block.is_complete:
+            raise TlsError(f"A certificate of {source} is damaged: it is truncated, or a line break is missing.")
         try:
-            certificates.append(x509.load_pem_x509_certificate(block))
+            certificates.append(x509.load_pem_x509_certificate(block.text.encode()))
         except (ValueError, x509.InvalidVersion) as error:
             raise TlsError(f"Certificate {number} of {source} is damaged: {error}.") from error
-    if len(certificates) < len(_BEGIN.findall(pem)):
-        raise TlsError(f"A certificate of {source} is damaged: it is truncated, or a line break is missing.")
     return certificates
 
 

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from ..base.errors import TlsError
-from ..base.text_files import decode_certificates, select_certificates
+from ..formats.pem import decode_certificates, has_private_key, select_certificates
 from ..net.tls import find_system_trust_store
 from .chain import Bundle, get_alt_names, matches_host, parse_certificates, verify_chain
 
@@ -123,10 +123,10 @@ def check_chain(
 
 
 def _load_key(data: bytes) -> Any:
-    pem = decode_certificates(data).encode()
+    pem = decode_certificates(data)
     try:
-        if b"PRIVATE KEY-----" in pem:
-            return serialization.load_pem_private_key(pem, None)
+        if has_private_key(pem):
+            return serialization.load_pem_private_key(pem.encode(), None)
         return serialization.load_der_private_key(data, None)
     except TypeError:
         raise TlsError("The private key has a passphrase. Remove it, and use ansible-vault instead.") from None

@@ -5,16 +5,15 @@
 
 from __future__ import annotations
 
-import base64
-import re
 from collections.abc import Sequence
 from contextlib import suppress
 from itertools import combinations, islice
 
+from ..formats.pem import CERTIFICATE, find_complete, remove_blocks
+
 TEMPORARY_CA = "custodes temporary CA"
 """The start of the CA's common name. Later runs recognize the CA by it."""
 _MAX_CHOICES = 64
-_CERTIFICATE = re.compile(r"-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----\n?")
 
 
 def list_choices(required: Sequence[str], optional: Sequence[str]) -> list[list[str]]:
@@ -33,19 +32,13 @@ def _normalize(names: Sequence[str]) -> list[str]:
     return list(dict.fromkeys(name.lower().rstrip(".") for name in names))
 
 
-def split_certificates(pem: str) -> list[str]:
-    """Return each certificate of a text."""
-    return [f"{block.strip()}\n" for block in _CERTIFICATE.findall(pem)]
-
-
 def is_temporary(pem: str) -> bool:
     """Return whether the first certificate of a text is a temporary CA, or is from one."""
     with suppress(IndexError, ValueError):
-        encoded = split_certificates(pem)[0].split("-----")[2]
-        return TEMPORARY_CA.encode() in base64.b64decode(encoded)
+        return TEMPORARY_CA.encode() in find_complete(pem, CERTIFICATE)[0].decode()
     return False
 
 
 def drop_temporary(pem: str) -> str:
     """Return a CA bundle without its temporary CAs."""
-    return _CERTIFICATE.sub(lambda match: "" if is_temporary(match[0]) else match[0], pem)
+    return remove_blocks(pem, [block for block in find_complete(pem, CERTIFICATE) if is_temporary(block.text)])

@@ -9,7 +9,6 @@ X509_check_ca(3).
 
 from __future__ import annotations
 
-import base64
 import hashlib
 import re
 import ssl
@@ -23,11 +22,10 @@ from ..base.errors import TlsError
 from ..base.host.commands import NOT_STARTED, Runner
 from ..base.text_files import UTF_16_ADVICE
 from ..base.times import parse_datetime
+from ..formats.pem import BEGIN, CERTIFICATE, find_blocks, has_private_key, to_der, to_pem
 
 _STORED_KEYS = {"looked_at": "checked_at", "why": "reason"}
 """The keys in a scan that an earlier release has made, and their present names."""
-_PEM = re.compile(rb"-----BEGIN CERTIFICATE-----\s(.*?)-----END CERTIFICATE-----", re.DOTALL)
-_END = b"-----END CERTIFICATE-----"
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,99}")
 _SHORT_NAMES = {"commonName": "CN", "organizationName": "O", "organizationalUnitName": "OU", "countryName": "C"}
 
@@ -64,23 +62,22 @@ class Root(NamedTuple):
         }
 
 
-def trim_after_last_certificate(pem: bytes) -> bytes:
-    """Return the text up to its last END line. Each BEGIN line after it would cause a search of the remaining text."""
-    return pem[: pem.rfind(_END) + len(_END)]
-
-
 def split_bundle(pem: bytes, source: str) -> dict[str, bytes]:
     """Return the certificates of a PEM file by fingerprint, in their order.
 
     Raises TlsError if a certificate is damaged.
     """
     pems = {}
-    for number, block in enumerate(_PEM.findall(trim_after_last_certificate(pem)), 1):
+    blocks = find_blocks(pem.decode("latin-1"), CERTIFICATE)
+    # A client has read all earlier certificates when it reaches a truncated end.
+    while blocks and not blocks[-1].is_complete:
+        blocks.pop()
+    for number, block in enumerate(blocks, 1):
         try:
-            der = base64.b64decode(b"".join(block.split()), validate=True)
+            der = block.decode()
         except ValueError as error:
             raise TlsError(f"Certificate {number} of {source} is damaged: {error}.") from error
-        pems[hashlib.sha256(der).hexdigest()] = ssl.DER_cert_to_PEM_cert(der).encode()
+        pems[hashlib.sha256(der).hexdigest()] = to_pem(der).encode()
     return pems
 
 
@@ -102,13 +99,12 @@ def _parse_root(name: str, content: str, present: bool, now: datetime) -> Root:
         raise TlsError(f"{name!r:.120} is not a valid root name. Use letters, digits, '.', '_' and '-'.")
     if "\0" in content:
         raise TlsError(f"The content of {name} has a NUL character. {UTF_16_ADVICE}")
-    pem = content.encode()
-    if b"PRIVATE KEY-----" in pem:
+    if has_private_key(content):
         raise TlsError(
             f"The content of {name} includes a private key. Provide only the certificate, and keep the key secret."
         )
-    count = pem.count(b"-----BEGIN ")
-    pems = split_bundle(pem, f"the content of {name}")
+    count = content.count(BEGIN)
+    pems = split_bundle(content.encode(), f"the content of {name}")
     if count != 1 or len(pems) != 1:
         raise TlsError(
             f"The content of {name} must be exactly one PEM certificate, but contains {count}. Give each certificate "
@@ -117,7 +113,7 @@ def _parse_root(name: str, content: str, present: bool, now: datetime) -> Root:
     fingerprint, root_pem = next(iter(pems.items()))
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     try:
-        context.load_verify_locations(cadata=ssl.PEM_cert_to_DER_cert(root_pem.decode()))
+        context.load_verify_locations(cadata=to_der(root_pem.decode()))
         authorities: Sequence[Mapping[str, Any]] = context.get_ca_certs()
         validity = [_parse_time(details[field]) for details in authorities for field in ("notBefore", "notAfter")]
     except (ssl.SSLError, ValueError) as error:

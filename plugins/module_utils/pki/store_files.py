@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import base64
 import grp
 import hashlib
 import os
@@ -20,6 +19,15 @@ from typing import Any, NamedTuple, Optional
 from ..base.disk.owned_files import Change, Content
 from ..base.disk.service_paths import read, resolve
 from ..base.errors import FileError, TlsError
+from ..formats.pem import (
+    BEGIN,
+    CERTIFICATE,
+    CERTIFICATE_LABELS,
+    TRUSTED_CERTIFICATE,
+    find_blocks,
+    find_complete,
+    to_pem,
+)
 from .roots import Root, split_bundle
 
 MAX_STORE_BYTES = 64 * 1024 * 1024
@@ -31,8 +39,6 @@ MAX_PEM_BYTES = 4 * 1024 * 1024
 HEADER = b"# Written by custodes.security_dr.trust_store, which replaces it whole.\n"
 
 
-_CERTIFICATE = re.compile(rb"-----BEGIN CERTIFICATE-----\n[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\n")
-_ANY_CERTIFICATE = re.compile(rb"-----BEGIN (|X509 |TRUSTED )CERTIFICATE-----([^-]*)(-----END )?")
 _COMMENT = re.compile(rb"(#.*)?\n")
 _DESCRIPTION = re.compile(
     rb"Certificate:\n +Data:\n(?:(?:[ \t].*)?\n)*"  # openssl x509 -text
@@ -88,21 +94,23 @@ def parse_replaceable(data: bytes, source: str) -> dict[str, bytes]:
     """
     # Files that were concatenated can have a byte order mark at the start of any line.
     text = b"".join(line.removeprefix(b"\xef\xbb\xbf").rstrip(b" \t") + b"\n" for line in data.splitlines())
+    complete = find_complete(text.decode("latin-1"), CERTIFICATE)
+    plain = {block.start: block.end + 1 for block in complete if block.normalize() and text[block.end] == ord("\n")}
     blocks, position, unexplained = [], 0, None
     while position < len(text):
-        if match := _CERTIFICATE.match(text, position):
-            blocks.append(match[0])
-            unexplained = None
+        if position in plain:
+            blocks.append(text[position : plain[position]])
+            position, unexplained = plain[position], None
         else:
             comment = _COMMENT.match(text, position)
             match = comment or _DESCRIPTION.match(text, position)
-            if not match or b"-----BEGIN" in match[0] or b"\0" in match[0]:
+            if not match or BEGIN.encode() in match[0] or b"\0" in match[0]:
                 unexplained = position
                 break
             # Text is only known to be about certificates if the file has one. A description precedes its certificate.
             if unexplained is None and match[0].strip() and not (comment and blocks):
                 unexplained = position
-        position = match.end()
+            position = match.end()
     if unexplained is not None:
         number = text.count(b"\n", 0, unexplained) + 1
         raise TlsError(
@@ -121,18 +129,15 @@ def scan_certificates(data: bytes) -> tuple[dict[str, bytes], int]:
     """
     certificates: dict[str, bytes] = {}
     damaged = 0
-    for label, body, end in _ANY_CERTIFICATE.findall(data):
+    for block in find_blocks(data.decode("latin-1"), *CERTIFICATE_LABELS):
         try:
-            der = base64.b64decode(b"".join(body.split()) if end else b"", validate=True)
-            # The trust settings follow the certificate, whose length is in its DER header.
-            header = 2 + (der[1] & 0x7F)
-            der = der[: header + int.from_bytes(der[2:header], "big")]
+            der = block.decode()
             ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).load_verify_locations(cadata=der)
-        except (ValueError, IndexError, ssl.SSLError):
+        except (ValueError, ssl.SSLError):
             damaged += 1
             continue
         key = hashlib.sha256(der).hexdigest()
-        pem = b"" if label == b"TRUSTED " else ssl.DER_cert_to_PEM_cert(der).encode()
+        pem = b"" if block.label == TRUSTED_CERTIFICATE else to_pem(der).encode()
         certificates[key] = certificates.get(key) or pem
     return certificates, damaged
 

@@ -19,6 +19,7 @@ from ..base.disk.paths import remove_empty_directory
 from ..base.disk.service_paths import Permissions, ensure_directory, put, read, resolve
 from ..base.errors import FileError, TlsError
 from ..base.host.commands import Runner
+from ..formats.pem import find_blocks, remove_blocks
 from ..report.model import Remark
 from .keystore import Keystore
 from .roots import Root, reject_expired, split_bundle
@@ -352,7 +353,10 @@ def _find_system_copies(data: bytes, existing: Mapping[str, bytes], path: str) -
     """Return the fingerprints of the certificates that this module copied from the system trust store."""
     if data.startswith(HEADER) and b"# System root " not in data:
         # The first layout has no labels on system roots. Only the listed roots follow a comment, which is their name.
-        return set(split_bundle(re.sub(rb"(?m)^#.*\n-----BEGIN [^#]*?-----END .*\n", b"", data[len(HEADER) :]), path))
+        text = data[len(HEADER) :].decode("latin-1")
+        name_ends = {comment.end() for comment in re.finditer(r"(?m)^#.*\n", text)}
+        listed = [block for block in find_blocks(text) if block.start in name_ends]
+        return set(split_bundle(remove_blocks(text, listed).encode("latin-1"), path))
     return {key for key in existing if _system_label(key) in data}
 
 

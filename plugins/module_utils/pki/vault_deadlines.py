@@ -13,6 +13,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 
 from ..base.errors import VaultError
+from ..formats.x509 import Certificate
 from ..vault_api.mounts.pki import PkiMounts, find_mounts, get_tune_path
 from ..vault_api.survey import Survey
 from .health.chains import KnownCertificates, judge_paths
@@ -27,7 +28,6 @@ from .health.issuers import (
     to_label,
 )
 from .health.issuing import IssuerDeadline, Mount, list_deadlines
-from .validity import Certificate
 
 
 @dataclass

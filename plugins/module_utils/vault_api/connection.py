@@ -15,6 +15,7 @@ from urllib.parse import urlsplit
 
 from ..base.durations import parse_duration
 from ..base.errors import VaultConfigError
+from ..formats.pem import has_private_key
 from ..net.addresses import normalize_address, normalize_server_name
 from ..net.tls import find_system_trust_store, prepare_ca_file
 from .environment import CLIENT_PAIR, list_further_trust, read_option
@@ -108,7 +109,7 @@ class Connection:
                 "directory."
             )
         for path in self.client_cert or ():
-            if "PRIVATE KEY-----" in str(path):
+            if has_private_key(str(path)):
                 raise VaultConfigError("Cannot read the client certificate. Set the path of the key, not its content.")
             if not os.access(path, os.R_OK):
                 raise VaultConfigError(

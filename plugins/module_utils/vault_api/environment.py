@@ -17,7 +17,7 @@ from urllib.parse import urlsplit
 from ..base.disk.directories import open_path
 from ..base.disk.files import new_file
 from ..base.errors import FileError
-from ..base.text_files import decode_certificates, select_certificates
+from ..formats.pem import decode_certificates, select_certificates
 from ..net.proxies import find_variable, is_direct
 from ..net.tls import collect_certificates, keep_copy
 from .families import describe_other_family, select_family

@@ -16,9 +16,9 @@ from ansible.template import Templar
 from ...filter.controller_path import controller_path
 from ...module_utils.base.disk.files import explain, read_regular
 from ...module_utils.base.errors import ConfigError
-from ...module_utils.base.text_files import decode_certificates, select_certificates
 from ...module_utils.base.untrusted import MAX_BYTES
 from ...module_utils.estate.inventory import Inventory
+from ...module_utils.formats.pem import decode_certificates, select_certificates
 from ...module_utils.vault_api.environment import read_option
 from ..ansible_core import match_hosts, read_variable, to_plain
 from .paths import operator_path

@@ -16,6 +16,7 @@ from ...filter.controller_path import controller_path
 from ...module_utils.base.disk.files import read_regular
 from ...module_utils.base.errors import TlsError
 from ...module_utils.base.untrusted import MAX_BYTES
+from ...module_utils.formats.pem import BEGIN
 from ...module_utils.pki.node_certificates import NodeCertificate, check_pair, read_system_bundle
 from ...module_utils.pki.node_names import drop_temporary
 from ...module_utils.vault.kit.content import read_certificates
@@ -59,7 +60,7 @@ def read_operator_certificate(
 
 def _get_path(variables: Mapping[str, Any], name: str) -> str:
     path = str(to_plain(variables.get(name)) or "")
-    if "-----BEGIN" in path or "://" in path:
+    if BEGIN in path or "://" in path:
         raise TlsError(f"Cannot use {name}: it is not a path. Set it to a file on the controller.")
     return controller_path(path)
 

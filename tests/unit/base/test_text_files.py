@@ -10,10 +10,8 @@ from ansible.errors import AnsibleFilterError
 from ansible_collections.custodes.security_dr.plugins.filter.file_text import file_text
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import read_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, VaultConfigError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.text_files import (
-    decode_certificates,
-    decode_text,
-)
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.text_files import decode_text
+from ansible_collections.custodes.security_dr.plugins.module_utils.formats.pem import decode_certificates
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import auth
 
 TEXT = '{"name": "Zürich"}\n\nsecond\n'

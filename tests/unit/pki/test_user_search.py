@@ -17,6 +17,7 @@ from pathlib import Path
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import TlsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import run_program
+from ansible_collections.custodes.security_dr.plugins.module_utils.formats.pem import to_der
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.ca_files import CaFiles
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.distinguished_names import (
     normalize_name,
@@ -35,7 +36,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users imp
     search,
     services,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users.found import Found, to_der
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users.found import Found
 from ansible_collections.custodes.security_dr.plugins.module_utils.proc.procfs import Proc
 from lab.mutual_tls import MutualTlsServer
 from unit.fake_systemd import FakeSystemd, answer

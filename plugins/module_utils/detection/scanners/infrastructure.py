@@ -329,7 +329,7 @@ def _check_expiry(
             times = certificates.read_expiry_dates(read_regular(target.path, transport.MAX_PEM))
         else:
             chain = get_certificate(target.host, target.port, target.ca_cert, timeout, target.server_name)
-            times = [one.not_after for one in certificates.read_path(chain)]
+            times = list(map(certificates.get_expiry, certificates.read_path(chain)))
     except (OSError, ValueError) as error:
         reason = error.strerror if isinstance(error, OSError) else str(error)
         return _make_unknown_outcome(target, reason or str(error))

@@ -12,8 +12,8 @@ from urllib.parse import urlsplit
 
 from ...base.disk.files import explain, read_regular
 from ...base.errors import FileError
-from ...base.text_files import decode_certificates
 from ...base.untrusted import MAX_BYTES
+from ...formats.pem import decode_certificates
 from ...net.addresses import split_host_port
 from ..settings import Json, Settings
 from .fault_commands import FAULT_TYPES

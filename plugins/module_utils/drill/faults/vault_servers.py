@@ -16,6 +16,7 @@ from typing import Any, NamedTuple
 from ...base.disk.files import explain
 from ...base.errors import CustodesError, DrillError
 from ...base.untrusted import load_json
+from ...formats.pem import split_certificates
 from ...net import transport
 from ...vault.node.server.config import read_configuration
 from ...vault.node.server.listeners import Listener, list_tcp_listeners
@@ -27,7 +28,6 @@ from .units import list_processes, read_control_group
 _TIMEOUT = 5
 _GO_MAIN_PACKAGES = (b"path\tgithub.com/hashicorp/vault", b"path\tgithub.com/openbao/openbao")
 """Go writes this line into each program. Source: runtime/debug.BuildInfo."""
-_CERTIFICATE = re.compile(rb"-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----")
 _LEADER = {"ha_enabled": bool, "leader_address": str, "is_self": bool}
 
 
@@ -180,10 +180,10 @@ def _trust_own_certificate(process: ServerProcess, listener: Listener) -> ssl.SS
     if not file.is_file():
         raise DrillError(f"The certificate {path} is not a file.")
     with file.open("rb") as stream:
-        certificates = _CERTIFICATE.findall(stream.read(transport.MAX_PEM))
+        certificates = split_certificates(stream.read(transport.MAX_PEM).decode("latin-1"))
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname = False
     # This is X509_V_FLAG_PARTIAL_CHAIN, which has a name only since Python 3.10.
     context.verify_flags |= 0x80000
-    context.load_verify_locations(cadata=b"\n".join(certificates).decode())
+    context.load_verify_locations(cadata="".join(certificates))
     return context

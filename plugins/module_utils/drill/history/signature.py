@@ -20,6 +20,7 @@ from ...base.disk.files import read_json, write_json
 from ...base.errors import DrillError
 from ...base.host.commands import NOT_STARTED, TIMED_OUT, Completed, Runner, run_program
 from ...base.text import shorten_output
+from ...formats.pem import has_private_key
 from . import chain
 from .versions import check_version
 
@@ -61,7 +62,7 @@ class SshSigner:
 
     def sign(self, digest: str) -> str:
         """Return the signature of a digest. Raises DrillError."""
-        if "PRIVATE KEY-----" in self.key:
+        if has_private_key(self.key):
             raise DrillError("Cannot sign the record. Set the path of the SSH key, not its content.")
         # Not through base/: the directory is new and private, and a digest is not a secret.
         with tempfile.TemporaryDirectory() as directory:

@@ -13,8 +13,8 @@ from typing import Any
 
 from ...base.disk.files import read_regular
 from ...base.errors import LogsError
-from ...base.text_files import decode_certificates, select_certificates
 from ...base.untrusted import MAX_BYTES
+from ...formats.pem import decode_certificates, select_certificates
 from ...net.tls import create_tls_context
 from ..config.outputs import PRIMARY, SECONDARY
 

@@ -13,8 +13,8 @@ from types import MappingProxyType
 from typing import Any, NamedTuple, Optional
 
 from ...base.disk.files import read_regular
-from ...base.text_files import decode_certificates, select_certificates
 from ...base.untrusted import MAX_BYTES
+from ...formats.pem import decode_certificates, select_certificates
 from ...net.addresses import format_host_port
 from ..config.formats import Section, parse_sections
 from ..config.outputs import PRIMARY, SECONDARY

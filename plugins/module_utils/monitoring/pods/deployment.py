@@ -13,8 +13,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from ...base.errors import AlertingError
-from ...base.text_files import select_certificates
 from ...base.waiting import attempts
+from ...formats.pem import select_certificates
 from ...net.kubernetes_objects import Object, get_field
 from ...report.model import Fix, Note, Remark
 from ..alertmanager.routing import parse_config

@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import islice
 from typing import NamedTuple
 
-from ..validity import Certificate
+from ...formats.x509 import Certificate
 from .defects import Defect, Problem
 from .issuers import Issuer
 

@@ -10,8 +10,8 @@ from typing import NamedTuple
 
 from ...base.durations import parse_duration
 from ...base.errors import VaultApiError
+from ...formats.x509 import Certificate, read_crl_updates
 from ...vault_api.survey import Survey
-from ..validity import Certificate, read_crl_updates
 from .defects import Defect
 from .issuers import Issuer, read_checked, to_label
 

@@ -10,8 +10,9 @@ from typing import Any, NamedTuple
 
 from ...base.errors import VaultApiError, VaultPermissionError
 from ...base.untrusted import check_types, sanitize
+from ...formats.pem import to_der
+from ...formats.x509 import Certificate, parse_certificate
 from ...vault_api.survey import Survey
-from ..validity import Certificate, parse_certificate
 from .defects import Defect
 
 REFUSES, TRUNCATES, PERMITS = "err", "truncate", "permit"
@@ -86,8 +87,8 @@ def read_issuers(survey: Survey, mount: str) -> list[Issuer]:
     for issuer_id, listed in survey.keys(f"{mount}issuers").items():
         data = read_checked(survey, f"{mount}issuer/{issuer_id}")
         behavior = data["leaf_not_after_behavior"]
-        certificate = parse_certificate(data["certificate"])
-        chain = map(parse_certificate, (data.get("ca_chain") or [])[:MAX_CHAIN])
+        certificate = parse_certificate(to_der(data["certificate"]))
+        chain = [parse_certificate(to_der(pem)) for pem in (data.get("ca_chain") or [])[:MAX_CHAIN]]
         issuer = Issuer(
             mount=mount,
             id=issuer_id,
@@ -137,7 +138,7 @@ class Revocations:
             if error.status == 404:
                 return False
             raise
-        return bool(stored.get("revocation_time")) and parse_certificate(stored["certificate"]) == certificate
+        return bool(stored.get("revocation_time")) and parse_certificate(to_der(stored["certificate"])) == certificate
 
 
 def has_invalid_urls(survey: Survey, mount: str) -> bool:

@@ -12,8 +12,8 @@ from contextlib import suppress
 from typing import Any
 
 from ...base.door.marks import on_host
+from ...formats.pem import to_der
 from ..users import files as certificate_files
-from ..users.found import to_der
 
 
 @on_host

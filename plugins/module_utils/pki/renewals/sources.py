@@ -11,6 +11,7 @@ from collections import deque
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 
+from ...formats.pem import BEGIN
 from .commands import CLIENTS, expand_script, list_programs
 from .host import Host
 
@@ -93,7 +94,7 @@ class _Reader:
         content = self.host.read(path)
         text = _COMMENT.sub("", content).replace("\\\n", " ")
         directory = os.path.dirname(path)
-        if not text or text.startswith("-----BEGIN "):
+        if not text or text.startswith(BEGIN):
             return
         if content.startswith("#!") or path.endswith(_SCRIPT_SUFFIXES) or self.host.is_executable(path):
             self.sources.has_script = True

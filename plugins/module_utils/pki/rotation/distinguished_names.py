@@ -8,41 +8,25 @@ Sources: RFC 5280, sections 4.1.2.4 and 7.1; X.690, section 8.1.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from ...formats.x509 import split_der
 
 Name = tuple[frozenset[tuple[bytes, str]], ...]
 """The object identifiers and the normalized values of each relative distinguished name."""
 
-_LONG_LENGTH = 0x80
 # TeletexString, UniversalString and BMPString. The other string types are subsets of UTF-8.
 _ENCODINGS = {0x14: "latin-1", 0x1C: "utf-32-be", 0x1E: "utf-16-be"}
 
 
 def normalize_name(der: bytes) -> Name:
     """Return the comparable form of a name in DER. Raises ValueError if the encoding is invalid."""
-    ((_tag, sequence),) = _split(der)
-    return tuple(_normalize_attributes(attributes) for _tag, attributes in _split(sequence))
+    ((_tag, sequence),) = split_der(der)
+    return tuple(_normalize_attributes(attributes) for _tag, attributes in split_der(sequence))
 
 
 def _normalize_attributes(der: bytes) -> frozenset[tuple[bytes, str]]:
     attributes = set()
-    for _tag, attribute in _split(der):
-        (_identifier_tag, identifier), (string_type, value) = _split(attribute)
+    for _tag, attribute in split_der(der):
+        (_identifier_tag, identifier), (string_type, value) = split_der(attribute)
         text = value.decode(_ENCODINGS.get(string_type, "utf-8"), errors="backslashreplace")
         attributes.add((identifier, " ".join(text.lower().split())))
     return frozenset(attributes)
-
-
-def _split(der: bytes) -> Iterator[tuple[int, bytes]]:
-    """Yield the tag and the content of each element."""
-    while der:
-        tag, length = der[:2]
-        start = 2
-        if length >= _LONG_LENGTH:
-            start += length - _LONG_LENGTH
-            length = int.from_bytes(der[2:start], "big")
-        end = start + length
-        if end > len(der):
-            raise ValueError("a name is truncated")
-        yield tag, der[start:end]
-        der = der[end:]

@@ -13,7 +13,7 @@ from functools import cache
 from ...base.errors import CaError
 from ..certificates import is_signed_by, parse_certificate, read_extension
 from ..dependents import find_below
-from ..users.files import BLOCK, normalize_block
+from ..users.files import find_trust_blocks
 from ..users.found import Found
 from .state import Rotation
 
@@ -28,7 +28,7 @@ _is_signed_by = cache(is_signed_by)
 
 def split_pems(text: str) -> list[str]:
     """Return the certificates and CRLs of a text in their comparable form."""
-    return list(filter(None, map(normalize_block, BLOCK.finditer(text))))
+    return [pem for block in find_trust_blocks(text) if (pem := block.normalize())]
 
 
 def parse(pem: str) -> x509.Certificate:

@@ -11,8 +11,8 @@ from collections.abc import Container, Sequence
 from typing import Any
 
 from ...base.errors import CaError
+from ...formats.pem import to_der
 from ..chain import verify_chain
-from ..users.found import to_der
 from .ca_files import name_old_root
 from .family import is_expired, parse
 from .roots import read_text, write_text

@@ -11,8 +11,8 @@ from pathlib import Path
 
 from ...base.disk.files import explain, new_file, read_regular
 from ...base.errors import CaError, VaultPermissionError
-from ...base.text_files import decode_certificates
 from ...base.untrusted import MAX_BYTES
+from ...formats.pem import decode_certificates, has_private_key
 from ...vault_api.mounts.pki import find_mounts
 from ...vault_api.survey import Survey
 from ..authority import NewRoot
@@ -34,7 +34,7 @@ def read_root_file(path: str) -> str:
         text = decode_certificates(read_regular(path, MAX_BYTES))
     except OSError as error:
         raise CaError(f"Cannot read the root {path}: {explain(error)}. Nothing was changed.") from error
-    if "PRIVATE KEY-----" in text:
+    if has_private_key(text):
         raise CaError(
             f"Cannot use {path}: the file contains a private key. Nothing was changed. Provide a file with only the "
             "certificate."

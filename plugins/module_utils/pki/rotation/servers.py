@@ -16,9 +16,10 @@ from ...base import activity
 from ...base.errors import CaError, TlsError
 from ...base.times import format_now
 from ...base.waiting import attempts
+from ...formats.pem import to_pem
 from ..chain import Bundle, ChainVerdict, verify_chain
 from ..endpoints import Endpoint, EndpointResult, fetch_peer_chain, verify_endpoints
-from ..users.found import Listener, to_pem
+from ..users.found import Listener
 from .answers import TIMEOUT
 from .family import Family, list_shown, parse
 from .roots import bundle_both, read_text

@@ -15,9 +15,9 @@ from typing import NamedTuple
 
 from ...base import activity
 from ...base.waiting import attempts
+from ...formats.pem import to_pem
 from ...net.addresses import normalize_server_name
 from ..endpoints import Endpoint
-from ..users.found import to_pem
 from ..users.handshake import Connect, read_handshake
 from .answers import TIMEOUT, Answers, Comparison, ask, compare
 from .client_cas import Naming, judge_names

@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import base64
 import json
 import os
 import re
@@ -17,7 +16,9 @@ from contextlib import suppress
 from itertools import islice
 
 from ...base.text_files import decode_text
-from .found import CERTIFICATE, CRL, File, to_pem
+from ...formats.pem import BEGIN, CERTIFICATE, CRL, TRUSTED_CERTIFICATE, Block, find_complete, has_private_key, to_pem
+from ...formats.x509 import measure_der
+from .found import File
 
 MAX_DEPTH, MAX_ENTRIES, MAX_SECONDS = 8, 100_000, 30
 MAX_BYTES = 2**20
@@ -25,11 +26,8 @@ MAX_BYTES = 2**20
 MAX_NAMED_BYTES = 16 * 2**20
 """The size of a file that a service or a setting names. A CRL can be large."""
 
-BLOCK = re.compile(r"-----BEGIN (CERTIFICATE|TRUSTED CERTIFICATE|X509 CRL)-----([A-Za-z0-9+/=\s]+)-----END \1-----\n?")
-
 _CODE = (".py", ".pyc", ".pyi", ".so", ".a", ".h", ".js", ".map", ".ts", ".class", ".jar", ".gz", ".png", ".html")
 _HASH_LINK = re.compile(r"[0-9a-f]{8}\.r?[0-9]+")
-_TLS_KEY = re.compile(r"(?<!OPENSSH )PRIVATE KEY-----")
 _KERNEL_FILES = ("/proc/", "/sys/")
 _JAVA_KEYSTORES = (b"\xfe\xed\xfe\xed", b"\xce\xce\xce\xce")
 _KEYSTORE_ENTRY = re.compile(rb"\x00\x05X\.509(....)", re.DOTALL)
@@ -48,35 +46,28 @@ def read_bytes(path: str, max_bytes: int) -> bytes:
         return file.read(status.st_size) if is_readable else b""
 
 
-def normalize_block(block: re.Match[str]) -> str:
-    """Return a match of BLOCK as `to_pem` writes it, or "" if it is damaged."""
-    try:
-        der = base64.b64decode("".join(block[2].split()), validate=True)
-    except ValueError:
-        return ""
-    if block[1] == CRL:
-        return to_pem(der, CRL)
-    # The trust settings of a TRUSTED CERTIFICATE follow the certificate, whose length is in its header.
-    return to_pem(der[: _measure_der(der[:4])])
+def find_trust_blocks(text: str) -> list[Block]:
+    """Return the certificates and the CRLs of a text."""
+    return find_complete(text, CERTIFICATE, TRUSTED_CERTIFICATE, CRL)
 
 
 def describe(path: str, data: bytes) -> File | None:
     """Return the certificates and the CRLs in a file's content, or None if it has neither, and no key."""
     if _DER_CERTIFICATE.match(data):
-        size = _measure_der(data[:4]) or 0
+        size = measure_der(data)
         return File(path, [to_pem(data[:size])]) if size <= len(data) else File(path, is_damaged=True)
     if data.startswith(_JAVA_KEYSTORES):
         return _describe_keystore(path, data)
-    is_utf8 = b"-----BEGIN " in data
+    is_utf8 = BEGIN.encode() in data
     if not is_utf8 and not json.detect_encoding(data).startswith(("utf-16", "utf-32")):
         return None
     # A binary file can contain PEM, and its first NULs would make it look like UTF-16.
     text = decode_text(data.replace(b"\0", b"?") if is_utf8 else data, "replace")
     # In JSON, a line break has two characters.
-    blocks = list(dict.fromkeys(map(normalize_block, BLOCK.finditer(text.replace("\\n", "\n")))))
-    certificates = [block for block in blocks if block.startswith(f"-----BEGIN {CERTIFICATE}")]
-    crls = [block for block in blocks if block.startswith(f"-----BEGIN {CRL}")]
-    has_key = bool(_TLS_KEY.search(text))
+    blocks = list(dict.fromkeys(map(Block.normalize, find_trust_blocks(text.replace("\\n", "\n")))))
+    certificates = [block for block in blocks if block.startswith(BEGIN + CERTIFICATE)]
+    crls = [block for block in blocks if block.startswith(BEGIN + CRL)]
+    has_key = has_private_key(text.replace("OPENSSH PRIVATE KEY", ""))
     if not certificates and not crls and not has_key:
         return None
     return File(path, certificates, crls, has_key, is_utf8 and _is_plain_pem(text))
@@ -88,7 +79,8 @@ def _describe_keystore(path: str, data: bytes) -> File:
     while entry := _KEYSTORE_ENTRY.search(data, position):
         position, size = entry.end(), int.from_bytes(entry[1], "big")
         fits = position + size + _KEYSTORE_DIGEST_BYTES <= len(data)
-        if fits and _measure_der(data[position : position + 4]) == size:
+        header = data[position : position + 4]
+        if fits and header.startswith((b"\x30\x81", b"\x30\x82")) and measure_der(header) == size:
             file.certificates.append(to_pem(data[position : position + size]))
             position += size
         else:
@@ -99,20 +91,13 @@ def _describe_keystore(path: str, data: bytes) -> File:
     return file
 
 
-def _measure_der(header: bytes) -> int | None:
-    """Return the size of the certificate that begins with these four bytes."""
-    if header.startswith(b"\x30\x81"):
-        return 3 + int.from_bytes(header[2:3], "big")
-    return 4 + int.from_bytes(header[2:4], "big") if header.startswith(b"\x30\x82") else None
-
-
 def _is_plain_pem(text: str) -> bool:
     """Tell a bundle from a configuration file that contains a certificate."""
-    blocks = list(BLOCK.finditer(text))
+    blocks = find_trust_blocks(text)
     if not blocks:
         return False
-    are_unindented = all(text[block.start() - 1 : block.start()] in ("", "\n") for block in blocks)
-    last_lines = text[blocks[-1].end() :].splitlines()
+    are_unindented = all(text[block.start - 1 : block.start] in ("", "\n") for block in blocks)
+    last_lines = text[blocks[-1].end :].splitlines()
     return are_unindented and all(line.startswith("#") or not line.strip() for line in last_lines)
 
 

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import hashlib
 import os
-import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
@@ -16,7 +15,8 @@ from ...base.disk.service_paths import Permissions, ensure_directory, put, read,
 from ...base.errors import TlsError
 from ...base.host.commands import Runner
 from ...base.host.systemd import Systemd
-from .files import BLOCK, MAX_NAMED_BYTES, normalize_block
+from ...formats.pem import remove_blocks
+from .files import MAX_NAMED_BYTES, find_trust_blocks
 from .found import HASHED_COPY
 
 MARKERS = "/run/custodes-ca-rotation"
@@ -49,12 +49,9 @@ def apply_edit(edit: Edit, *, check_mode: bool = False) -> bool:
     if before is None:
         raise TlsError(f"Cannot update {edit.path}: it no longer exists. Run the playbook again.")
     text = before.data.decode("latin-1")
-
-    def keep(block: re.Match[str]) -> str:
-        return "" if normalize_block(block) in edit.absent else block[0]
-
-    existing = set(map(normalize_block, BLOCK.finditer(text)))
-    text = BLOCK.sub(keep, text)
+    blocks = {block: block.normalize() for block in find_trust_blocks(text)}
+    existing = set(blocks.values())
+    text = remove_blocks(text, [block for block, pem in blocks.items() if pem in edit.absent])
     if missing := [pem for pem in edit.present if pem not in existing]:
         text += "".join(missing if text.endswith("\n") else ["\n", *missing])
     after = replace(before, data=text.encode("latin-1"))

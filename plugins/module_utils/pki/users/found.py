@@ -8,7 +8,6 @@ Certificates and CRLs are in PEM as `to_pem` writes it, so that equal text means
 
 from __future__ import annotations
 
-import base64
 import os
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field
@@ -16,20 +15,7 @@ from typing import Any
 
 from ...base.untrusted import check_types
 
-CERTIFICATE, CRL = "CERTIFICATE", "X509 CRL"
 HASHED_COPY = "custodes-hashed-"
-
-
-def to_pem(der: bytes, label: str = CERTIFICATE) -> str:
-    """Return a certificate or a CRL in PEM."""
-    text = base64.b64encode(der).decode()
-    lines = [text[start : start + 64] for start in range(0, len(text), 64)]
-    return "\n".join([f"-----BEGIN {label}-----", *lines, f"-----END {label}-----", ""])
-
-
-def to_der(pem: str) -> bytes:
-    """Return the content of a result of `to_pem`."""
-    return base64.b64decode("".join(pem.splitlines()[1:-1]))
 
 
 @dataclass

@@ -24,9 +24,9 @@ from ...base.errors import TlsError
 from ...base.host.commands import Completed, Runner
 from ...base.host.systemd import Systemd
 from ...base.host.units import Unit
+from ...formats.pem import to_pem
 from ...proc.procfs import Proc
 from . import files, starttls
-from .found import to_pem
 from .handshake import read_handshake, try_tls_12
 from .listeners import TIMEOUT
 

@@ -14,10 +14,11 @@ from fnmatch import fnmatchcase
 from functools import partial
 from typing import NamedTuple
 
+from ...formats.pem import to_der, to_pem
 from ...proc.procfs import Proc
 from ...proc.sockets import Socket, format_address
 from . import starttls
-from .found import Listener, to_der, to_pem
+from .found import Listener
 from .handshake import read_handshake
 
 NOT_TLS = frozenset({22, 23, 53, 80, 111, 139, 179, 445, 514, 601, 2049, 5355})

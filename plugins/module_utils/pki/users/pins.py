@@ -15,12 +15,11 @@ import re
 from collections.abc import Iterable
 from contextlib import suppress
 
+from ...formats.pem import PUBLIC_KEY, find_complete, remove_blocks
 from . import files
 
 _DIGEST = re.compile(rb'sha256(?://?|=")([A-Za-z0-9+/]{43}=)')
 """The spellings of curl and wget, of OkHttp, and of the RFC."""
-_PUBLIC_KEY = re.compile(rb"-----BEGIN PUBLIC KEY-----([A-Za-z0-9+/=\s]+)-----END")
-_PEM_BLOCK = re.compile(rb"-----BEGIN [A-Z0-9 ]+-----[A-Za-z0-9+/=\s]+-----END [A-Z0-9 ]+-----")
 _FILE_NAME = re.compile(rb"[\w.-]+")
 
 
@@ -32,15 +31,16 @@ def to_pin(public_key: bytes) -> str:
 def list_pins(data: bytes) -> list[str]:
     """Return the pins in the content of a file, and those of its public keys."""
     pins = {digest.decode() for digest in _DIGEST.findall(data)}
-    for block in _PUBLIC_KEY.findall(data):
+    for block in find_complete(data.decode("latin-1"), PUBLIC_KEY):
         with suppress(ValueError):
-            pins.add(to_pin(base64.b64decode(block)))
+            pins.add(to_pin(block.decode()))
     return sorted(pins)
 
 
 def is_key_file(data: bytes) -> bool:
     """Return whether a file has nothing but PEM blocks, so that only a program that is given its path can pin a key."""
-    return not _PEM_BLOCK.sub(b"", data).strip()
+    text = data.decode("latin-1")
+    return not remove_blocks(text, find_complete(text)).strip()
 
 
 def list_unnamed(key_files: Iterable[str], searched: Iterable[str]) -> list[str]:

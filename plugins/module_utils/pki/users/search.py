@@ -17,10 +17,11 @@ from typing import Optional
 from ...base.door.marks import Seconds
 from ...base.host.commands import Runner
 from ...base.host.systemd import Systemd
+from ...formats.pem import to_der
 from ...proc.procfs import Proc
 from ..system_store import SystemStore
 from . import connections, files, listeners
-from .found import File, Found, to_der
+from .found import File, Found
 from .pins import is_key_file, list_pins, list_unnamed
 from .services import Running, find_services
 

@@ -15,6 +15,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from itertools import islice
 
+from ...formats.pem import BEGIN
 from ...proc.procfs import Proc, parse_unit
 from .files import read_bytes, walk
 from .found import Service
@@ -138,7 +139,7 @@ def _read_configurations(starts: list[str], peers: set[str]) -> set[str]:
         read.add(file)
         with suppress(OSError):
             text = _COMMENT.sub("", os.fsdecode(read_bytes(file, _MAX_CONFIG_BYTES)))
-            if "\0" in text or "-----BEGIN " in text[:1024]:
+            if "\0" in text or BEGIN in text[:1024]:
                 continue
             peers |= _find_peers(text)
             # HAProxy's ca-base makes a name relative to a directory that the file names.

@@ -18,7 +18,7 @@ from typing import Any, NamedTuple
 from ...base.disk.files import explain, read_regular
 from ...base.errors import ConfigError, FileError
 from ...base.hiding.redaction import find_inline_secrets
-from ...base.text_files import decode_certificates, select_certificates
+from ...formats.pem import decode_certificates, select_certificates
 from ...logs.backends.audit_sources import KIT_VARIABLE as AUDIT_SHIPPING
 from ...vault_api.seal import PUBLIC_OPTIONS
 from ...vault_api.sites.record import GROUPS

@@ -20,8 +20,8 @@ from ...base.host import exporter
 from ...base.host.commands import Runner
 from ...base.host.programs import find_installed
 from ...base.host.systemd import Systemd
-from ...base.text_files import select_certificates
 from ...base.untrusted import load_json
+from ...formats.pem import select_certificates
 from ...logs.host.shippers import Shippers, inspect_shippers
 from ...logs.host.takeover import Service
 from ...services.config import CREDENTIAL_SUFFIX

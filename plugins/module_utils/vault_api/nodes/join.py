@@ -15,9 +15,9 @@ from typing import Any
 from ...base import activity
 from ...base.disk.files import read_regular
 from ...base.errors import VaultConfigError, VaultError, VaultUnreachableError
-from ...base.text_files import decode_certificates
 from ...base.untrusted import MAX_BYTES
 from ...base.waiting import attempts
+from ...formats.pem import decode_certificates
 from ...report.model import Note, Remark
 from ..client import VaultClient
 from ..failures import MAX_WAIT

@@ -75,7 +75,7 @@ def test_damaged_data_only_raises_value_error(data: st.DataObject) -> None:
         content[data.draw(st.integers(0, len(content) - 1))] = data.draw(st.integers(0, 255))
     length = data.draw(st.integers(0, len(content)))
     with suppress(ValueError):
-        certificates.read_not_after(bytes(content[:length]))
+        certificates.read_expiry_dates(bytes(content[:length]))
 
 
 @given(st.binary(max_size=60))
@@ -87,7 +87,7 @@ def test_random_data_only_raises_value_error(noise: bytes) -> None:
 
 def test_truncated_certificate_in_a_chain_is_an_error() -> None:
     chain = to_pem(make_certificate(NOW), make_certificate(NOW))
-    with pytest.raises(ValueError, match="truncated certificate"):
+    with pytest.raises(ValueError, match="damaged certificate"):
         certificates.read_expiry_dates(chain[:-40])
 
 

@@ -10,7 +10,7 @@ import threading
 from datetime import timedelta
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.validity import read_crl_updates
+from ansible_collections.custodes.security_dr.plugins.module_utils.formats.x509 import read_crl_updates
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import pki_metrics
 from cryptography import x509
 from cryptography.hazmat.primitives.asymmetric import ed25519

@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import hashlib
 import os
-import re
 import shutil
 import ssl
 from collections.abc import Iterable
@@ -21,6 +20,8 @@ from ....base.disk import service_paths
 from ....base.disk.files import read_regular
 from ....base.disk.owned_files import Content
 from ....base.host.commands import Runner, require
+from ....formats.pem import CERTIFICATE, find_complete, to_pem
+from ....formats.x509 import is_der_sequence
 from ....pki.store_files import MAX_STORE_BYTES
 from ....pki.system_store import SYSTEM_STORES, find_system_store
 from ..server.saved import Entry, make_root_entry
@@ -33,7 +34,6 @@ _OF_DEBIAN = "/usr/share/ca-certificates/mozilla"
 _OF_THE_HOST = ("ssl-cert-snakeoil.pem", "localhost.crt", "postfix.pem")
 """Packages generate these certificates for each host."""
 _PROGRAM_PATH = "/usr/sbin:/usr/bin:/sbin:/bin"
-_PEM = re.compile(r"-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----")
 
 
 def list_added() -> list[Entry]:
@@ -114,16 +114,16 @@ def _read(paths: Iterable[Path]) -> dict[str, Path]:
         data = b""
         with suppress(OSError):
             data = read_regular(path, MAX_STORE_BYTES)
-        for block in _PEM.findall(data.decode(errors="replace")):
-            with suppress(ValueError):
-                found[ssl.DER_cert_to_PEM_cert(ssl.PEM_cert_to_DER_cert(block))] = Path(path)
+        for block in find_complete(data.decode("latin-1"), CERTIFICATE):
+            if certificate := block.normalize():
+                found[certificate] = Path(path)
         if _is_der_certificate(data):
-            found[ssl.DER_cert_to_PEM_cert(data)] = Path(path)
+            found[to_pem(data)] = Path(path)
     return found
 
 
 def _is_der_certificate(data: bytes) -> bool:
-    if not data.startswith(b"\x30\x82"):
+    if not is_der_sequence(data):
         return False
     # A private key begins with the same bytes.
     with suppress(ssl.SSLError):

@@ -32,9 +32,9 @@ from ....base.errors import CustodesError, FileError, ProtectionError
 from ....base.host.commands import Runner
 from ....base.host.systemd import Systemd
 from ....base.host.units import Unit
-from ....base.text_files import select_certificates
 from ....formats.hcl import MAX_LENGTH
 from ....formats.hcl_tokens import Scalar
+from ....formats.pem import select_certificates
 from ....vault_api.configuration import list_config_paths
 from ....vault_api.products import parse_version_output, read_variable
 from ..new_host import system_cas

@@ -31,6 +31,7 @@ from ....base.host.commands import Runner
 from ....base.host.staging import staging_directory
 from ....base.host.systemd import Systemd
 from ....base.untrusted import DataError, load_json
+from ....formats.pem import has_private_key, split_certificates
 from ....vault_api.configuration import Configuration
 from .config_changes import find_harmful_changes, hash_key_files, hide_in_text, hide_secrets
 
@@ -53,7 +54,6 @@ _UNKNOWN_OPTION = "Unknown or unsupported"
 _CRASH = "panic: "
 # Vault's check trusts only the roots in the server's own file, which normally has none.
 _UNKNOWN_ROOT = "Failed to verify intermediate certificate: x509: certificate signed by unknown authority"
-_END_OF_CERTIFICATE = "-----END CERTIFICATE-----"
 _PROBLEM = re.compile(rf"failure \] .{{1,500}}: |{_UNKNOWN_OPTION}")
 
 
@@ -156,7 +156,7 @@ class ServerFiles:
                 "Nothing was changed. Move the secret to the environment_content option."
             )
         for certificate in self._desired.certificates:
-            if certificate.mode & stat.S_IROTH and "PRIVATE KEY-----" in certificate.content:
+            if certificate.mode & stat.S_IROTH and has_private_key(certificate.content):
                 raise VaultConfigError(
                     f"Cannot write {certificate.path}: the content includes a private key, and every user can read "
                     "the file. Nothing was changed. Provide only the certificates."
@@ -350,9 +350,8 @@ class ServerFiles:
 
 def _prepare_for_check(certificate: Certificate) -> str:
     """Return only the leaf of the server's chain. After an unknown root, Vault would not check the leaf's dates."""
-    leaf, end, issuers = certificate.content.partition(_END_OF_CERTIFICATE)
-    is_chain = certificate.name == "server.pem" and _END_OF_CERTIFICATE in issuers
-    return f"{leaf}{end}\n" if is_chain else certificate.content
+    chain = split_certificates(certificate.content)
+    return chain[0] if certificate.name == "server.pem" and len(chain) > 1 else certificate.content
 
 
 def _list_values(environment: str) -> list[str]:

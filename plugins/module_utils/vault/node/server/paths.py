@@ -18,7 +18,7 @@ from typing import NamedTuple
 
 from ....base.disk.files import MAX_SECRET_BYTES, read_regular
 from ....base.text import escape_line
-from ....base.text_files import select_certificates
+from ....formats.pem import BEGIN, select_certificates
 from ..new_host import system_cas
 from .large_files import is_compiled
 from .saved import Entry, Gap, Need, is_within
@@ -168,5 +168,5 @@ def _read_only_certificates(path: str) -> str:
     if os.path.getsize(path) > MAX_SECRET_BYTES:
         return ""
     text = read_regular(os.path.realpath(path), MAX_SECRET_BYTES).decode(errors="replace")
-    is_embedded = re.search(r"""["']-----BEGIN""", text)
+    is_embedded = any(quote + BEGIN in text for quote in "\"'")
     return "" if "PRIVATE KEY" in text or is_embedded else select_certificates(text)

@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 import os
-import re
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple
@@ -15,12 +14,11 @@ from ....base.disk import service_paths
 from ....base.disk.owned_files import Change, Content
 from ....base.errors import FileError, TlsError
 from ....base.untrusted import MAX_BYTES
-from ....pki.node_names import drop_temporary, list_choices, split_certificates
+from ....formats.pem import find_private_key, has_private_key, split_certificates
+from ....pki.node_names import drop_temporary, list_choices
 from ....vault_api.configuration import Configuration
 from ..server.listeners import Listener, list_tcp_listeners
 from .keys import create_key, create_request
-
-_KEY = re.compile(r"(?s)-----BEGIN [A-Z ]{0,20}PRIVATE KEY-----.{1,20000}?PRIVATE KEY-----")
 
 
 class Pair(NamedTuple):
@@ -77,7 +75,7 @@ def _make_pair(directory: str, *paths: object) -> Pair:
 def ensure_key(files: TlsFiles, key_type: str) -> bool:
     """Create the key unless it exists. Return whether it is new. Raises TlsError and FileError."""
     path = service_paths.resolve(files.pairs[0].key)
-    if _KEY.search(read_text(path)):
+    if find_private_key(read_text(path)):
         return False
     try:
         key = create_key(key_type)
@@ -148,10 +146,10 @@ def read_text(path: str) -> str:
 
 def _read_key(files: TlsFiles) -> str:
     path = files.pairs[0].key
-    match = _KEY.search(read_text(path))
-    if not match:
+    key = find_private_key(read_text(path))
+    if not key:
         raise _make_key_error(f"use {path}", "it has no private key")
-    return f"{match[0]}\n"
+    return key
 
 
 def _add_certificates(bundle: str, ca: str) -> str:
@@ -163,8 +161,8 @@ def _add_certificates(bundle: str, ca: str) -> str:
 
 def _plan_file(files: TlsFiles, path: str, text: str) -> Change:
     before, data = service_paths.read(path, MAX_BYTES), text.encode()
-    had_key = before is not None and b"PRIVATE KEY-----" in before.data
-    if _KEY.search(text) and not had_key:
+    had_key = before is not None and has_private_key(before.data.decode("latin-1"))
+    if find_private_key(text) and not had_key:
         return Change(path, before, Content(data, 0o600, files.uid, files.gid))
     if before is None:
         return Change(path, None, Content(data, 0o644, files.uid, files.gid))

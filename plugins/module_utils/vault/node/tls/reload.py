@@ -15,7 +15,8 @@ from urllib.parse import urlsplit
 
 from ....base.errors import TlsError
 from ....base.waiting import is_empty, poll
-from ....pki.node_names import is_temporary, split_certificates
+from ....formats.pem import split_certificates, to_der
+from ....pki.node_names import is_temporary
 from ....vault_api.products import read_variable
 from ..server.config import read_configuration
 from ..server.listeners import Listener, is_loopback, list_tcp_listeners
@@ -86,7 +87,7 @@ def replace_certificate(
     For `ca` and `key`, see `tls_files.plan_changes`.
     """
     changes = tls_files.plan_changes(listener.files, chain, ca, key)
-    expected = ssl.PEM_cert_to_DER_cert(split_certificates(chain)[0])
+    expected = to_der(split_certificates(chain)[0])
     # A killed run may have written the files without the signal.
     if not changes and not _find_problem(listener, expected):
         return False

@@ -6,14 +6,14 @@
 from __future__ import annotations
 
 import base64
-import ssl
 import time
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from typing import NamedTuple
 
 from ....base.errors import CustodesError, SecretsError, VaultApiError
-from ....pki.validity import Certificate, parse_certificate, read_crl_number
+from ....formats.pem import find_blocks, to_der, to_pem
+from ....formats.x509 import Certificate, parse_certificate, read_crl_number
 from .sides import Mounts
 
 _MAX_ROTATIONS = 2000
@@ -50,7 +50,7 @@ def find_missing(mounts: Mounts, scope: Scope) -> dict[str, str]:
     missing = {}
     for serial in sorted(set(map(_to_entry_name, mounts.list_old("certs/revoked"))) - revoked):
         entry = mounts.snapshot.read_entry(mounts.source, f"revoked/{serial}")
-        pem = ssl.DER_cert_to_PEM_cert(base64.b64decode(entry["certificate_bytes"]))
+        pem = to_pem(base64.b64decode(entry["certificate_bytes"]))
         certificate = _parse(pem, f"the revocation {serial}")
         # A server lists no expired certificate, and revokes its own issuers by another request.
         if certificate.not_after <= time.time() or certificate.der in live_issuers:
@@ -71,7 +71,7 @@ def _is_on_crl(issuer: Certificate, certificate: Certificate, recorded_issuer: C
 
 def _parse(pem: str, owner: str) -> Certificate:
     try:
-        return parse_certificate(pem)
+        return parse_certificate(to_der(pem))
     except ValueError as error:
         raise SecretsError(f"Cannot read the certificate of {owner}: {error}. Try another snapshot.") from error
 
@@ -148,10 +148,10 @@ def _read_number(read: Callable[[str], Mapping[str, str]], issuer_id: str) -> in
         if error.status != 500:
             raise
         return 0
-    if not any(line for line in pem.splitlines() if not line.startswith("-----")):
+    if not any(block.body.strip() for block in find_blocks(pem)):
         return 0
     try:
-        return read_crl_number(pem)
+        return read_crl_number(to_der(pem))
     except ValueError as error:
         raise SecretsError(f"Cannot read the number of the CRL of the issuer {issuer_id}: {error}.") from error
 

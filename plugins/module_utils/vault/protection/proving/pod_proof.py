@@ -13,7 +13,7 @@ from typing import Any
 
 from ....base.errors import CustodesError
 from ....base.hiding.redaction import mask_values
-from ....base.text_files import select_certificates
+from ....formats.pem import select_certificates
 from ....vault_api.own_objects import CANARY
 from ....vault_api.pods.server import read_pod_server
 from ....vault_api.pods.statefulset import open_statefulset

@@ -13,8 +13,8 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from ....base.disk.files import read_regular
-from ....base.text_files import decode_certificates
 from ....base.untrusted import MAX_BYTES
+from ....formats.pem import decode_certificates
 from .context import Context
 from .run import Operation
 

@@ -10,9 +10,9 @@ from collections.abc import Mapping
 from typing import Any
 
 from ....base.disk.files import new_file
+from ....formats.pem import split_certificates
 from ....net.addresses import is_address
 from ....pki.node_certificates import list_shared_names, read_key_type, read_system_bundle
-from ....pki.node_names import split_certificates
 from ....pki.own_pki import Refusal, sign_node
 from ....report.commands import format_playbook
 from ..engine.context import Context

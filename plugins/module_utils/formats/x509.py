@@ -1,14 +1,13 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Read the dates and limits of certificates and CRLs without `cryptography`, which the snapshot agent lacks.
+"""Read certificates and CRLs in DER without `cryptography`, which the hosts lack.
 
-Source: RFC 5280. Nothing is verified. All times are Unix times. Every function raises ValueError for invalid data.
+Sources: RFC 5280 and ITU-T X.690. Nothing is verified. All times are Unix times. Invalid data raises ValueError.
 """
 
 from __future__ import annotations
 
-import base64
 import re
 from collections.abc import Iterator
 from itertools import islice
@@ -77,9 +76,10 @@ class Certificate(NamedTuple):
         return self.subject == other.subject and self.public_key == other.public_key
 
 
-def parse_certificate(pem: str) -> Certificate:
+def parse_certificate(der: bytes) -> Certificate:
     """Return the fields of a certificate."""
-    der = _decode(pem)
+    if measure_der(der) > len(der):
+        raise ValueError("the DER data ends early")
     serial, _algorithm, issuer, validity, subject, public_key = _read_signed_fields(der, _VERSION, 6)
     not_before, not_after = islice(_iter_elements(validity.content), 2)
     extensions = _read_extensions(der, _CERTIFICATE_EXTENSIONS)
@@ -114,16 +114,34 @@ def read_crl_updates(start: bytes) -> tuple[float, float]:
     return _parse_time(this_update), _parse_time(next_update)
 
 
-def read_crl_number(pem: str) -> int:
+def read_crl_number(der: bytes) -> int:
     """Return the number that the issuer raises with each new CRL."""
-    extensions = _read_extensions(_decode(pem), _CRL_EXTENSIONS)
+    extensions = _read_extensions(der, _CRL_EXTENSIONS)
     if _CRL_NUMBER not in extensions:
         raise ValueError("the CRL has no number")
     return int.from_bytes(extensions[_CRL_NUMBER], "big")
 
 
-def _decode(pem: str) -> bytes:
-    return base64.b64decode(re.sub(r"-----[A-Z0-9 ]+-----", "", pem))
+def is_der_sequence(data: bytes) -> bool:
+    """Return whether a file begins like a certificate or a long key in DER, which no text does."""
+    return data.startswith(b"\x30\x82")
+
+
+def measure_der(start: bytes) -> int:
+    """Return the size of the sequence that begins with these bytes, including its header."""
+    if len(start) < 2 or start[0] != _SEQUENCE:
+        raise ValueError("the data is not a DER sequence")
+    return _locate_content(start, 0)[1]
+
+
+def split_der(der: bytes) -> list[_Element]:
+    """Return the tag and the content of each element of one level."""
+    position = 0
+    while position + 2 <= len(der):
+        position = _locate_content(der, position)[1]
+    if position != len(der):
+        raise ValueError("the DER data ends early")
+    return list(_iter_elements(der))
 
 
 def _read_extensions(der: bytes, tag: int) -> dict[bytes, bytes]:
@@ -179,14 +197,19 @@ def _iter_elements(der: bytes) -> Iterator[_Element]:
     """Yield the elements of one level. The content of the last one may be cut off."""
     position = 0
     while position + 2 <= len(der):
-        tag, length = der[position : position + 2]
-        position += 2
-        if length & 0x80:
-            size = length & 0x7F
-            length = int.from_bytes(der[position : position + size], "big")
-            position += size
-        yield _Element(tag, der[position : position + length])
-        position += length
+        start, end = _locate_content(der, position)
+        yield _Element(der[position], der[start:end])
+        position = end
+
+
+def _locate_content(der: bytes, position: int) -> tuple[int, int]:
+    """Return where the content of an element starts and ends, according to its header."""
+    length, start = der[position + 1], position + 2
+    if length & 0x80:
+        size = length & 0x7F
+        length = int.from_bytes(der[start : start + size], "big")
+        start += size
+    return start, start + length
 
 
 def _parse_time(element: _Element) -> float:
