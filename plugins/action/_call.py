@@ -14,11 +14,16 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
+from ansible.errors import AnsibleError
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible.plugins.action import ActionBase, normal
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.door import signature
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.door.marks import Place
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
+    ConfigError,
+    CustodesError,
+    describe_unexpected,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import is_hidden, iter_values
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_message
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix
@@ -48,6 +53,10 @@ class ActionModule(Task, normal.ActionModule):  # type: ignore[misc]
             return self._call_function(to_plain(self._task.args))
         except CustodesError as error:
             return _describe_failure(error, str(error))
+        except AnsibleError:
+            raise
+        except Exception as error:  # noqa: BLE001 - Ansible would show its text unmasked, or only "Task failed."
+            return _describe_failure(error, hide(describe_unexpected(error), to_plain(self._task.args), []))
 
     def _call_function(self, options: dict[str, Any]) -> Result:
         arguments = {**options.pop("arguments", {}), **options}
@@ -61,11 +70,16 @@ class ActionModule(Task, normal.ActionModule):  # type: ignore[misc]
         validation = ArgumentSpecValidator(spec).validate(arguments)
         try:
             for problem in validation.error_messages:
-                raise ConfigError(f"Cannot run the task: {problem}. Nothing was changed.")
+                raise ConfigError(f"Cannot run the task: {problem}. Nothing was changed.")  # noqa: TRY301
             return signature.call(function, validation.validated_parameters, self)
         except CustodesError as error:
             secrets = list(iter_values(spec, arguments, is_hidden if validation.error_messages else _is_secret))
             return _describe_failure(error, hide(str(error), arguments, secrets))
+        except AnsibleError:
+            raise
+        except Exception as error:  # noqa: BLE001 - its text may quote any private argument
+            secrets = list(iter_values(spec, arguments, is_hidden))
+            return _describe_failure(error, hide(describe_unexpected(error), arguments, secrets))
 
     def _execute_module(self, *, wrap_async: bool = False, **_keywords: Any) -> Result:
         """Run the module that a user's task names. Only Ansible's action for ordinary modules calls this."""
@@ -100,10 +114,10 @@ def _is_secret(rules: Mapping[str, Any]) -> bool:
     return bool(rules.get("no_log"))
 
 
-def _describe_failure(error: CustodesError, message: str) -> Result:
+def _describe_failure(error: Exception, message: str) -> Result:
     return {
         "changed": False,
-        **error.fields,
+        **(error.fields if isinstance(error, CustodesError) else {}),
         "failed": True,
         "msg": escape_message(message),
         "error_type": type(error).__name__,

@@ -16,7 +16,7 @@ from ansible.module_utils.basic import AnsibleModule, env_fallback, missing_requ
 from ansible.module_utils.errors import AnsibleFallbackNotFound
 
 from .base.durations import SECONDS
-from .base.errors import CustodesError
+from .base.errors import CustodesError, describe_unexpected
 from .base.hiding.redaction import (
     PRIVATE,
     Redactor,
@@ -390,14 +390,11 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         return Completed(*result)
 
     def run(self, action: Callable[[], Mapping[str, Any]]) -> None:
-        """Run the action and exit with its result. Report a CustodesError as a module failure."""
+        """Run the action and exit with its result. Report each exception as a module failure."""
         try:
             result = action()
         except CustodesError as error:
             self.fail_json(msg=str(error), error_type=type(error).__name__, **error.fields)
-        except Exception as error:
-            # Ansible prints the message of an unexpected exception without masking anything.
-            redactor = Redactor({"options": self.params, "secrets": list(self.no_log_values)})
-            error.args = tuple(redactor.text(item) if isinstance(item, str) else item for item in error.args)
-            raise
+        except Exception as error:  # noqa: BLE001 - Ansible would show its text unmasked, or only "Module failed."
+            self.fail_json(msg=describe_unexpected(error), error_type=type(error).__name__)
         self.exit_json(**result)

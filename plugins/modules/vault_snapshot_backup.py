@@ -201,9 +201,7 @@ OPTIONS = {
 }
 
 
-def main() -> None:
-    """Entry point."""
-    module = SecurityDrModule({**STORES_SPEC, **OPTIONS})
+def _back_up(module: SecurityDrModule) -> dict[str, object]:
     config = {name: module.params[name] for name in OPTIONS}
     config["vault"] = {name: module.params[name] for name in (*CONNECTION_SPEC, *AUTH_SPEC)}
     config["destinations"] = module.params["stores"]
@@ -216,7 +214,13 @@ def main() -> None:
     }
     if report.problem:
         module.fail_json(msg=report.problem, error_type=report.error_type, **result)
-    module.exit_json(**result)
+    return result
+
+
+def main() -> None:
+    """Entry point."""
+    module = SecurityDrModule({**STORES_SPEC, **OPTIONS})
+    module.run(lambda: _back_up(module))
 
 
 if __name__ == "__main__":

@@ -8,10 +8,10 @@
 Any change of a snapshot has to unpack it and pack it again. The combination also verifies its input and its result.
 """
 
+import heapq
 import sys
 import tempfile
 from dataclasses import dataclass
-from itertools import islice
 from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
@@ -37,8 +37,7 @@ class WithKeys:
     data: archives.Entries
 
     def __iter__(self):
-        yield from self.keys
-        yield from islice(self.data, 1, None)
+        return heapq.merge(self.keys, (entry for entry in self.data if entry[0] != "core/keyring"))
 
 
 def measure():

@@ -115,17 +115,18 @@ class Entries:
 
     def __iter__(self) -> Iterator[Entry]:
         rng = random.Random(self.seed)  # noqa: S311
-        yield "core/keyring", rng.getrandbits(8 * 300).to_bytes(300, "little")
-        remaining, number = self.size, 0
+        keyring = rng.getrandbits(8 * 300).to_bytes(300, "little")
+        remaining, number, parts = self.size, 0, [("core/keyring", 0, 0, 0)]
         while remaining > 0:
             length = min(remaining, rng.randint(self.smallest, self.largest))
             plain = int(length * self.compressible)
             start = rng.randrange(len(_POOL) - length)
-            value = _POOL[start : start + length - plain] + b"=" * plain
             mount = ("logical/3f0a8c1e-77c9", "sys/token/id", "sys/expire/id", "auth/9bd0c2aa-1e5f")[number % 4]
-            yield f"{mount}/{number:012d}", value
+            parts.append((f"{mount}/{number:012d}", start, length, plain))
             remaining -= length
             number += 1
+        for key, start, length, plain in sorted(parts):
+            yield key, _POOL[start : start + length - plain] + b"=" * plain if length else keyring
 
 
 SMALL = Entries(size=20_000)

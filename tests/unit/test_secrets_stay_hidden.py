@@ -85,12 +85,16 @@ def test_operator_error_fails_the_task_with_its_error_type(
     assert (result["failed"], result["error_type"]) == (True, "VaultConfigError")
 
 
-def test_unexpected_exception_propagates(monkeypatch: pytest.MonkeyPatch) -> None:
-    def raise_key_error() -> dict[str, Any]:
-        raise KeyError("a bug")
+@pytest.mark.parametrize(("error", "cause"), [(KeyError("pattern", "my-token"), "pattern"), (MemoryError(), "memory")])
+def test_an_unexpected_exception_fails_with_its_cause(error, cause, capsys) -> None:
+    def fail() -> dict[str, Any]:
+        raise error
 
-    with patch_module_args({"url": URL}), pytest.raises(KeyError):
-        glue.SecurityDrModule({}).run(raise_key_error)
+    with patch_module_args({"url": URL, "token": "my-token"}), pytest.raises(SystemExit):
+        glue.SecurityDrModule({}).run(fail)
+    result = json.loads(capsys.readouterr().out)
+    result.pop("_ansible_new_secrets", None)
+    assert (result["failed"], cause in result["msg"], "my-token" in str(result)) == (True, True, False)
 
 
 @pytest.mark.slow

@@ -1,15 +1,17 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The errors that an operator can resolve. Any other exception is a bug and keeps its traceback.
+"""The errors that an operator can resolve. `describe_unexpected` has the message for any other exception.
 
 Every message includes the request, the address, the response and the next step.
 """
 
 from __future__ import annotations
 
+import traceback
 from collections.abc import Mapping, Sequence
 from enum import Enum
+from pathlib import PurePath
 from typing import Optional, TypeVar
 
 from .text import escape_message
@@ -303,3 +305,16 @@ class BaselineTooNew(DetectionError):  # noqa: N818
 
 class NodeStartError(RestoredNodeError):
     """The empty node does not start with its seal, so the snapshot was not tried."""
+
+
+def describe_unexpected(error: Exception) -> str:
+    """Return the cause and the place of an exception that no code has handled. The caller hides the secrets in it."""
+    frames = traceback.extract_tb(error.__traceback__)
+    frame = next((one for one in reversed(frames) if "security_dr" in one.filename), frames[-1])
+    place = f"{frame.name} ({PurePath(frame.filename).name}:{frame.lineno})"
+    if isinstance(error, MemoryError):
+        cause, advice = "it has run out of memory", "Give it more memory"
+    else:
+        cause = f"{type(error).__name__}: {error}".removesuffix(": ")
+        advice = "Fix the cause" if isinstance(error, OSError) else "Check the input, or report this as a bug"
+    return f"The task has stopped in {place}: {cause}. It may have made some of its changes. {advice}."

@@ -8,6 +8,8 @@ This is the only file of the collection that calls the JSON parser. It uses only
 
 from __future__ import annotations
 
+import gzip
+import io
 import json
 import os
 import re
@@ -70,6 +72,13 @@ class DataError(ValueError):
     """The data is invalid. The message is a clause such as ``it is nested too deeply``, and quotes no value."""
 
 
+class TooLargeError(DataError):
+    """Compressed data would fill the memory."""
+
+    def __init__(self) -> None:
+        super().__init__(f"it decompresses to more than {MAX_BYTES // 2**20} MiB")
+
+
 class ExactFloat(float):
     """A number with the digits that its document has, which `dump_exact_json` writes again."""
 
@@ -92,6 +101,15 @@ def dump_exact_json(value: object, indent: int | None = None) -> str:
 
     first, *rests = json.dumps(mark_numbers(value), indent=indent, sort_keys=True).split(f'"{mark}')
     return first + "".join(rest.replace('"', "", 1) for rest in rests)
+
+
+def gunzip(data: bytes) -> bytes:
+    """Return the content of gzip data, which may have MAX_BYTES. Raises TooLargeError, and the errors of gzip."""
+    with gzip.GzipFile(fileobj=io.BytesIO(data)) as file:
+        content = file.read(MAX_BYTES + 1)
+    if len(content) > MAX_BYTES:
+        raise TooLargeError
+    return content
 
 
 def load_json(

@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from ..base.untrusted import DataError
+from ..base.untrusted import MAX_BYTES, DataError, TooLargeError
 from .protobuf import read_varint
 
 _COMPRESSED, _UNCOMPRESSED = 0, 1
@@ -16,7 +16,7 @@ _LONG_LITERAL = 60
 
 def decompress(stream: bytes) -> bytes:
     """Return the content of a framed stream. This skips the checksums, so authenticate it first. Raises DataError."""
-    blocks, position = [], 0
+    content, position = bytearray(), 0
     while position < len(stream):
         kind, start = stream[position], position + _HEADER
         position = start + int.from_bytes(stream[position + 1 : start], "little")
@@ -24,8 +24,10 @@ def decompress(stream: bytes) -> bytes:
             raise DataError("a chunk is cut off")
         data = stream[start + _CHECKSUM : position]
         if kind in (_COMPRESSED, _UNCOMPRESSED):
-            blocks.append(_decompress_block(data) if kind == _COMPRESSED else data)
-    return b"".join(blocks)
+            content += _decompress_block(data) if kind == _COMPRESSED else data
+        if len(content) > MAX_BYTES:
+            raise TooLargeError
+    return bytes(content)
 
 
 def _decompress_block(block: bytes) -> bytes:

@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 import base64
-import gzip
 import io
 import json
 import re
@@ -21,7 +20,7 @@ from ..base.errors import KubectlError
 from ..base.hiding.command_output import hide_in_output
 from ..base.hiding.redaction import list_values, mask_values
 from ..base.text import shorten_output
-from ..base.untrusted import load_json
+from ..base.untrusted import gunzip, load_json
 from .kubectl import Kubectl
 from .kubernetes_objects import get_field
 
@@ -53,7 +52,7 @@ def read_revisions(kubectl: Kubectl, name: str) -> list[dict[str, Any]]:
 def _decode(secret: Mapping[str, Any]) -> dict[str, Any]:
     try:
         packed = base64.b64decode(base64.b64decode(secret["data"]["release"]))
-        return dict(load_json(gzip.decompress(packed), dict, max_bytes=2**26))
+        return dict(load_json(gunzip(packed), dict))
     except (KeyError, ValueError, OSError, EOFError, zlib.error) as error:
         name = secret["metadata"]["name"]
         raise KubectlError(f"Cannot read the Secret {name} as a Helm release ({type(error).__name__}).") from None

@@ -84,6 +84,19 @@ def test_the_options_of_a_task_override_its_arguments():
     assert "it is empty" in result["msg"]
 
 
+@pytest.mark.parametrize(
+    ("error", "cause"),
+    [(KeyError("pattern", "my-password"), "pattern"), (MemoryError(), "memory"), (OSError(28, "No space"), "No space")],
+)
+def test_an_unexpected_exception_fails_with_its_cause(monkeypatch, error, cause):
+    def stumble(password: Secret[str]):
+        raise error
+
+    monkeypatch.setattr(functions, "load", lambda _name, _place: stumble)
+    result = run_task(build_task(), "stumble", password="my-password")
+    assert (result["failed"], cause in result["msg"], "my-password" in str(result)) == (True, True, False)
+
+
 def test_a_role_stops_at_a_removed_variable():
     variables = {"role_name": "custodes.security_dr.watchdog", "watchdog_grace_period": 5}
     assert run_task(build_task(variables), "inputs.selection.check_role") == {"changed": False}

@@ -17,9 +17,10 @@ from ...formats.protobuf import read_varint
 from .expiring import LastingKeys
 from .passport import AUDIT_TABLES, KEY_ENTRIES, LEADERS, MAX_KEY_ENTRY_BYTES, PREFIXES, PassportCollector
 
-# physical/raft/snapshot.go reads with NewDelimitedReader(file, math.MaxInt32); bolt's MaxKeySize bounds the key.
-MAX_ENTRY = 2**31 - 1
+MAX_ENTRY = 128 * 2**20
+"""Later readers hold a whole entry in memory. By default, a server accepts 1 MiB (``max_entry_size``)."""
 MAX_KEY = 32768
+"""This is MaxKeySize of bbolt."""
 MAX_PREFIXES = 256
 MAX_PREFIX_LENGTH = 128
 OTHER = "other"
@@ -65,7 +66,7 @@ class EntryCounter:
         """Read the next bytes of state.bin.
 
         Raises:
-            SnapshotCorruptError: an entry is malformed or reaches beyond the end of state.bin.
+            SnapshotCorruptError: an entry is malformed or too large, or reaches beyond the end of state.bin.
         """
         if self._skip >= len(data):
             self._skip -= len(data)
@@ -178,7 +179,7 @@ class EntryCounter:
         try:
             return read_varint(data, pos, MAX_ENTRY)
         except DataError:
-            raise self._malformed(start, f"has a length over {MAX_ENTRY} bytes") from None
+            raise self._malformed(start, f"has a length over the limit of {MAX_ENTRY // 2**20} MiB") from None
 
     def _check_text(self, key: bytes, start: int) -> None:
         try:

@@ -14,8 +14,6 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import IO, NamedTuple
 
-from ...base.errors import SnapshotCorruptError
-from ...base.untrusted import DataError
 from ...formats.bolt import has_keys, read_values
 from ...formats.bolt_writer import BoltWriter
 from ...formats.protobuf import Message, encode_field, encode_number
@@ -70,10 +68,7 @@ def write_database(snapshot: Path, sha256: str, members: Sequence[Member], outpu
     with open_snapshot(snapshot, sha256) as source:
         index = source.meta["Index"] + 1
         entries = ((key, value) for key, value, _size in source.iter_entries() if key != _LEADER_LOCK)
-        try:
-            writer.add_bucket(_DATA, entries)
-        except DataError as error:
-            raise SnapshotCorruptError(f"{snapshot} is not a valid snapshot: {error}") from None
+        writer.add_bucket(_DATA, entries)
     config = {
         _INDEXES: encode_number(_TERM, _FIRST_TERM) + encode_number(_INDEX, index),
         _MEMBERS: encode_number(_CONFIGURATION_INDEX, index) + b"".join(map(_encode_member, members)),

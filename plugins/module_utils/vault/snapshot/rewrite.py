@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import IO
 
 from ...base.disk.files import new_file
-from ...base.errors import SnapshotMismatchError
+from ...base.errors import SnapshotCorruptError, SnapshotMismatchError
 from ...base.untrusted import DataError, load_json
 from ...formats.protobuf import encode_field, encode_varint, read_varint
 from .archive import META, READ_SIZE, SEALED, STATE, SUMS, SnapshotInfo, SnapshotReader
@@ -49,12 +49,12 @@ class OpenSnapshot:
 
     def iter_entries(self) -> Iterator[tuple[bytes, bytes, int]]:
         """Yield the key, the value and the encoded size of each entry."""
-        data = b""
+        data, locator = b"", _Locator()
         # A large entry is read in one piece, because each further chunk would copy it again.
         while chunk := self._read(max(READ_SIZE, _count_missing(data))):
             data += chunk
             del chunk
-            spans, used = _locate_entries(data)
+            spans, used = locator.locate(data)
             for key, start, key_end, end in spans:
                 yield key, _get_value(data, key_end, end), end - start
             data = data[used:]
@@ -116,10 +116,10 @@ class UnpackedSnapshot:
 
     def iter_places(self) -> Iterator[tuple[bytes, int, int]]:
         """Yield the key, the encoded size and the offset of each entry."""
-        offset, rest = 0, b""
+        offset, rest, locator = 0, b"", _Locator()
         while chunk := self._read(offset + len(rest), READ_SIZE):
             data = rest + chunk
-            spans, used = _locate_entries(data)
+            spans, used = locator.locate(data)
             for key, start, _key_end, end in spans:
                 yield key, end - start, offset + start
             offset += used
@@ -201,10 +201,10 @@ def rewrite(
 
 def _merge(chunks: Iterator[bytes], changes: Iterator[tuple[bytes, bytes]]) -> Iterator[bytes]:
     """Yield the changed state.bin. It is sorted, so all entries after the last change are copied unparsed."""
-    change, rest = next(changes, None), b""
+    change, rest, locator = next(changes, None), b"", _Locator()
     while change and (chunk := next(chunks, b"")):
         data, copied = rest + chunk, 0
-        spans, used = _locate_entries(data)
+        spans, used = locator.locate(data)
         for key, start, _key_end, end in spans:
             while change and change[0] <= key:
                 yield data[copied:start]
@@ -218,6 +218,25 @@ def _merge(chunks: Iterator[bytes], changes: Iterator[tuple[bytes, bytes]]) -> I
     while change:
         yield change[1]
         change = next(changes, None)
+
+
+class _Locator:
+    """Finds the entries in the consecutive parts of state.bin. Every reader relies on their order."""
+
+    def __init__(self) -> None:
+        self._previous = b""
+
+    def locate(self, data: bytes) -> tuple[_Spans, int]:
+        """Return the result of `_locate_entries`. Raises SnapshotCorruptError."""
+        spans, used = _locate_entries(data)
+        for key, _start, _key_end, _end in spans:
+            if key <= self._previous:
+                raise SnapshotCorruptError(
+                    f"Cannot read the snapshot: its keys are not in ascending order, because {key!r:.200} follows "
+                    f"{self._previous!r:.200}. No server writes such a file. Choose another snapshot."
+                )
+            self._previous = key
+        return spans, used
 
 
 def _locate_entries(data: bytes) -> tuple[_Spans, int]:

@@ -396,8 +396,8 @@ DAMAGED_ARCHIVES: dict[str, tuple[Callable[[], bytes], str]] = {
         r"does not consist of a key and a value",
     ),
     "another field": (lambda: with_state(b"\x05\x0a\x01k\x18\x01"), r"does not consist of a key and a value"),
-    "length over 2 GiB": (lambda: with_state(uvarint(2**31) + FIRST_ENTRY), r"has a length over 2147483647 bytes"),
-    "length without end": (lambda: with_state(b"\xff" * 11), r"entry 1, at byte 0, has a length over 2147483647 bytes"),
+    "entry of 600 MiB": (lambda: with_state(uvarint(600 * 2**20) + FIRST_ENTRY), r"over the limit of 128 MiB"),
+    "length without end": (lambda: with_state(b"\xff" * 11), r"entry 1, at byte 0, has a length over the limit"),
     "random bytes": (
         lambda: with_state(hashlib.shake_128().digest(5000)),
         r"state\.bin is damaged: entry 1, at byte 0",

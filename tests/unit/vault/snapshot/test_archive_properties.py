@@ -73,7 +73,7 @@ def read_uvarint(data: bytes) -> tuple[int, bytes] | None:
     for index, byte in enumerate(data[:5]):
         if byte < 128:
             value = sum((part & 127) << 7 * position for position, part in enumerate(data[: index + 1]))
-            return (value, data[index + 1 :]) if value < 2**31 else None
+            return (value, data[index + 1 :]) if value <= 128 * 2**20 else None
     return None
 
 

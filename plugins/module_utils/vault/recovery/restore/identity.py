@@ -9,9 +9,7 @@ mount that has data. Any token can read the UUIDs of the mounts that it may use.
 
 from __future__ import annotations
 
-import gzip
 import re
-import zlib
 from pathlib import Path
 
 from ....base.errors import FileError, RecoveryError
@@ -19,11 +17,9 @@ from ....base.untrusted import DataError, check_types
 from ....vault_api.client import VaultClient
 from ....vault_api.mounts.consistency import avoid_standby_reads
 from ....vault_api.nodes.health import read_health
-from ...snapshot.compression import is_wrapped
+from ...snapshot.rewrite import open_snapshot
 
 _UUID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
-_CHUNK_SIZE = 2**20
-_OVERLAP = 64
 
 
 def identify(client: VaultClient, snapshot: Path) -> str | None:
@@ -43,15 +39,7 @@ def has_mount_of(client: VaultClient, snapshot: Path) -> bool:
     uuids = [mount.get("uuid") or "" for mount in mounts]
     prefixes = [f"logical/{uuid}/".encode() for uuid in uuids if _UUID.fullmatch(uuid)]
     try:
-        with (
-            snapshot.open("rb") as file,
-            gzip.open(gzip.GzipFile(fileobj=file) if is_wrapped(file) else file) as archive,
-        ):
-            window = b""
-            while chunk := archive.read(_CHUNK_SIZE):
-                window = window[-_OVERLAP:] + chunk
-                if any(prefix in window for prefix in prefixes):
-                    return True
-    except (OSError, EOFError, zlib.error) as error:
+        with open_snapshot(snapshot) as opened:
+            return any(prefix in key for key, _value, _size in opened.iter_entries() for prefix in prefixes)
+    except OSError as error:
         raise FileError(f"Cannot read the snapshot {snapshot}: {error}.") from error
-    return False

@@ -6,14 +6,13 @@
 from __future__ import annotations
 
 import base64
-import gzip
 from collections.abc import Generator, Iterator
 from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import Any
 
-from ....base.errors import UnknownFormatError
-from ....base.untrusted import load_json, load_object_at
+from ....base.errors import SnapshotCorruptError, UnknownFormatError
+from ....base.untrusted import TooLargeError, gunzip, load_json, load_object_at
 from ..compression import GZIP_ERRORS
 from ..rewrite import open_snapshot
 
@@ -37,6 +36,7 @@ class Storage:
         self._entries = _iter_entries(path)
         self._next: tuple[bytes, bytes] | None = None
         self._passed = b""
+        self._has_seen_all = False
 
     def unseal(self, root_key: bytes) -> None:
         """Read the keyring, which has the keys of all other entries."""
@@ -77,6 +77,11 @@ class Storage:
         except (InvalidTag, LookupError, ValueError):
             raise UnknownFormatError(f"the keyring does not decrypt the entry {name}") from None
 
+    def finish(self) -> None:
+        """Read to the end. An entry that is out of order there may be one that a request has missed."""
+        while not self._has_seen_all:
+            self._advance()
+
     def close(self) -> None:
         """Close the file."""
         self._entries.close()
@@ -95,19 +100,21 @@ class Storage:
         if self._next:
             self._passed = self._next[0]
         self._next = next(self._entries, None)
+        self._has_seen_all |= self._next is None
 
 
 @contextmanager
 def open_storage(path: Path, root_key: bytes) -> Iterator[Storage]:
-    """Open a verified snapshot. Raises SnapshotError and OSError."""
+    """Open a verified snapshot. Use the answers only after the block has ended. Raises SnapshotError and OSError."""
     with closing(Storage(path)) as storage:
         storage.unseal(root_key)
         yield storage
+        storage.finish()
 
 
 def parse_json(value: bytes) -> Any:
     """Return the content of an entry that may be compressed. Use it within `naming_format`."""
-    return load_json(gzip.decompress(value[1:]) if value.startswith(_GZIP_MARK) else value)
+    return load_json(gunzip(value[1:]) if value.startswith(_GZIP_MARK) else value)
 
 
 def parse_fields(value: bytes) -> dict[str, Any]:
@@ -121,6 +128,8 @@ def naming_format(subject: str) -> Iterator[None]:
     """Turn the errors of a parser into UnknownFormatError. Their own text could quote a secret."""
     try:
         yield
+    except TooLargeError as error:
+        raise SnapshotCorruptError(f"Cannot read {subject} in the snapshot: {error}.") from None
     except (*GZIP_ERRORS, LookupError, TypeError, ValueError, AttributeError, RecursionError):
         raise UnknownFormatError(f"{subject} has an unknown format") from None
 
