@@ -22,7 +22,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects import (
     secrets_compare,
     secrets_objects,
-    secrets_write_back,
+    versioned_secrets,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
@@ -314,9 +314,11 @@ def test_a_concurrent_write_wins(incident: Incident, monkeypatch: pytest.MonkeyP
         live.write(f"secret/data/{name}", {"data": {"value": "theirs"}})
 
     write()
+    live.write("secret/data/race/ours", {"data": {"value": "ours"}})
     seen = secrets_objects.fingerprint(secrets_objects.KV2, live.describe(target, name))
     difference = secrets_compare.Difference(f"secret/{name}", secrets_objects.KV2, "newer", live_version=1, seen=seen)
-    monkeypatch.setattr(secrets_write_back, "_check_history", write) if is_late else write()
+    monkeypatch.setattr(versioned_secrets, "_check_history", write) if is_late else write()
+    sides = (versioned_secrets.Secret(live, target, one) for one in ("race/ours", name))
     with pytest.raises(SecretsError, match="changed since the comparison"):
-        secrets_write_back._write_version(live, target, name, difference, {"value": "ours"}, {})
+        versioned_secrets.restore(*sides, difference, None)
     assert (live.read(f"secret/data/{name}") or {})["data"] == {"value": "theirs"}

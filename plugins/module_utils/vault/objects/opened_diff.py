@@ -50,6 +50,8 @@ def _compare_objects(kind: str, old: dict[str, Fields], new: dict[str, Fields]) 
 
 
 def _compare_secret(change: Change) -> Iterator[Difference]:
+    if change.old and (tuned := kv.compare_settings(change)):
+        yield Difference(tuned, KV2, CHANGED, "differs in its settings")
     if not (changed := kv.compare_secret(change)):
         return
     path, before, after = changed

@@ -24,3 +24,8 @@ def split_paths(texts: Sequence[str], names: Collection[str] = ()) -> list[str]:
 def list_ambiguous(texts: Sequence[str]) -> list[str]:
     """Return the texts that can be one path or several."""
     return [text for text in texts if _SEPARATOR.search(text)]
+
+
+def is_wildcard(path: str) -> bool:
+    """Return whether a path selects objects that it does not name."""
+    return "*" in path or path.endswith("/")

@@ -18,7 +18,7 @@ from ...base.times import format_now
 from ..catalog import passed_over
 from ..snapshot.chosen import get_moment
 from ..snapshot.manifest import taken_by
-from .path_lists import list_ambiguous, split_paths
+from .path_lists import is_wildcard, list_ambiguous, split_paths
 from .rescue_sources import Source
 
 _MAX_NEARBY = 15
@@ -96,6 +96,8 @@ def rescue(source: Source, patterns: Sequence[str], dest: Path, record: Path, *,
     if newer := passed_over.describe(passed_over.list_left_behind(snapshot)):
         lines += ["NEWER VALUES MAY EXIST. To request another state, set vault_secrets_snapshot.", *newer]
     lines.append(f"This is the state of {moment or 'an unknown time'}, from {snapshot['name']}.")
+    if any(map(is_wildcard, split_paths(patterns))):
+        lines.append("It lacks the secrets that were deleted before. For those, set vault_secrets_snapshot earlier.")
     lines += [f"Left out {path}, which is deleted." for path in finds.deleted]
     writes = bool(paths) and not check_mode
     if writes:

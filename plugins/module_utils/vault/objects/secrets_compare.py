@@ -20,11 +20,13 @@ from ...base.times import format_time, parse_time
 from . import secrets_objects
 from .description import Description
 from .secrets_objects import (
+    CUSTOM,
     ISSUER,
     KV1,
     KV2,
     MOUNT,
     SETTINGS,
+    UNFINISHED,
     Collection,
     State,
     list_collections,
@@ -86,6 +88,11 @@ class Difference(NamedTuple):
         is_added: only a comparison with keys and missing mounts has this result. See `is_unrestorable`.
         is_described: only a comparison by the descriptions of the mounts has this result.
         choice: the decision on its hidden secrets.
+        is_deleted: the current version of this KV secret has a value on neither side, but may in an earlier state.
+        hides_versions: the live KV secret has deleted versions, which an earlier state may show as readable.
+        settings: the names of the settings of a KV secret that the restore replaces.
+        undelete: the versions of a KV secret that the restore undeletes.
+        origin: the position of its state among those of a comparison.
     """
 
     path: str
@@ -103,6 +110,11 @@ class Difference(NamedTuple):
     is_added: bool = False
     is_described: bool = False
     choice: Choice = Choice.NONE
+    is_deleted: bool = False
+    hides_versions: bool = False
+    settings: Sequence[str] = ()
+    undelete: Sequence[int] = ()
+    origin: int = 0
 
 
 Pair = tuple[Optional[Collection], Optional[Collection]]
@@ -133,8 +145,8 @@ class Selection:
         self._choices = {Choice.OLD: old_secrets, Choice.LIVE: live_secrets}
         self._patterns = [f"{one}*".lstrip("/") if one.endswith("/") else one.lstrip("/") for one in patterns]
         self._regex = re.compile("|".join(re.escape(one).replace(r"\*", ".*") for one in self._patterns), re.DOTALL)
-        self._since, self._only_missing = parse_time(since), only_missing
-        if since and not self._since:
+        self.since, self._only_missing = parse_time(since), only_missing
+        if since and not self.since:
             raise SecretsError(f"'{since}' in since is not a time with a time zone, such as 2026-11-24T14:00:00Z.")
 
     def extend(self, patterns: Sequence[str]) -> Selection:
@@ -171,7 +183,7 @@ class Selection:
 
     def keeps(self, difference: Difference) -> bool:
         """Return whether a difference passes the filters."""
-        is_old = 0 < difference.changed < self._since
+        is_old = 0 < difference.changed < self.since
         return difference.status == UNREADABLE or not (is_old or (self._only_missing and difference.status != MISSING))
 
 
@@ -309,14 +321,52 @@ def _compare_plain(path: str, kind: str, before: Optional[State], after: Optiona
 def _compare_versions(path: str, before: Optional[State], after: Optional[State]) -> Difference:
     old, new = (state["version"] if state else None for state in (before, after))
     result = Difference(path, KV2, SAME, "", "", False, old, new, changed=after["changed"] if after else 0)
-    if before is None or before["state"] != "live":
-        is_live = after is not None and after["state"] == "live"
-        return result._replace(status=NEWER, detail="created or undeleted after the snapshot") if is_live else result
-    if after is None:
-        return result._replace(status=MISSING, detail="deleted with all its versions", action=WRITE)
+    is_live = after is not None and after["state"] == "live"
+    has_value = before is not None and before["state"] == "live"
+    result = result._replace(is_deleted=not (has_value or is_live), hides_versions=bool(after and after["deleted"]))
+    if before and after and after["state"] == UNFINISHED and has_history_to_return(before, after):
+        return result._replace(status=MISSING, detail="its restore was interrupted", action=WRITE, changed=0)
+    if before and has_history_to_return(before, after):
+        result = result._replace(status=MISSING, detail="deleted with all its versions", action=WRITE)
+        return _add_history(result, before, after) if after else result
+    if before and after and has_value:
+        return _add_history(_compare_current(result, before, after), before, after)
+    return result._replace(status=NEWER, detail="created or undeleted after the snapshot") if is_live else result
+
+
+def has_history_to_return(before: State, after: Optional[State]) -> bool:
+    """Return whether a KV secret has lost all its versions, so that each one can get its old number."""
+    if before["state"] == UNFINISHED:
+        return False
+    if after is None or after["state"] == UNFINISHED:
+        return bool(before["live"]) or not before["version"]
+    return bool(before["live"]) and not after["version"]
+
+
+def _add_history(result: Difference, before: State, after: State) -> Difference:
+    """Return the result for the current version, with the earlier versions and the settings."""
+    old, new = before["settings"], after["settings"]
+    settings = [name for name in old if old[name] != new[name]]
+    deleted, destroyed = (
+        sorted(number for number, created in before["live"].items() if after[state].get(number) == created)
+        for state in ("deleted", "destroyed")
+    )
+    details = [result.detail] if result.detail else []
+    details += [f"version {one} was deleted" for one in deleted if one != before["version"]]
+    details += [f"version {one} was destroyed, and cannot return" for one in destroyed if one != before["version"]]
+    details += [f"{one} differs" if one == CUSTOM else f"{one} is {new[one]}, and was {old[one]}" for one in settings]
+    if result.status == SAME and details:
+        # The time of the current version says nothing about these changes.
+        result = result._replace(status=MISSING if deleted or destroyed else CHANGED, changed=0)
+    action = WRITE if settings else result.action or (UNDELETE if deleted else "")
+    return result._replace(detail="; ".join(details), action=action, settings=settings, undelete=deleted)
+
+
+def _compare_current(result: Difference, before: State, after: State) -> Difference:
+    old, new = before["version"], after["version"]
     is_same_version = (old, before["created"]) == (new, after["created"])
     # Destroying a version is the way to withdraw a leaked value.
-    is_withdrawn = str(old) in after["destroyed"]
+    is_withdrawn = old in after["destroyed"]
     result = result._replace(grants_access=is_withdrawn or after["state"] == "destroyed")
     if after["state"] == "deleted":
         detail = f"version {new} was deleted at {format_time(after['changed'])}"
@@ -392,7 +442,12 @@ def summarize(
             differences.append(result)
         if not number % 1000:
             on_progress(number)
-    return dict(counts), sorted(differences, key=lambda one: (STATUSES.index(one.status), not one.action))
+    return dict(counts), sort_differences(differences)
+
+
+def sort_differences(differences: Iterable[Difference]) -> list[Difference]:
+    """Return the differences by their status, and the restorable ones first."""
+    return sorted(differences, key=lambda one: (STATUSES.index(one.status), not one.action))
 
 
 def format_table(differences: Sequence[Difference], counts: dict[str, int], limit: int = MAX_LINES) -> list[str]:

@@ -22,6 +22,7 @@ from ...vault_api.client import VaultClient
 from ...vault_api.fast_reads import FastReader
 from ...vault_api.listing import Entries, list_entries
 from ...vault_api.responses import invalid_response_error
+from ..snapshot.reader.kv import RESTORE_MARK
 from . import description
 from .description import Description
 
@@ -32,6 +33,9 @@ SETTINGS = (SETTING, ROLE_SETTING)
 """A setting is a single object. The second kind names roles, and so returns after them."""
 PLANNED = "planned"
 """Stands for the UUID of a mount that the restore will enable."""
+CUSTOM = "custom_metadata"
+UNFINISHED = "unfinished"
+"""The state of a KV secret that has RESTORE_MARK in its custom metadata."""
 
 _BUILT_IN = ("system", "identity", "cubbyhole", "agent_registry")
 _MOUNT_FIELDS = ("type", "description", "config", "options", "local", "seal_wrap")
@@ -40,6 +44,13 @@ _OLD_NAMES = ("policies", "ttl", "max_ttl", "explicit_max_ttl", "period", "num_u
 _NOT_A_SETTING = re.compile(r"status|verify_connection|(last|next)_\w*rotation\w*|password_last_set")
 """Fields that show the state of an outside system, or only apply to a write."""
 _METADATA = {"current_version": int, "versions": {str: dict}, "updated_time": str}
+_KV_DEFAULTS: dict[str, Any] = {
+    "max_versions": 0,
+    "cas_required": False,
+    "metadata_cas_required": False,
+    "delete_version_after": "0s",
+    CUSTOM: {},
+}
 _DIGEST_KEY = os.urandom(32)
 """The digest of a secret must not allow guessing the value, so it can be compared only within this process."""
 
@@ -210,22 +221,7 @@ class Cluster:
 def describe(kind: str, data: Mapping[str, Any], now: float = 0) -> State:
     """Return the part of a response that a comparison needs."""
     if kind == KV2:
-        number = data.get("current_version") or 0
-        version = (data.get("versions") or {}).get(str(number)) or {}
-        state = (
-            "live" if is_live(version, now) else "destroyed" if version.get("destroyed") or not version else "deleted"
-        )
-        deleted = parse_time(version.get("deletion_time")) if state == "deleted" else 0
-        # Vault does not record when a version was destroyed.
-        changed = 0 if state == "destroyed" else max(deleted, parse_time(version.get("created_time")))
-        destroyed = sorted(key for key, one in (data.get("versions") or {}).items() if (one or {}).get("destroyed"))
-        return {
-            "version": number,
-            "created": version.get("created_time"),
-            "state": state,
-            "changed": changed,
-            "destroyed": destroyed,
-        }
+        return _describe_versions(data, now)
     if kind == KV1:
         return {"value": hmac.digest(_DIGEST_KEY, dump_exact_json(data).encode(), "sha256").hex()}
     if kind == ISSUER:
@@ -243,10 +239,34 @@ def describe(kind: str, data: Mapping[str, Any], now: float = 0) -> State:
     }
 
 
-def is_live(version: Mapping[str, Any], now: float = 0) -> bool:
+def _describe_versions(data: Mapping[str, Any], now: float) -> State:
+    """The numbers begin again after a deletion of the metadata, so each version has the time of its creation."""
+    versions: dict[str, dict[int, str]] = {"live": {}, "deleted": {}, "destroyed": {}}
+    for key, one in (data.get("versions") or {}).items():
+        if one and key.isdecimal():
+            state = "live" if _is_live(one, now) else "destroyed" if one.get("destroyed") else "deleted"
+            versions[state][int(key)] = one.get("created_time")
+    number = data.get("current_version") or 0
+    current = (data.get("versions") or {}).get(str(number)) or {}
+    state = next((name for name, numbers in versions.items() if number in numbers), "destroyed")
+    deleted = parse_time(current.get("deletion_time")) if state == "deleted" else 0
+    # Vault does not record when a version was destroyed.
+    changed = 0 if state == "destroyed" else max(deleted, parse_time(current.get("created_time")))
+    settings = {name: data.get(name) or default for name, default in _KV_DEFAULTS.items()}
+    return {
+        "version": number,
+        "created": current.get("created_time"),
+        "state": UNFINISHED if RESTORE_MARK in settings[CUSTOM] else state,
+        "changed": changed,
+        "settings": settings,
+        **versions,
+    }
+
+
+def _is_live(version: Mapping[str, Any], now: float = 0) -> bool:
     """Return whether a version of a KV version 2 secret is readable. Its deletion can be scheduled for later."""
     is_deleted = 0 < parse_time(version.get("deletion_time")) <= (now or time.time())
-    return bool(version) and not (version.get("destroyed") or is_deleted)
+    return not (version.get("destroyed") or is_deleted)
 
 
 def fingerprint(kind: str, state: Optional[State]) -> str:

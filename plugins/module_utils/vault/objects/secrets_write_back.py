@@ -12,18 +12,14 @@ import re
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple, Optional
 
-from ...base.errors import Code, SecretsError, VaultApiError
-from ...base.untrusted import dump_exact_json
+from ...base.errors import SecretsError, VaultApiError
 from ...report.model import Fix, OpenPoint
-from ...vault_api.cli import format_command
 from . import secrets_objects
-from .secrets_compare import UNDELETE, Difference
-from .secrets_objects import KV1, KV2, PLANNED, POLICY, SETTINGS, Cluster, Collection, State
+from .secrets_compare import Difference
+from .secrets_objects import KV1, PLANNED, POLICY, SETTINGS, Cluster, State
 
 RESTORED, UNCHANGED, FAILED = "restored", "already restored", "failed"
 NOT_RESTORED = "not restored"
-DEFAULT_MAX_VERSIONS = 10
-_SETTINGS = ("max_versions", "cas_required", "delete_version_after", "custom_metadata", "metadata_cas_required")
 CHANGED_MEANWHILE = "It has changed since the comparison, so it was not written. Run this again to compare it again."
 
 KeepCopy = Callable[[str, Mapping[str, Any]], str]
@@ -49,19 +45,11 @@ class Outcome(NamedTuple):
 
 
 def write_back(snapshot: Cluster, live: Cluster, difference: Difference, keep_copy: KeepCopy) -> Outcome:
-    """Restore a KV secret or a policy. Raises SecretsError and VaultError."""
+    """Restore a policy, or a secret of KV version 1. Raises SecretsError and VaultError."""
     source, target = difference.source, difference.target
     if source is None or target is None:
         raise SecretsError("The comparison found no way to restore it.")
     name = difference.path[len(target.path) :]
-    if difference.action == UNDELETE:
-        return _undelete(live, target, name, difference)
-    if difference.kind == KV2:
-        value = _read_version(snapshot, source, name, difference.snapshot_version)
-        settings = snapshot.read(source.get_api_path(name))
-        if value is None or settings is None:
-            raise SecretsError("The snapshot has no readable value for it.")
-        return _write_version(live, target, name, difference, value, settings)
     data = snapshot.read(source.get_api_path(name))
     if data is None:
         raise SecretsError("The snapshot has no readable value for it.")
@@ -69,80 +57,6 @@ def write_back(snapshot: Cluster, live: Cluster, difference: Difference, keep_co
     body = dict(data if difference.kind == KV1 else wanted)
     has_versions = difference.kind == POLICY and "version" in data  # Only OpenBao has versions of policies.
     return replace_object(live, difference, wanted, body, keep_copy, has_versions=has_versions)
-
-
-def _read_version(cluster: Cluster, collection: Collection, name: str, version: Optional[int]) -> Optional[Any]:
-    return (cluster.read(f"{collection.path}data/{name}", f"?version={version}") or {}).get("data")
-
-
-def _is_equal(one: object, other: object) -> bool:
-    """Compare as JSON, because Python takes true for 1."""
-    return dump_exact_json(one) == dump_exact_json(other)
-
-
-def _undelete(live: Cluster, target: Collection, name: str, difference: Difference) -> Outcome:
-    state, version = live.describe(target, name), difference.live_version
-    if state and (state["version"], state["state"]) == (version, "live"):
-        return Outcome(UNCHANGED, version)
-    if secrets_objects.fingerprint(KV2, state) != difference.seen:
-        raise SecretsError(CHANGED_MEANWHILE)
-    live.write(f"{target.path}undelete/{name}", {"versions": [version]})
-    metadata = live.read(target.get_api_path(name)) or {}
-    if not secrets_objects.is_live((metadata.get("versions") or {}).get(str(version)) or {}):
-        raise SecretsError(f"Vault accepted the request to undelete version {version}, but it is still deleted.")
-    return Outcome(RESTORED, version)
-
-
-def _write_version(
-    live: Cluster, target: Collection, name: str, difference: Difference, value: Any, settings: Mapping[str, Any]
-) -> Outcome:
-    metadata = live.read(target.get_api_path(name))
-    state = metadata and secrets_objects.describe(KV2, metadata)
-    current = state["version"] if state else 0
-    is_done = bool(state and state["state"] == "live" and _is_equal(_read_version(live, target, name, current), value))
-    if not is_done:
-        if secrets_objects.fingerprint(KV2, state) != difference.seen:
-            raise SecretsError(CHANGED_MEANWHILE)
-        if refusal := _check_history(live, target, difference.path, metadata or {}, current):
-            return refusal
-        try:
-            response = live.write(f"{target.path}data/{name}", {"data": value, "options": {"cas": current}})
-        except VaultApiError as error:
-            if error.cause is Code.WRITE_CONFLICT:
-                raise SecretsError(CHANGED_MEANWHILE) from error
-            raise
-        current = response.get("version")
-        if not _is_equal(_read_version(live, target, name, current), value):
-            raise SecretsError(f"Version {current} was written, but reading it back returns another value.")
-    todo = Fix()
-    if difference.live_version is None:
-        wanted = {key: settings[key] for key in _SETTINGS if settings.get(key) not in (None, 0, "0s", {})}
-        if any((metadata or {}).get(key) != setting for key, setting in wanted.items()):
-            # Only OpenBao counts the versions of metadata, and a mount can demand that number.
-            version = (live.read(target.get_api_path(name)) or {}).get("current_metadata_version")
-            live.write(target.get_api_path(name), wanted if version is None else {**wanted, "metadata_cas": version})
-        if current != difference.snapshot_version:
-            todo = Fix(
-                f"It was version {difference.snapshot_version}, and is now version {current}. Update pinned versions."
-            )
-    return Outcome(UNCHANGED if is_done else RESTORED, current, todo)
-
-
-def _check_history(
-    live: Cluster, target: Collection, path: str, metadata: Mapping[str, Any], current: int
-) -> Optional[Outcome]:
-    """Refuse a write that makes Vault remove a version that is not destroyed, because that cannot be undone."""
-    if not current:
-        return None
-    mount = live.read(f"{target.path}config", schema={"max_versions": int}) or {}
-    limit = max(metadata.get("max_versions") or 0, mount.get("max_versions") or 0) or DEFAULT_MAX_VERSIONS
-    versions = metadata["versions"].items()
-    if lost := [number for number, one in versions if int(number) <= current + 1 - limit and not one.get("destroyed")]:
-        problem = f"A new version would remove version {', '.join(lost)}, because max_versions is {limit}."
-        command = format_command(f"kv metadata put -max-versions={len(versions) + 1}", path)
-        todo = Fix("Raise the limit, then run this again:", command)
-        return Outcome(FAILED, todo=todo, problem=f"{problem} It was not written.")
-    return None
 
 
 def replace_object(

@@ -16,6 +16,7 @@ import hmac
 import json
 import os
 import time
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import asdict, dataclass, replace
@@ -64,8 +65,8 @@ from .engines.plan import Plan
 from .engines.sides import OpenStorage
 from .engines.writer import Writer, sort_for_restore
 from .report import build_restore
-from .secrets_compare import ITEM_ERRORS, Choice, Difference, Selection
-from .secrets_objects import KV2, Cluster, Collection
+from .secrets_compare import ITEM_ERRORS, MISSING, SAME, UNDELETE, Choice, Difference, Selection
+from .secrets_objects import CUSTOM, KV2, Cluster, Collection
 from .secrets_write_back import FAILED, NOT_RESTORED, RESTORED, Outcome
 
 COMPARISON, PROGRESS, RECORD = "comparison.json", "progress.txt", "record.jsonl"
@@ -202,50 +203,135 @@ class Job:
         }
 
 
+@dataclass
+class Compared:
+    """A comparison of the live cluster with one state, to which earlier states add what that one lacks.
+
+    Attributes:
+        snapshots: the facts of each state. `Difference.origin` is a position in this list.
+        results: the differences, and the KV secrets that are the same. Two kinds of objects can share a path.
+        notes: what cannot return.
+    """
+
+    snapshots: list[dict[str, Any]]
+    counts: Counter[str]
+    results: dict[str, list[Difference]]
+    remarks: list[Remark]
+    notes: list[str]
+
+    def lacks(self, path: str) -> bool:
+        """Return whether neither the live cluster nor a compared state has a value at a path."""
+        return all(one.is_deleted for one in self.results.get(path, ()))
+
+    def add(self, earlier: Compared, is_wanted: Callable[[Difference], bool]) -> list[str]:
+        """Take the wanted objects that are lacking, and the deleted versions of the others. Return their paths."""
+        added = {}
+        for path, results in earlier.results.items():
+            wanted = [one for one in results if one.status != SAME and is_wanted(one)]
+            if wanted and self.lacks(path):
+                added[path] = [one._replace(origin=len(self.snapshots)) for one in wanted]
+            elif results[0].undelete and not self.lacks(path):
+                known, *others = self.results[path]
+                if numbers := [number for number in results[0].undelete if number not in known.undelete]:
+                    added[path] = [_add_versions(known, results[0], numbers), *others]
+        for path, results in added.items():
+            self.counts.update(one.status for one in results)
+            self.counts.subtract(one.status for one in self.results.get(path, ()))
+        self.results.update(added)
+        self.counts["omitted"] += earlier.counts["omitted"]
+        if added:
+            self.snapshots += earlier.snapshots
+            self.remarks += [remark for remark in earlier.remarks if remark not in self.remarks]
+            self.notes += [note for note in earlier.notes if note not in self.notes]
+        return list(added)
+
+
+def _add_versions(known: Difference, earlier: Difference, numbers: list[int]) -> Difference:
+    """Of an earlier state, a secret that exists gets neither the value nor the settings."""
+    detail = "; ".join(filter(None, [known.detail, *(f"version {number} was deleted" for number in numbers)]))
+    if not known.action:
+        known = known._replace(status=MISSING, action=UNDELETE, seen=earlier.seen)
+        known = known._replace(source=earlier.source, target=earlier.target)
+    return known._replace(detail=detail, undelete=[*known.undelete, *numbers])
+
+
 def run_comparison(job: Job, request: Request, selection: Selection, *, allow_other_cluster: bool) -> dict[str, Any]:
-    """Compare, write the file COMPARISON, and return the module's result. Raises CustodesError."""
+    """Compare with one state, and return the result of `publish`. Raises CustodesError."""
+    return publish(job, compare_state(job, request, selection, allow_other_cluster=allow_other_cluster))
+
+
+def compare_state(
+    job: Job,
+    request: Request,
+    selection: Selection,
+    observe: Callable[[FetchResult, Sides], None] = lambda _snapshot, _sides: None,
+    *,
+    allow_other_cluster: bool,
+) -> Compared:
+    """Compare the live cluster with a state. `observe` then needs no node of its own. Raises CustodesError."""
     cluster = job.identify()["cluster"]
-    facts: dict[str, object] = {}
-    remarks: list[Remark] = []
+    states: list[FetchResult] = []
+    results: dict[str, list[Difference]] = {}
 
     def check(snapshot: FetchResult) -> None:
-        facts.update({key: snapshot.to_dict()[key] for key in ("name", "store", "taken_at", "sha256", "rejected")})
-        if snapshot.replay:
-            facts["replay"] = snapshot.replay
         if not allow_other_cluster:
             _refuse_other_cluster(snapshot, cluster)
-        remarks[:] = [*snapshot.list_remarks(), *map(Note, snapshot.ignored)]
-        facts["warnings"] = list(map(str, remarks))
+        states.append(snapshot)
+
+    def remember(one: Difference) -> Difference:
+        if one.kind == KV2 and one.status == SAME:
+            results[one.path] = [one]
+        return one
 
     with job.open_sides(request, check) as sides:
         plan = Plan(sides.snapshot, sides.live, selection, sides.no_keys, sides.read_stored)
         counts, differences = secrets_compare.summarize(
-            plan.compare(), selection, lambda count: job.report(f"Compared {count}.")
+            map(remember, plan.compare()), selection, lambda count: job.report(f"Compared {count}.")
         )
+        (snapshot,) = states
+        observe(snapshot, sides)
+    remarks: list[Remark] = [*snapshot.list_remarks(), *map(Note, snapshot.ignored)]
+    facts: dict[str, Any] = {
+        key: snapshot.to_dict()[key] for key in ("name", "store", "taken_at", "sha256", "rejected")
+    }
+    facts["warnings"] = list(map(str, remarks))
+    if snapshot.replay:
+        facts["replay"] = snapshot.replay
+    for one in differences:
+        results.setdefault(one.path, []).append(one)
+    return Compared([facts], Counter(counts), results, remarks, plan.notes)
+
+
+def publish(job: Job, compared: Compared) -> dict[str, Any]:
+    """Write the file COMPARISON, and return the module's result. Raises CustodesError."""
+    counts, notes, cluster = dict(compared.counts), compared.notes, job.identify()["cluster"]
     if not any(counts.values()):
         raise NoMatchError(
-            f"No object in {facts['name']} or in the live cluster matches the paths. Nothing was changed. Write a path "
-            "as for 'vault kv get', without data/, such as secret/app/db. End a directory with a slash. "
-            f"{' '.join(plan.notes)}".rstrip()
+            f"No object in {compared.snapshots[0]['name']} or in the live cluster matches the paths. Nothing was "
+            "changed. Write a path as for 'vault kv get', without data/, such as secret/app/db. End a directory with "
+            f"a slash. {' '.join(notes)}".rstrip()
         )
+    unequal = (one for results in compared.results.values() for one in results if one.status != SAME)
+    differences = secrets_compare.sort_differences(unequal)
+    restorable = [one for one in differences if one.action]
     header = {
         "comparison_id": os.urandom(8).hex(),
         "compared_at": format_now(),
         "cluster": cluster,
-        "snapshot": facts,
+        "snapshot": compared.snapshots[min((one.origin for one in restorable), default=0)],
         "counts": counts,
     }
-    write_json(job.directory / COMPARISON, {**header, "differences": [one._asdict() for one in differences]})
-    restorable = [one for one in differences if one.action]
+    rows = [one._asdict() for one in differences]
+    write_json(job.directory / COMPARISON, {**header, "states": compared.snapshots, "differences": rows})
     unrestorable = [one for one in differences if is_unrestorable(one, counts)]
-    remarks += [*map(Note, plan.notes), *_list_left_out(counts, unrestorable)]
+    remarks = [*compared.remarks, *map(Note, notes), *_list_left_out(counts, unrestorable)]
     return {
         **header,
         REMARKS: [remark.to_dict() for remark in remarks],
         "changed": False,
         "differences": describe_differences(differences),
-        "table": [*secrets_compare.format_table(differences, counts), *map(escape_line, plan.notes)],
-        "limits": plan.notes,
+        "table": [*secrets_compare.format_table(differences, counts), *map(escape_line, notes)],
+        "limits": notes,
         "restorable": len(restorable),
         "unrestorable": len(unrestorable),
         "confirmation": format_confirmation(restorable, cluster),
@@ -289,7 +375,7 @@ def describe_differences(differences: Sequence[Difference]) -> list[dict[str, An
 
 
 def _replaces(difference: Difference) -> bool:
-    return difference.kind != KV2 and difference.seen != "absent"
+    return CUSTOM in difference.settings if difference.kind == KV2 else difference.seen != "absent"
 
 
 def _load(path: Path) -> tuple[dict[str, Any], list[Difference]]:
@@ -348,50 +434,68 @@ def run_restore(
     if check_mode or not chosen:
         return {"changed": bool(chosen), "objects": [], "unconfirmed": skipped, "summary": []}
 
-    def check(snapshot: FetchResult) -> None:
-        if snapshot.to_dict()["sha256"] != comparison["snapshot"]["sha256"]:
-            subject = "The log of " * ("replay" in comparison["snapshot"]) + snapshot.copy.entry.name
-            problem = f"{subject} was replaced after the comparison. Nothing was changed."
-            raise SecretsError(" ".join([problem, *snapshot.log_notes]))
-
-    def record(event: str, **facts: Any) -> None:
-        append_line(job.directory / RECORD, json.dumps({"time": format_now(), "event": event, **facts}))
-
     def keep_copy(path: str, content: Mapping[str, Any]) -> str:
         file = job.directory / f"replaced-{time.time_ns()}.vault"
         with new_file(file) as output:
             output.write(encrypt(dump_exact_json({"path": path, "data": content}).encode(), password))
         return str(file)
 
-    rows = []
-    compared = Request.named(comparison["snapshot"]["name"])
-    with job.open_sides(compared, check, comparison["snapshot"].get("replay")) as sides:
-        writer = Writer(sides.snapshot, sides.live, keep_copy, job.report, sides.read_stored)
-        record("started", **identity, snapshot=comparison["snapshot"], objects=len(chosen), unconfirmed=skipped)
-        for number, one in enumerate(chosen, 1):
-            facts = {"path": one.path, "action": one.action, "version_before": one.live_version}
-            record("writing", **facts, snapshot_version=one.snapshot_version)
-            try:
-                outcome, is_fatal = writer.write(one), False
-            except CustodesError as error:
-                outcome = Outcome(FAILED, problem=str(error))
-                is_fatal = not isinstance(error, (SecretsError, *ITEM_ERRORS))
-            todo = replace(outcome.todo, command=name_product(outcome.todo.command, identity["product"]))
-            open_point = _name_open_point(one.path, outcome.open_point, identity["product"])
-            row = {**facts, **outcome._asdict(), "todo": str(todo), "open_point": open_point}
-            record("written", **row)
-            rows.append({**row, "fix": asdict(todo)})
-            job.report(f"{number} of {len(chosen)}: {one.path}: {outcome.result}.")
-            if is_fatal:
-                break
-        reasons = writer.judge()
-        for row in (row for row in rows if row["path"] in reasons):
-            judged = _name_open_point(row["path"], OpenPoint(reasons[row["path"]]), "")
-            row.update(result=NOT_RESTORED, open_point=row["open_point"] or judged, is_written=True)
-            record("judged", path=row["path"], result=NOT_RESTORED, reason=reasons[row["path"]])
-        record("finished")
+    rows: list[dict[str, Any]] = []
+    # The newest state comes first, and so brings the mounts that the others need.
+    for origin in sorted({one.origin for one in chosen}):
+        state, objects = comparison["states"][origin], [one for one in chosen if one.origin == origin]
+        check = partial(_refuse_replaced, state)
+        try:
+            with job.open_sides(Request.named(state["name"]), check, state.get("replay")) as sides:
+                writer = Writer(sides.snapshot, sides.live, keep_copy, job.report, sides.read_stored)
+                _record(job, "started", **identity, snapshot=state, objects=len(objects), unconfirmed=skipped)
+                _write_objects(job, writer, objects, identity["product"], rows)
+        except CustodesError as error:
+            if not rows:
+                raise
+            problem = f"The restore has stopped at {state['name']}, after the objects in {job.directory / RECORD}."
+            raise SecretsError(f"{problem} Run this again. For that state: {error}") from error
     omitted = {"unconfirmed": skipped, "unrestorable": comparison["left"], "untried": len(chosen) - len(rows)}
     return _summarize(rows, omitted, job.directory / RECORD)
+
+
+def _refuse_replaced(state: Mapping[str, Any], snapshot: FetchResult) -> None:
+    if snapshot.to_dict()["sha256"] != state["sha256"]:
+        subject = "The log of " * ("replay" in state) + snapshot.copy.entry.name
+        problem = f"{subject} was replaced after the comparison. Nothing was changed."
+        raise SecretsError(" ".join([problem, *snapshot.log_notes]))
+
+
+def _record(job: Job, event: str, **facts: Any) -> None:
+    append_line(job.directory / RECORD, json.dumps({"time": format_now(), "event": event, **facts}))
+
+
+def _write_objects(
+    job: Job, writer: Writer, objects: Sequence[Difference], product: str, rows: list[dict[str, Any]]
+) -> None:
+    """Restore the objects of one state, and add a row for each one that was tried."""
+    for number, one in enumerate(objects, 1):
+        facts = {"path": one.path, "action": one.action, "version_before": one.live_version}
+        _record(job, "writing", **facts, snapshot_version=one.snapshot_version)
+        try:
+            outcome, is_fatal = writer.write(one), False
+        except CustodesError as error:
+            outcome = Outcome(FAILED, problem=str(error))
+            is_fatal = not isinstance(error, (SecretsError, *ITEM_ERRORS))
+        todo = replace(outcome.todo, command=name_product(outcome.todo.command, product))
+        open_point = _name_open_point(one.path, outcome.open_point, product)
+        row = {**facts, **outcome._asdict(), "todo": str(todo), "open_point": open_point}
+        _record(job, "written", **row)
+        rows.append({**row, "fix": asdict(todo)})
+        job.report(f"{number} of {len(objects)}: {one.path}: {outcome.result}.")
+        if is_fatal:
+            break
+    reasons = writer.judge()
+    for row in (row for row in rows if row["path"] in reasons):
+        judged = _name_open_point(row["path"], OpenPoint(reasons[row["path"]]), "")
+        row.update(result=NOT_RESTORED, open_point=row["open_point"] or judged, is_written=True)
+        _record(job, "judged", path=row["path"], result=NOT_RESTORED, reason=reasons[row["path"]])
+    _record(job, "finished")
 
 
 def _name_open_point(path: str, point: OpenPoint | None, product: str) -> dict[str, str] | None:

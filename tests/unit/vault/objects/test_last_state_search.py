@@ -3,23 +3,31 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The search for the last state that has an object. The snapshots are simulated, and so is each node."""
 
-from contextlib import contextmanager
+import json
+from contextlib import contextmanager, nullcontext
 from datetime import datetime, timezone
+from functools import partial
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RestoredNodeError, SecretsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import format_utc
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST, Request
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects import last_state, single_secrets
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects import (
+    last_state,
+    single_secrets,
+    state_search,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.path_lists import split_paths
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.secrets_compare import (
     MISSING,
     SAME,
+    WRITE,
     Difference,
-    Selection,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.single_secrets import Job, NoMatchError
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.single_secrets import Job
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.vanished import Clue
 
 HOUR = 3600
 START = 1_800_000_000
@@ -28,62 +36,83 @@ START = 1_800_000_000
 class World:
     """Hourly snapshots, named by their hour. Each object exists from one hour to another, which may be a fraction."""
 
-    def __init__(self, count, lives):
-        self.count, self.lives = count, lives
+    def __init__(self, directory, count, lives):
+        self.directory, self.count, self.lives = directory, count, lives
         self.live, self.unreadable, self.has_log = set(), set(), False
-        self.opened = []
+        self.opened, self.files = [], []
 
     def get_entry(self, hour):
         return SimpleNamespace(
-            name=f"{hour:g}.snap", taken_at=datetime.fromtimestamp(START + hour * HOUR, timezone.utc)
+            name=f"{hour:g}.snap", taken_at=datetime.fromtimestamp(START + hour * HOUR, timezone.utc), size=2**30
         )
 
-    @contextmanager
-    def open_sides(self, request, check, _repeats=None):
+    def download(self, _stores, request, _directory=None):
         if request.time:
             hour = (request.until - START) / HOUR
         else:
             hour = self.count - 1 if request == NEWEST else int(request.text.removesuffix(".snap"))
         entry = self.get_entry(hour)
-        state = {"title": entry.name, "moment": entry.taken_at, "replay": request.time, "manifest": None}
-        check(SimpleNamespace(request=request, stores_with_log=["store"] * self.has_log, **state))
-        self.opened.append(hour)
-        if hour in self.unreadable:
+        facts = {"name": entry.name, "store": "", "taken_at": "", "sha256": "", "rejected": []}
+        state = {
+            "title": entry.name,
+            "moment": entry.taken_at,
+            "replay": request.time and "log",
+            "manifest": None,
+            "path": hour,
+        }
+        state.update(to_dict=facts.copy, list_remarks=list, ignored=[], unauthentic="", copy=Mock(entry=entry))
+        return SimpleNamespace(request=request, stores_with_log=["store"] * self.has_log, **state)
+
+    def list_paths(self, hour):
+        return {path for path, (first, last) in self.lives.items() if first <= hour <= last}
+
+    @contextmanager
+    def open_sides(self, request, check, _repeats=None):
+        snapshot = self.download([], request)
+        check(snapshot)
+        self.opened.append(snapshot.path)
+        if snapshot.path in self.unreadable:
             raise RestoredNodeError("The key shares do not unseal it.")
-        yield {path for path, (first, last) in self.lives.items() if first <= hour <= last}
+        yield Mock(snapshot=Mock(paths=self.list_paths(snapshot.path)))
 
-    def compare_sides(self, paths, selection):
-        selected = filter(selection.matches, sorted(paths | self.live))
-        return [Difference(path, "kv1", SAME if path in self.live else MISSING) for path in selected]
+    def find_vanished(self, hour, selection):
+        self.files.append(hour)
+        return set(map(Clue, filter(selection.matches, self.list_paths(hour) - self.list_paths(self.count - 1))))
 
-    def run_comparison(self, job, request, selection, **_options):
-        with job.open_sides(request, lambda _snapshot: None) as paths:
-            results = self.compare_sides(paths, selection)
-        if not results:
-            raise NoMatchError("No object matches.")
-        missing = [one.path for one in results if one.status == MISSING]
-        result = {"hour": self.opened[-1], "missing": missing, "restorable": len(missing), "unrestorable": 0}
-        return {**result, "table": [], "remarks": [], "snapshot": {}}
+    def make_plan(self, snapshot, _live, selection, *_arguments):
+        results = [
+            Difference(path, "kv1", SAME) if path in self.live else Difference(path, "kv1", MISSING, action=WRITE)
+            for path in filter(selection.matches, sorted(snapshot.paths | self.live))
+        ]
+        return SimpleNamespace(compare=partial(iter, results), notes=[])
 
-    def compare(self, *paths, request=NEWEST):
-        job = Job(None, [], None, None, 0, {})
-        result = last_state.compare(job, request, last_state.Wish(paths, allow_other_cluster=True))
-        assert result["table"] == [remark["text"] for remark in result["remarks"]]
-        return SimpleNamespace(text=" ".join(result["table"]), **result)
+    def compare(self, *paths, request=NEWEST, since=None):
+        """`missing` has the hour from which each path would return, and `hour` is the latest one."""
+        job = Job(None, [], Mock(), self.directory, 0, {})
+        result = last_state.compare(job, request, last_state.Wish(paths, since, allow_other_cluster=True))
+        stored = json.loads((self.directory / single_secrets.COMPARISON).read_text())
+        hours = [float(state["name"].removesuffix(".snap")) for state in stored["states"]]
+        return SimpleNamespace(
+            text=" ".join(remark["text"] for remark in result["remarks"]),
+            hour=float(result["snapshot"]["name"].removesuffix(".snap")),
+            missing={row["path"]: hours[row["origin"]] for row in stored["differences"]},
+            is_open=any(remark["kind"] == "open_point" for remark in result["remarks"]),
+        )
 
 
 @pytest.fixture
-def make_world(monkeypatch):
+def make_world(monkeypatch, tmp_path):
     def make(count, lives):
-        world = World(count, lives)
+        world = World(tmp_path, count, lives)
         copies = [SimpleNamespace(entry=world.get_entry(hour)) for hour in range(count)]
-        monkeypatch.setattr(single_secrets.Job, "open_sides", lambda _job, *arguments: world.open_sides(*arguments))
-        monkeypatch.setattr(single_secrets.Job, "report", lambda _job, _text: None)
-        monkeypatch.setattr(last_state, "take_inventory", lambda _stores: SimpleNamespace(own=copies))
-        monkeypatch.setattr(last_state, "run_comparison", world.run_comparison)
-        monkeypatch.setattr(
-            last_state, "_compare_path", lambda paths, path: world.compare_sides(paths, Selection([path]))
-        )
+        monkeypatch.setattr(Job, "open_sides", lambda _job, *arguments: world.open_sides(*arguments))
+        monkeypatch.setattr(Job, "identify", lambda _job: {"cluster": {"name": "prod"}})
+        monkeypatch.setattr(state_search, "take_inventory", lambda _stores: SimpleNamespace(own=copies))
+        monkeypatch.setattr(single_secrets, "Plan", world.make_plan)
+        monkeypatch.setattr(last_state, "Plan", world.make_plan)
+        monkeypatch.setattr(last_state, "download", world.download)
+        monkeypatch.setattr(last_state, "workspace", lambda _parent: nullcontext(tmp_path))
+        monkeypatch.setattr(last_state, "Newest", Mock(return_value=world))
         return world
 
     return make
@@ -97,7 +126,7 @@ def at(hour):
 def test_few_of_many_snapshots_show_the_last_state(make_world, last):
     world = make_world(1000, {"kv/db": (0, last)})
     result = world.compare("kv/db")
-    assert (result.hour, result.missing) == (last, ["kv/db"])
+    assert result.missing == {"kv/db": last}
     assert f"between {at(last)} and {at(last + 1)}" in result.text
     assert len(world.opened) <= 2 * (999 - last).bit_length() + 2
 
@@ -122,30 +151,52 @@ def test_a_requested_state_and_an_object_of_the_newest_one_need_no_search(make_w
     assert (world.compare("kv/new").text, world.opened) == ("", [5, 8])
 
 
-def test_an_object_of_the_newest_state_does_not_return_from_an_older_one(make_world):
-    result = make_world(9, {"kv/db": (0, 3), "kv/new": (0, 8)}).compare("kv/db", "kv/new")
-    assert (result.hour, result.missing) == (8, ["kv/new"])
-    assert f"kv/db vanished between {at(3)} and {at(4)}" in result.text
-
-
-def test_each_run_restores_the_paths_that_vanished_last(make_world):
-    world = make_world(9, {"kv/a": (0, 5), "kv/b": (0, 5), "kv/c": (0, 2), "kv/intact": (0, 8)})
+def test_each_path_returns_from_its_own_last_state(make_world):
+    world = make_world(9, {"kv/a": (0, 5), "kv/b": (0, 5), "kv/c": (0, 2), "kv/new": (0, 8), "kv/intact": (0, 8)})
     world.live = {"kv/intact"}
-    paths = "kv/intact,kv/c, kv/a,kv/b,kv/typo"
-    first = world.compare(paths)
-    assert (first.hour, first.missing) == (5, ["kv/a", "kv/b"])
-    assert all(path in first.text for path in ("kv/c", "kv/typo", "kv/intact"))
-    world.live.update(first.missing)
-    second = world.compare(paths)
-    assert (second.hour, second.missing) == (2, ["kv/c"])
+    result = world.compare("kv/intact,kv/c, kv/a,kv/b,kv/new,kv/typo")
+    assert result.missing == {"kv/new": 8, "kv/a": 5, "kv/b": 5, "kv/c": 2}
+    assert f"kv/c vanished between {at(2)} and {at(3)}" in result.text
+    assert (result.is_open, "kv/typo" in result.text) == (True, True)
 
 
-def test_a_wildcard_is_searched_only_if_nothing_matches(make_world):
-    world = make_world(9, {"kv/old/db": (0, 3), "kv/intact": (0, 8)})
+@pytest.mark.parametrize("pattern", ["kv/*", "kv/app/"])
+def test_a_wildcard_offers_the_vanished_names_and_needs_a_node_only_for_their_states(make_world, pattern):
+    lives = {"kv/app/a": (0, 990), "kv/app/deep/b": (0, 487), "kv/app/intact": (0, 999), "other/db": (0, 900)}
+    world = make_world(1000, lives)
+    world.live = {"kv/app/intact"}
+    result = world.compare(pattern)
+    assert (result.missing, result.is_open) == ({"kv/app/a": 990, "kv/app/deep/b": 487}, False)
+    assert (world.opened, len(world.files) < 30) == ([999, 990, 487], True)
+    assert f"back to {at(0)}" in result.text
+
+
+def test_since_ends_the_search(make_world):
+    world = make_world(100, {"kv/a": (0, 90), "kv/on-purpose": (0, 80), "kv/intact": (0, 99)})
     world.live = {"kv/intact"}
-    assert (world.compare("kv/*").missing, world.compare("kv/old/", "kv/intact").missing) == ([], [])
-    assert world.opened == [8, 8]
-    assert world.compare("kv/old/").hour == 3
+    assert world.compare("kv/", since=at(90.5)).missing == {"kv/a": 90}
+    assert min(world.files) == 90
+
+
+def test_a_run_names_the_state_at_which_it_stops(make_world):
+    world = make_world(12, {f"kv/{hour}": (0, hour) for hour in range(12)})
+    result = world.compare("kv/")
+    assert sorted(result.missing.values()) == list(range(3, 12))
+    assert "vault_secrets_snapshot=2.snap" in result.text
+
+
+def test_a_vanished_name_in_a_state_that_no_node_opens_is_an_open_point(make_world):
+    world = make_world(3, {"kv/a": (0, 0), "kv/intact": (0, 2)})
+    world.live, world.unreadable = {"kv/intact"}, {0}
+    result = world.compare("kv/")
+    assert (result.is_open, "kv/a" in result.text) == (True, True)
+
+
+def test_a_directory_that_neither_side_has_is_found(make_world):
+    assert make_world(9, {"kv/old/a": (0, 3), "kv/old/b": (0, 1)}).compare("kv/old/").missing == {
+        "kv/old/a": 3,
+        "kv/old/b": 1,
+    }
 
 
 def test_unreadable_snapshots_are_named_and_fail_no_comparison(make_world):
@@ -156,13 +207,15 @@ def test_unreadable_snapshots_are_named_and_fail_no_comparison(make_world):
     assert f"between {at(96)} and {at(98)}" in result.text
     world.opened, world.unreadable = [], set(range(99))
     assert world.compare("kv/db", "kv/intact").hour == 99
-    assert len(world.opened) == 1 + last_state.MAX_FAILURES
+    assert len(world.opened) == 1 + state_search.MAX_FAILURES
 
 
 def test_the_log_gives_the_last_minute(make_world):
     world = make_world(9, {"kv/db": (0, 3.7)})
     world.has_log = True
     assert 3.7 - 1 / 60 <= world.compare("kv/db").hour <= 3.7
+    world.live = {"kv/intact"}
+    assert 3.7 - 1 / 60 <= world.compare("kv/").hour <= 3.7
 
 
 def test_a_path_that_a_requested_state_lacks_is_open_beside_the_others(make_world):
@@ -172,8 +225,8 @@ def test_a_path_that_a_requested_state_lacks_is_open_beside_the_others(make_worl
 
 def test_a_name_with_a_comma_selects_nothing_else(make_world):
     world = make_world(2, {"kv/a,kv/b": (0, 1), "kv/a": (0, 1), "kv/b": (0, 1)})
-    assert world.compare("kv/a,kv/b").missing == ["kv/a,kv/b"]
-    assert world.compare("kv/b,kv/a").missing == ["kv/a", "kv/b"]
+    assert world.compare("kv/a,kv/b").missing == {"kv/a,kv/b": 1}
+    assert world.compare("kv/b,kv/a").missing == {"kv/a": 1, "kv/b": 1}
 
 
 @pytest.mark.parametrize(

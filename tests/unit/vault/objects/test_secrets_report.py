@@ -93,7 +93,7 @@ def test_the_page_after_a_restore_has_its_result_and_the_comparison():
 @pytest.mark.parametrize(("product", "program"), [("Vault", "vault"), ("OpenBao", "bao")])
 def test_a_command_has_the_program_of_the_live_cluster(monkeypatch, tmp_path, product, program):
     """The clusters and the write are simulated."""
-    comparison = make_comparison(comparison_id="id", left=[])
+    comparison = make_comparison(comparison_id="id", left=[], states=[{"name": "prod.snap"}])
     monkeypatch.setattr(single_secrets, "_load", lambda _path: (comparison, [POLICY._replace(seen="absent")]))
     outcome = Outcome("restored", todo=Fix("Issue new ones:", "vault write -f 'my vault write /secret-id'"))
     monkeypatch.setattr(single_secrets, "Writer", lambda *_sides: Mock(write=lambda _one: outcome, judge=dict))

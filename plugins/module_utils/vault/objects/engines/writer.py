@@ -10,9 +10,11 @@ from contextlib import suppress
 from functools import cached_property
 
 from ....base.errors import CustodesError, SecretsError, VaultPermissionError
+from .. import versioned_secrets
 from ..secrets_compare import Difference
-from ..secrets_objects import ISSUER, MOUNT, PKI_ROLE, ROLE_SETTING, SETTING, SSH_ROLE, Cluster, Collection
+from ..secrets_objects import ISSUER, KV2, MOUNT, PKI_ROLE, ROLE_SETTING, SETTING, SSH_ROLE, Cluster, Collection
 from ..secrets_write_back import KeepCopy, Outcome, write_back
+from ..versioned_secrets import Secret
 from . import aliases, default_issuer, described, identities, mounts, pki, ssh, transit
 from .entries import Stored
 from .plan import ENGINES, pair_issuers
@@ -118,6 +120,9 @@ class Writer:
             return outcome
         if difference.kind in (PKI_ROLE, SSH_ROLE):
             self._prepare_role(source.locate(source.type, ""), target.locate(target.type, ""))
+        if difference.kind == KV2:
+            old, live = Secret(self._snapshot, source, name), Secret(self._live, target, name)
+            return versioned_secrets.restore(old, live, difference, self._keep_copy)
         if source.directory:
             return self._write_described(difference, source, target, name)
         return write_back(self._snapshot, self._live, difference, self._keep_copy)

@@ -18,6 +18,9 @@ from .changes import Change
 from .mounts import KvMount
 from .storage import Storage, naming_format, parse_fields
 
+RESTORE_MARK = "custodes_restore_unfinished"
+"""A secret has this key in its custom metadata while a restore writes its versions."""
+
 _KEY, _VERSIONS, _CURRENT_VERSION = 1, 2, 3
 _MAX_VERSIONS, _CAS_REQUIRED, _DELETE_VERSION_AFTER = 7, 8, 9
 """The fields of KeyMetadata."""
@@ -102,6 +105,31 @@ def compare_secret(change: Change) -> tuple[str, Mark, Mark] | None:
     return change.place.path + next(side[0] for side in sides if side), before, after
 
 
+def iter_lost(change: Change, *, has_key: bool) -> Iterator[tuple[str, int]]:
+    """Yield the path of a secret with 0 if it has lost its value, and with each version that was deleted.
+
+    Without a key, each change of KV version 2 may be a loss, and its path is "". Raises SnapshotError.
+    """
+    part = _OF_VERSION_2.match(change.place.name)
+    if part is None and not change.new:
+        yield change.place.path + change.place.name, 0
+    if not (part and part[1] == "metadata/" and change.old):
+        return
+    if not has_key:
+        yield "", 0
+        return
+    with naming_format("a secret"):
+        values = [entry.read() if entry else b"" for entry in (change.old, change.new)]
+        old, new = (Message(b"" if RESTORE_MARK.encode() in value else value) for value in values)
+        path, versions = change.place.path + old.get_text(_KEY), _read_versions(new)
+        if _find_live_version(old) and not _find_live_version(new):
+            yield path, 0
+        for number, version in _read_versions(old).items():
+            later = versions.get(number)
+            if later and _is_live(version) and not (_is_live(later) or later.get_number(_DESTROYED)):
+                yield path, number
+
+
 def compare_settings(change: Change) -> str:
     """Return the path of a mount's or a secret's settings if they have changed, or "". Raises SnapshotError."""
     part = _OF_VERSION_2.match(change.place.name)
@@ -168,12 +196,14 @@ def _name_version(salt: bytes, name: str, number: int) -> str:
 def _find_live_version(metadata: Message) -> Version | None:
     """Return the current version, or None if it is deleted, destroyed or expired, or if there is only metadata."""
     number = metadata.get_number(_CURRENT_VERSION)
+    version = _read_versions(metadata).get(number)
+    return Version(number, b"".join(version.list_bytes(_CREATED_TIME))) if version and _is_live(version) else None
+
+
+def _read_versions(metadata: Message) -> dict[int, Message]:
     # Each item of a map is a message with a key and a value.
-    for item in map(Message, metadata.list_bytes(_VERSIONS)):
-        if item.get_number(1) == number:
-            version = Message(b"".join(item.list_bytes(2)))
-            return Version(number, b"".join(version.list_bytes(_CREATED_TIME))) if _is_live(version) else None
-    return None
+    items = map(Message, metadata.list_bytes(_VERSIONS))
+    return {item.get_number(1): Message(b"".join(item.list_bytes(2))) for item in items}
 
 
 def _is_live(version: Message) -> bool:
