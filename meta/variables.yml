@@ -185,7 +185,7 @@ playbooks:
         List of host:port addresses, such as the databases that Vault manages. The playbook fails if vault_escrow_host can reach any of them.
       vault_kubernetes: NAMESPACE/STATEFULSET, if Vault runs in Kubernetes. Without vault_escrow_host, the program and the seal then come from a pod.
       vault_escrow_seal: "Parameters of the source cluster's seal stanza: region, kms_key_id, endpoint, ..."
-      vault_escrow_seal_type: "Seal type of the source cluster: awskms (default), azurekeyvault, gcpckms, static or transit."
+      vault_escrow_seal_type: "Seal type of the source cluster: awskms, azurekeyvault, gcpckms, static or transit. Defaults to that of the snapshot."
       vault_escrow_seal_credentials: Secret parameters of the seal stanza. Needed only if neither the environment nor the host's identity provides credentials.
       vault_escrow_canaries: KV paths that must be readable in the escrow snapshot without the KMS.
       vault_escrow_binary: Path or name of the Vault binary. Defaults to vault_binary, or else to `vault`, or to `bao` for a snapshot of OpenBao.

@@ -46,13 +46,6 @@
         path: "{{ vault_escrow_snapshot | custodes.security_dr.controller_path }}"
       register: __vault_escrow_snapshot
 
-    - name: Fail if the host of the sandbox lacks a package
-      ansible.builtin.fail:
-        msg: "No isolated node was started: {{ hostvars[__vault_sandbox.host].__vault_sandbox_equipment.problem }}"
-      when:
-        - __vault_sandbox.host is defined and not ansible_check_mode
-        - hostvars[__vault_sandbox.host].__vault_sandbox_equipment.problem | default('') is truthy
-
 - name: Create the escrow snapshot
   # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
   hosts: >-
@@ -63,29 +56,13 @@
   vars:
     __vault_escrow_snapshot: "{{ hostvars['localhost'].__vault_escrow_snapshot }}"
     __vault_escrow_remote: "{{ not lookup('custodes.security_dr._call', 'hosts.play.is_controller') }}"
-    __vault_escrow_paths:
-      vault_binary: "{{ vault_escrow_binary | default('bao' if __vault_escrow_snapshot.manifest.product | default('') == 'OpenBao' else 'vault') }}"
-      work_directory: "{{ vault_escrow_work_directory | default('') }}"
-    __vault_escrow_node: >-
-      {{ __vault_escrow_paths if __vault_escrow_remote or __vault_sandbox.host is defined else __vault_escrow_paths
-      | custodes.security_dr._call('inputs.paths.operator_path') }}
-    __vault_escrow_source: >-
-      {{ [__vault_escrow_directory.path, __vault_escrow_snapshot.path | basename] | path_join if __vault_escrow_remote
-      else __vault_escrow_snapshot.path }}
     __vault_escrow_status: "{{ 'not verified in check mode' if ansible_check_mode else 'unsealed in this run with the recovery key shares, without the KMS' }}"
     __vault_escrow_canary_paths: "{{ __vault_escrow_result.canaries | default([]) | map(attribute='path') | join(', ') }}"
   tasks:
-    - name: Create the escrow snapshot and clean up the host
+    - name: Create the escrow snapshot
       when: not (__vault_escrow_remote and ansible_check_mode)
       block:
-        - name: Create a temporary directory for the snapshot
-          ansible.builtin.tempfile:
-            state: directory
-            prefix: vault-escrow-
-          register: __vault_escrow_directory
-          when: __vault_escrow_remote
-
-        # The copy module opens the snapshot by name. It would follow a link, or copy a whole directory.
+        # The upload opens the snapshot by name, and would follow a link.
         - name: Fail if another user can replace the snapshot
           ansible.builtin.fail:
             msg: >-
@@ -94,30 +71,13 @@
               No store was changed. Copy the snapshot and its manifest to a directory that only you can write to, and use that path.
           when: (__vault_escrow_remote or __vault_sandbox.host is defined) and __vault_escrow_snapshot.exposed
 
-        - name: Copy the snapshot to the host
-          ansible.builtin.copy:
-            src: "{{ __vault_escrow_snapshot.path }}"
-            dest: "{{ __vault_escrow_directory.path }}/"
-            mode: "0600"
-          diff: false
-          when: __vault_escrow_remote
-
-        - name: Write the manifest on the host
-          ansible.builtin.copy:
-            content: "{{ __vault_escrow_snapshot.manifest | to_json }}"
-            dest: "{{ __vault_escrow_directory.path }}/{{ __vault_escrow_snapshot.path | basename }}.json"
-            mode: "0600"
-          diff: false
-          when: __vault_escrow_remote and __vault_escrow_snapshot.manifest is truthy
-
-        - name: Check the sandbox before the key holders enter their shares
+        - name: Create, verify and store the escrow snapshot
           custodes.security_dr._call:
-            on_host: vault.sandbox_operations.create_escrow
-            key_shares: []
-            arguments: &escrow_options
-              snapshot: "{{ __vault_escrow_source }}"
+            on_controller: sandbox.operations.create_escrow
+            options:
+              snapshot: "{{ __vault_escrow_snapshot.path }}"
               sha256: "{{ __vault_escrow_snapshot.sha256 }}"
-              seal_type: "{{ vault_escrow_seal_type | default('awskms') }}"
+              seal_type: "{{ vault_escrow_seal_type | default(omit) }}"
               seal_options: "{{ vault_escrow_seal | default({}) }}"
               seal_credentials: "{{ vault_escrow_seal_credentials | default({}) }}"
               stores: >-
@@ -125,20 +85,9 @@
                 | custodes.security_dr._call('inputs.stores.stores', 'vault_escrow_stores', controller=not __vault_escrow_remote) }}
               canaries: "{{ vault_escrow_canaries | default([]) }}"
               must_not_reach: "{{ vault_escrow_must_not_reach | default([]) }}"
-              vault_binary: "{{ __vault_escrow_node.vault_binary }}"
+              vault_binary: "{{ vault_escrow_binary | default(omit) }}"
               extra_config: "{{ vault_escrow_extra_config | default('') }}"
-              work_directory: "{{ __vault_escrow_node.work_directory | default(omit, true) }}"
-          check_mode: true
-          changed_when: false
-          # The next task reports any other error, and still uses the stores that work.
-          failed_when: __vault_escrow_check.error_type | default('') == 'RestoredNodeError'
-          register: __vault_escrow_check
-          when: __vault_sandbox.host is undefined
-
-        - name: Create, verify and store the escrow snapshot
-          custodes.security_dr._call:
-            on_controller: sandbox.operations.create_escrow
-            options: *escrow_options
+              work_directory: "{{ vault_escrow_work_directory | default(omit, true) }}"
             defaults:
               key_shares: "{{ vault_key_shares | default([]) | custodes.security_dr._call('inputs.logins.key_shares', 'vault_key_shares') }}"
             key_threshold: "{{ __vault_escrow_snapshot.passport.threshold }}"
@@ -152,12 +101,6 @@
               - "{{ __vault_escrow_result.name | default('would be created') }} in {{ __vault_escrow_result.stores | join(', ') }}"
               - "{{ 'new' if __vault_escrow_result is changed else 'already in every store' }}, {{ __vault_escrow_status }}"
               - "readable canaries: {{ __vault_escrow_canary_paths or 'none' }}"
-      always:
-        - name: Remove the temporary snapshot directory
-          ansible.builtin.file:
-            path: "{{ __vault_escrow_directory.path }}"
-            state: absent
-          when: __vault_escrow_directory.path is defined
 
 - name: Report the open points and the notes
   ansible.builtin.import_playbook: plays/_end_job.yml

@@ -13,6 +13,7 @@ from typing import Any
 from .base.door import signature
 from .base.door.marks import Place, get_marked
 from .module import KUBERNETES_SPEC, SecurityDrModule
+from .vault_api.login.key_shares import marking_refused_shares
 
 
 def load(name: str) -> Callable[..., Any]:
@@ -34,4 +35,9 @@ def run(function: Callable[..., Any]) -> None:
     if task_type == "KubernetesTask":
         spec.update(KUBERNETES_SPEC)
     module = SecurityDrModule(spec, vault=task_type in ("NodeTask", "LoginTask"), login=task_type == "LoginTask")
-    module.run(lambda: signature.call(function, module.params, module))
+
+    @marking_refused_shares()
+    def call() -> dict[str, Any]:
+        return signature.call(function, module.params, module)
+
+    module.run(call)

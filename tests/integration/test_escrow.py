@@ -185,7 +185,7 @@ def test_a_run_with_too_few_key_shares_creates_nothing_and_removes_the_data_of_a
     wait_for("the node has ended with the module", lambda: not find_vault_pids(options["work_directory"]))
     assert len(list(Path(options["work_directory"]).iterdir())) == 1
     result = ansible.one("_call", on_host=ESCROW, **{**options, "key_shares": list(origin.keys[:1])})
-    assert result["msg"].startswith("Migrate the seal to Shamir: 1 key shares were given, but 2 are needed.")
+    assert "The node needs 2 key shares, and got 1." in result["msg"]
     assert_nothing_left(options)
 
 

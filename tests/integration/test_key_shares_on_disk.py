@@ -63,9 +63,8 @@ def play(world, name, **variables):
 
 def watch_run(world, playbook):
     with watching(world.shares) as watch:
-        finished = check(replace(playbook, env={**playbook.env, **watch.environment}).run())
-    # With the sandbox on a node, a playbook may run no module.
-    assert watch.places or "The key shares go to node" in finished.output
+        check(replace(playbook, env={**playbook.env, **watch.environment}).run())
+    assert watch.places
     return watch
 
 

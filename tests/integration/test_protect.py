@@ -17,7 +17,7 @@ from copy import deepcopy
 from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
-from unittest.mock import Mock
+from unittest import mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.door import signature
@@ -36,13 +36,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessm
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import pki_metrics
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.job import run_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.fetch import preview
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.deployment.first_runs import Verdict
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent.jobs import (
     ADDED_STORES,
     SPARE_SECRET_ID,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import restore_test
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.host_escrow import make_escrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import access, takeover
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import buckets
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.host import inspect_host
@@ -57,10 +55,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
     read_members,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.preparation import Preparation
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.proving import proof
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.proving.key_shares import (
-    make_with_right_shares,
-)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.proving import proof, tasks
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.removal import plan_removal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.run import Run
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.second_site import SecondSite
@@ -69,6 +64,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     Postcheck,
     check_cluster,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox import place as places
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.listing import list_keys
@@ -78,6 +74,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nod
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.own_objects import CANARY, MARK
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import INITIAL
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.survey import Survey
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.proof import make_escrow
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal import share_questions
 from lab.binaries import server
 from lab.cloud import ACCEPTS_FULL_KEY, SeaweedFS
 from lab.estate import ADMINISTRATOR_POLICY
@@ -913,17 +911,13 @@ def test_a_real_s3_server_without_a_kms_accepts_the_chosen_options(tmp_path):
         server.kill()
 
 
-def assert_that_a_wrong_recovery_share_is_asked_for_again(cluster, settings, store):
-    def make(request):
-        try:
-            return Verdict(make_escrow(settings, store, request, {})["name"])
-        except CustodesError as error:
-            return Verdict(str(error), has_failed=True)
-
-    first, second = cluster.keys[:2]
-    verdict = make_with_right_shares(
-        make, {"key_shares": [first, "5e" * 33], "threshold": 2}, Mock(side_effect=[second])
-    )
+def assert_that_a_wrong_recovery_share_is_asked_for_again(cluster, directory):
+    place, (first, second) = places.Place(places.SandboxHost("tester")), cluster.keys[:2]
+    with (
+        mock.patch.object(places, "CONFIG_DIRECTORY", str(directory)),
+        mock.patch.object(share_questions, "_ask_hidden", side_effect=[second]),
+    ):
+        verdict = make_escrow(proof.FirstEscrow([first, "5e" * 33], 2), lambda job: tasks.make_escrow(job, place))
     assert not verdict.has_failed, verdict.text
 
 
@@ -953,11 +947,11 @@ def test_with_auto_unseal_the_planned_restore_test_passes(lab, tmp_path):
         secret in json.dumps(user.kit["vault_secrets_node"]) for secret in options["seal_credentials"].values()
     )
     values["node"].update({name: options[name] for name in ("vault_binary", "work_directory")})
-    write_private(tmp_path / "test.json", json.dumps({**values, "state_directory": str(tmp_path)}).encode())
-    settings = restore_test.Settings.from_config(read_config(str(tmp_path / "test.json"), {}))
+    write_private(tmp_path / "restore-test.json", json.dumps({**values, "state_directory": str(tmp_path)}).encode())
+    settings = restore_test.Settings.from_config(read_config(str(tmp_path / "restore-test.json"), {}))
     report = restore_test.run(settings, {})
     cluster.stop()
-    assert_that_a_wrong_recovery_share_is_asked_for_again(cluster, settings, result["controller"]["stores"][0])
+    assert_that_a_wrong_recovery_share_is_asked_for_again(cluster, tmp_path)
     assert (report["problem"], report["warnings"]) == (None, [])
     assert proof.prove(result["proof"], LocalNode, {}).is_proven
 

@@ -6,18 +6,15 @@
 from __future__ import annotations
 
 import os
-from contextlib import ExitStack
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RestoredNodeError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.download import SNAPSHOT_API
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.escrow_migration import (
-    EscrowNode,
-    Steps,
-    verify_escrow,
-)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.bubblewrap import Sandbox
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes import operator
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node import open_node
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.passport import get_passport
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.seal import Seal
 from lab.binaries import vault_binary
 from lab.debian import install_programs
 from lab.restored import deny_capabilities, restore
@@ -38,24 +35,14 @@ RARE = {
 }
 
 
-def open_node(stack, directory, devices):
-    install_programs({"bwrap": "bubblewrap"}, "Restored nodes")
-    sandbox = Sandbox(stack, directory, (), ())
-    sandbox.discard_audit_logs(devices)
-    environ, config = {"PATH": "/usr/bin:/bin"}, "unsafe_allow_api_audit_creation = true"
-    return stack.enter_context(EscrowNode(directory, str(vault_binary()), environ, 60, config, sandbox))
-
-
 def take_snapshot(directory, kind, options):
     """Store a snapshot without a manifest, and return the key shares. The origin gets its target as from a manifest."""
     (directory / "store").mkdir()
-    with ExitStack() as stack:
-        node = open_node(stack, directory / "origin", [options])
-        node.start({})
-        keys = operator.initialize(node.client(), 1, 1)
-        operator.unseal(node.client(), keys["unseal_keys_b64"])
-        node.wait_active()
-        client = node.client(keys["root_token"])
+    install_programs({"bwrap": "bubblewrap"}, "Restored nodes")
+    origin = NodeOptions(vault_binary=str(vault_binary()), extra_config="unsafe_allow_api_audit_creation = true")
+    with open_node(origin, Seal("shamir"), {}, directory / "origin") as node:
+        node._sandbox.discard_audit_logs([options])
+        keys, client = node.start_empty(get_passport({})), node.admin
         client.request("PUT", "sys/audit/only", json={"type": kind, "options": options})
         with client.download(SNAPSHOT_API, 60) as chunks:
             (directory / NAME).write_bytes(b"".join(chunks))
@@ -85,14 +72,6 @@ def test_the_node_writes_its_audit_file_with_a_simulated_apparmor_profile(tmp_pa
     shares = take_snapshot(tmp_path, *RARE["file"])
     monkeypatch.setenv("PATH", f"{deny_capabilities(tmp_path)}:{os.environ['PATH']}")
     assert read_devices(tmp_path, shares)["only/"]["type"] == "file"
-
-
-def test_the_escrow_node_serves_requests_without_a_manifest(tmp_path):
-    shares = take_snapshot(tmp_path, "socket", TCP)
-    with ExitStack() as stack:
-        node = open_node(stack, tmp_path / "escrow", [])
-        verify_escrow(node, tmp_path / NAME, shares, [], 60, Steps())
-        assert node.client().request("GET", "sys/internal/ui/mounts")
 
 
 def test_the_error_names_a_target_that_the_node_cannot_get(tmp_path, monkeypatch):

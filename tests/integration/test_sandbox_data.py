@@ -5,22 +5,15 @@
 
 import base64
 import os
-from contextlib import ExitStack, contextmanager
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
-    EscrowError,
     NodeStartError,
     RestoredNodeError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.escrow_migration import (
-    EscrowNode,
-    Steps,
-    migrate,
-    verify_escrow,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.bubblewrap import Sandbox
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import escrow
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api import products
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.mounts.secrets import check_secret
 from lab.playbook import make_origin
@@ -54,18 +47,6 @@ def options(lab, origin, tmp_path):
     return {**node_options(lab, origin.cluster, tmp_path / "work"), "key_shares": origin.keys, "restore_timeout": 40}
 
 
-@contextmanager
-def open_escrow_node(origin, directory):
-    with ExitStack() as stack:
-        sandbox, program = Sandbox(stack, directory, (), ()), str(origin.cluster.server.path)
-        yield stack.enter_context(EscrowNode(directory, program, {"PATH": os.defpath}, 40, "", sandbox))
-
-
-def convert(origin, node, seal, dest):
-    [source] = origin.snapshots.glob("*.snap")
-    migrate(node, seal, source, origin.keys, dest, 40, Steps(), verify_file(source).sha256)
-
-
 def test_the_node_serves_the_snapshot(origin, options, is_written, tmp_path):
     with restore(origin.snapshots, **options) as client:
         assert check_secret(client, origin.seed.canary).readable
@@ -81,19 +62,18 @@ def test_another_seal_key_fails_the_snapshot_and_an_unusable_seal_does_not(origi
         restore(origin.snapshots, **{**options, "seal_credentials": {"current_key": "short"}}).__enter__()
 
 
-def test_an_escrow_snapshot_is_made_and_opened(origin, is_written, tmp_path):
-    escrow = tmp_path / "escrow.snap"
-    with open_escrow_node(origin, tmp_path / "kms") as node:
-        convert(origin, node, origin.cluster.seal, escrow)
-        assert (UPLOAD not in (tmp_path / "kms/server.log").read_text()) is is_written
-    with open_escrow_node(origin, tmp_path / "shamir") as node:
-        [canary] = verify_escrow(node, escrow, origin.keys, [origin.seed.canary], 40, Steps())
-    assert canary["readable"]
+def make_escrow(origin, options, directory):
+    [source] = origin.snapshots.glob("*.snap")
+    store = open_store({"type": "filesystem", "path": str(directory / "escrow")})
+    node = NodeOptions(**{**options, "work_directory": str(directory)})
+    return escrow.run(escrow.Request(str(source), node, [store], [origin.seed.canary]), {})
 
 
-def test_the_escrow_blames_another_seal_key_and_not_the_shares(origin, tmp_path):
-    with (
-        pytest.raises(EscrowError, match="cannot decrypt the snapshot with its seal"),
-        open_escrow_node(origin, tmp_path / "kms") as node,
-    ):
-        convert(origin, node, make_seal(), tmp_path / "escrow.snap")
+def test_an_escrow_snapshot_is_made_and_opened(origin, options, is_written, tmp_path):
+    assert make_escrow(origin, options, tmp_path)["canaries"][0]["readable"]
+
+
+def test_the_escrow_blames_another_seal_key_and_not_the_shares(origin, options, tmp_path):
+    other = {"current_key": make_seal()["static"]["current_key"]}
+    with pytest.raises(RestoredNodeError, match="seal has the right key"):
+        make_escrow(origin, {**options, "seal_credentials": other}, tmp_path)

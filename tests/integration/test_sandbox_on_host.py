@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Run the playbooks with their sandbox on a node. The controller's obstacle, systemd and the KMS are simulated."""
+"""Run the playbooks with their sandbox on a node. The obstacle, sudo, systemd and the KMS are simulated."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
 from lab.disasters import start_worlds
 from lab.playbook import take_snapshot
 from lab.sandbox_host import play_without_sandbox
+from lab.share_watch import unpack
 
 
 @pytest.fixture(scope="module")
@@ -28,8 +29,11 @@ def run(world, name, rc=0, **variables):
     assert "The key shares go to node" in finished.output
     home = world.directory / "host"
     assert "--property=CPUQuota=100% --property=MemorySwapMax=0" in (home / "commands").read_text()
-    traces = finished.output + "".join(file.read_text() for file in home.rglob("*") if file.is_file())
-    assert not [secret for secret in (*world.shares, world.origin.root_token) if secret in traces]
+    assert "_ansiballz_main" in (home / "sudo.log").read_text()
+    written = [file.read_bytes() for file in home.rglob("*") if file.is_file()]
+    traces = [part for content in (finished.output.encode(), *written) for part in unpack(content)]
+    secrets = [*world.shares, world.origin.root_token]
+    assert not [secret for secret in secrets for trace in traces if secret.encode() in trace]
     return finished.output
 
 

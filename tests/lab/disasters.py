@@ -324,19 +324,9 @@ def rotate_root_key(cluster, shares):
 
 
 def store_escrow(lab, cluster, shares, store, directory):
-    options = node_options(lab, cluster, directory)
-    request = escrow.Request(
-        source=take_snapshot(cluster, directory / "source"),
-        shares=shares,
-        seal={cluster.seal_type: {**options["seal_options"], **options["seal_credentials"]}},
-        stores=[open_store(locate_escrow(store))],
-        canaries=[],
-        must_not_reach=[],
-        binary=options["vault_binary"],
-        work_directory=directory,
-        timeout=120,
-    )
-    escrow.run(request, os.environ, check_mode=False)
+    node = NodeOptions(key_shares=shares, **node_options(lab, cluster, directory))
+    source = take_snapshot(cluster, directory / "source")
+    escrow.run(escrow.Request(str(source), node, [open_store(locate_escrow(store))]), os.environ)
 
 
 def make_static_key(name):

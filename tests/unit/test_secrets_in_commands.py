@@ -20,9 +20,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.al
     describe_exposed_urls,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.proc.commands import format_command
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.escrow_migration import EscrowNode
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node import IsolatedNode
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.failures import describe_proxy
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.seal import Seal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.server_log import hide_in_server_error
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.secrets import hide_secrets
 from unit.detection.excerpts import extract_lines
@@ -187,9 +189,10 @@ def test_key_in_place_of_its_path_is_not_repeated() -> None:
 
 
 def test_log_of_an_ephemeral_node_has_no_password(tmp_path: Path) -> None:
-    node = EscrowNode(tmp_path, "vault", {}, 1, "", SimpleNamespace(create_socket=socket.socket, home="/"))
+    node = IsolatedNode(SimpleNamespace(create_socket=socket.socket), tmp_path, NodeOptions(), Seal("shamir"), "vault")
     node._log.write_text("[ERROR] cannot connect: vault:Sesame@tcp(db:3306)/")
-    assert "Sesame" not in node.log_tail()
+    message = str(node.explain("It has failed."))
+    assert ("cannot connect" in message, "Sesame" in message) == (True, False)
 
 
 @pytest.mark.parametrize("content", ["Sesame==\n", 'export A="a\nSesame="\n', 'A="a\nSesame=" \n'])

@@ -6,13 +6,11 @@
 from __future__ import annotations
 
 import json
-import sys
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, TextIO
 
 from ..base.errors import ConfigError, CustodesError
 from ..base.text import escape_line
-from ..base.untrusted import load_json
 from ..report.model import Note, Remark, load_remark
 from ..report.outcome import Outcome
 from ..report.terminal import render_remarks
@@ -41,7 +39,6 @@ class RestoreTest:
         mode.add_argument("--last", action="store_true", help="print the report of the last run")
         mode.add_argument("--clean", action="store_true", help="remove the data of a node whose run was killed")
         mode.add_argument("--check-config", action="store_true", help="only validate the configuration")
-        mode.add_argument("--escrow", action="store_true", help="make an escrow snapshot; protect_vault uses this")
         mode.add_argument("--list-escrows", action="store_true", help="report escrow snapshots to protect_vault")
         mode.add_argument("--retire", action="store_true", help="let the heartbeat expect no further test")
         parser.add_argument("--if-due", action="store_true", help="on a Vault node, skip a test that is not its turn")
@@ -74,13 +71,6 @@ class RestoreTest:
 
                 store = read_tested_stores(config)[0]
                 out.write(json.dumps(report_escrows(store)) + "\n")
-                return OK
-            if options.escrow:
-                from ..vault.proof.host_escrow import make_escrow  # noqa: PLC0415
-
-                # The request has key shares, which must not be arguments.
-                store = read_tested_stores(config)[0]
-                out.write(f"{make_escrow(settings, store, load_json(sys.stdin.read()), environ)['name']}\n")
                 return OK
             if options.if_due and (reason := restore_test.skip_unless_due(settings)):
                 out.write(f"{SKIPPED}: {escape_line(reason)}\n")

@@ -128,11 +128,6 @@ def pack_in_parts(files: Mapping[str, bytes]) -> dict[str, bytes]:
     return {f"part-{number:02}": packed[start : start + _PART_BYTES] for number, start in enumerate(starts)}
 
 
-def build_library(read: FileReader, entry: ModuleType) -> bytes:
-    """Build a file from which Python can import `entry`."""
-    return _pack(_package_sources(read, entry), compression=zipfile.ZIP_DEFLATED)
-
-
 def _make_shebang(interpreter: str) -> bytes:
     if not interpreter.startswith("/") or len(interpreter.split()) != 1:
         raise FileError(

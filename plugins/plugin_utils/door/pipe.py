@@ -6,8 +6,7 @@
 The options go to the standard input of a command, which offers them in a named pipe. A pipe's content is only in
 memory. The module's file has only the path, and module_utils/base/playbooks/options_pipe.py reads the pipe.
 
-Key shares have only two other ways: a function on the controller uses them itself, as recovery/step.py does, or a
-command on a host reads them from its standard input, as in sandbox/channel.py and protection/agent_steps.py.
+This is the only way of key shares to a host. A function on the controller may also use them itself.
 """
 
 from __future__ import annotations
@@ -21,6 +20,7 @@ from typing import Any
 
 from ansible.errors import AnsibleActionFail, AnsibleConnectionFailure, AnsibleError
 
+from ...module_utils.base.door.signature import unwrap
 from ...module_utils.base.playbooks.options_pipe import OPTION
 from ..ansible_core import Action, Result, to_plain, without_verbosity
 
@@ -69,13 +69,13 @@ class PipingAction(Action):
         """Return whether the task's module runs as a user who cannot open the files of the connection's user."""
         return bool(self._connection.become) and self.get_become_option("become_user") not in (None, "", "root")
 
-    def pipe_options(self, options: Mapping[str, Any]) -> dict[str, Any]:
+    def pipe_options(self, options: Mapping[str, Any], *, always: bool = False) -> dict[str, Any]:
         """Return the options for one run of a module on the task's host. The module removes the pipe that it reads.
 
-        If `options` has key shares, all options take the pipe, also the token and the credentials of the seal.
-        Raises NoPipeError and AnsibleConnectionFailure.
+        If `options` has key shares, or with `always`, all options take the pipe, also the token and the credentials of
+        the seal. Raises NoPipeError and AnsibleConnectionFailure.
         """
-        if not options.get("key_shares"):
+        if not always and not options.get("key_shares"):
             return dict(options)
         if not self._connection.has_pipelining:
             raise NoPipeError(f"the connection {self._connection.transport} passes no standard input")
@@ -85,7 +85,7 @@ class PipingAction(Action):
                 shlex.join(["sh", "-ec", _OFFER]),
                 # Root can open the pipe anyway. sudo may insist on a terminal, and may log its input.
                 sudoable=self.becomes_other_user(),
-                in_data=json.dumps(to_plain(options)).encode(),
+                in_data=json.dumps(unwrap(to_plain(options))).encode(),
             )
         answer = re.search(f"{OPTION}=(/.*/pipe)", result["stdout"])
         if result["rc"] or not answer:

@@ -5,10 +5,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+import shlex
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from functools import partial
-from typing import Any
+from typing import Any, NamedTuple
 
 from ansible.errors import AnsibleConnectionFailure
 from ansible.template import Templar
@@ -22,11 +23,23 @@ from ...module_utils.report.model import load_remark
 from ...module_utils.report.outcome import OPEN_POINTS, REMARKS
 from ...module_utils.report.risks import ACCEPTED_OPTION, RISKS, Consent, load_risk
 from .. import run_state
-from ..ansible_core import Result, name_host, to_plain
+from ..ansible_core import Result, name_host, to_plain, without_verbosity
 from . import code, functions, removal
 from .pipe import PipingAction
 
 _FIELDS_OF_FAILURE = ("failed", "msg", "error_type", "exception")
+
+
+class Launcher(NamedTuple):
+    """Another way to start a function on a host. All of its arguments take the pipe, and so reach no disk.
+
+    Attributes:
+        python: the path of the interpreter.
+        wrap: returns a command that runs the given one, for example within limits.
+    """
+
+    python: str
+    wrap: Callable[[Sequence[str]], Sequence[str]]
 
 
 class Task(PipingAction):
@@ -34,6 +47,7 @@ class Task(PipingAction):
 
     variables: dict[str, Any]
     """The variables of the task, which are not rendered yet."""
+    _launcher: Launcher | None = None
 
     @property
     def check_mode(self) -> bool:
@@ -65,7 +79,9 @@ class Task(PipingAction):
         """The operator's consent to the risks of the whole job. `open_consent` also takes a host."""
         return self.open_consent(self.variables)
 
-    def call(self, function: str, arguments: Mapping[str, Any], *, check_mode: bool = False) -> Result:
+    def call(
+        self, function: str, arguments: Mapping[str, Any], *, check_mode: bool = False, launcher: Launcher | None = None
+    ) -> Result:
         """Return the result of a function on `host`, also if it has failed. Raises AnsibleError.
 
         Args:
@@ -74,7 +90,8 @@ class Task(PipingAction):
         """
         functions.locate(function, Place.HOST)
         with self._checking(check_mode):
-            return self.run_with_consent(partial(self._pipe_to, partial(self._send, function)), arguments)
+            send = partial(self._launch, launcher, function) if launcher else partial(self._send, function)
+            return self.run_with_consent(partial(self._pipe_to, send, always=bool(launcher)), arguments)
 
     def run_module(self, name: str, options: Mapping[str, Any], *, check_mode: bool = False) -> Result:
         """Return the result of a module for users on `host`, by its full name. Raises AnsibleError."""
@@ -139,8 +156,27 @@ class Task(PipingAction):
             return None
         return code.Keeper(to_plain(self.host), removal.Login.describe(self._connection).user)
 
-    def _pipe_to(self, execute: Callable[[Mapping[str, Any]], Result], options: Mapping[str, Any]) -> Result:
-        return self.run_piped(execute, self.pipe_options(options))
+    def _pipe_to(
+        self, execute: Callable[[Mapping[str, Any]], Result], options: Mapping[str, Any], *, always: bool = False
+    ) -> Result:
+        return self.run_piped(execute, self.pipe_options(options, always=always))
+
+    def _launch(self, launcher: Launcher, function: str, arguments: Mapping[str, Any]) -> Result:
+        own, python = self.variables, {"ansible_python_interpreter": launcher.python}
+        delegated = {host: {**values, **python} for host, values in own.get("ansible_delegated_vars", {}).items()}
+        self.variables, self._launcher = {**own, **python, "ansible_delegated_vars": delegated}, launcher
+        try:
+            # With -vvv, Ansible would print the result before the caller has masked it.
+            with without_verbosity():
+                return self._send(function, arguments)
+        finally:
+            self.variables, self._launcher = own, None
+
+    def _low_level_execute_command(self, cmd: str, sudoable: bool = True, **options: Any) -> Any:
+        """Of the commands that Ansible runs for a module, only the module itself is sudoable."""
+        if self._launcher and sudoable:
+            cmd = shlex.join(self._launcher.wrap(["sh", "-c", cmd]))
+        return super()._low_level_execute_command(cmd, sudoable=sudoable, **options)
 
     def _send(self, function: str, arguments: Mapping[str, Any]) -> Result:
         options = {Place.HOST.value: function, "arguments": dict(arguments)}

@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import asdict, replace
 from datetime import datetime, timezone
-from functools import cached_property, partial
+from functools import cached_property
 from typing import Any, Literal, cast
 
 from ansible.errors import AnsibleError, AnsibleFilterError
@@ -27,7 +27,6 @@ from ...module_utils.base.errors import CustodesError, ProtectionError
 from ...module_utils.base.text import escape_line
 from ...module_utils.report.model import Note
 from ...module_utils.settings.declaration import Basis
-from ...module_utils.vault.deployment.first_runs import make_escrow
 from ...module_utils.vault.node.agent.jobs import SECRET_ID, FirstRuns, Job
 from ...module_utils.vault.protection.host import Facts
 from ...module_utils.vault.protection.hosts import agent, restore_test
@@ -36,9 +35,10 @@ from ...module_utils.vault.protection.hosts.jobs import AgentRenderer, build_tes
 from ...module_utils.vault.protection.hosts.login import AgentLogin
 from ...module_utils.vault.protection.merge import drop_role_defaults
 from ...module_utils.vault.protection.nodes import Host
-from ...module_utils.vault.protection.proving.key_shares import make_with_right_shares
+from ...module_utils.vault.protection.proving.proof import FirstEscrow
 from ...module_utils.vault.protection.settings import HostSettings, PackageSettings, RestoreTestSettings
 from ...module_utils.vault.protection.work import HostPlan, Packages
+from ...module_utils.vault.sandbox.place import Place, SandboxHost
 from ...module_utils.vault_api.client import HVAC_IMPORT_ERROR
 from ...module_utils.vault_api.pods.server import read_pod_server
 from ...module_utils.vault_api.pods.statefulset import open_statefulset
@@ -50,13 +50,13 @@ from ..hosts.uploads import uploaded
 from ..inputs import admin_login
 from ..inputs.ssh_hosts import allow_ssh
 from ..inputs.texts import unit_documentation
-from ..sandbox.channel import feed
+from ..sandbox.caller import Caller
 from ..terminal.progress import showing_progress
-from ..terminal.prompts import ask
 from ..values import hide, list_login_secrets, read_set, read_task_variables, to_plain
 from . import wheels
 from .agent_results import Registered
 from .pod_program import install_program
+from .proof import make_escrow
 from .site_state import SiteState, read_site_state
 
 Role = Literal["vault_snapshot", "vault_restore_test"]
@@ -209,10 +209,12 @@ class _Installation:
         return result
 
     def _make_escrow(self, request: Mapping[str, Any], test: restore_test.RestoreTest) -> Result:
-        """The key shares must not be options of a module, which can reach the host's disk."""
         limits = describe_test_units(test.settings, is_on_node=bool(test.server)).limits
-        run = partial(feed, self._task.run_command)
-        verdict = make_with_right_shares(partial(make_escrow, run, limits=limits), request, ask)
+        caller = Caller(self._task, Place(SandboxHost(self._host)), limits)
+        job = FirstEscrow(**request, canaries=test.settings.canaries)
+        verdict = make_escrow(
+            job, lambda one: caller.call("vault.protection.proving.tasks.make_escrow", {"job": signature.dump(one)})
+        )
         return {**verdict._asdict(), "text": escape_line(verdict.text)}
 
     def _list_provers(self) -> list[str]:

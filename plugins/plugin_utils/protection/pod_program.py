@@ -5,13 +5,14 @@
 
 from __future__ import annotations
 
+import shlex
+from collections.abc import Callable, Mapping
 from typing import Any
 
 from ...module_utils.base.errors import ProtectionError
 from ...module_utils.vault.sandbox.pod_loan import PROGRAM, open_program_directory
 from ...module_utils.vault_api.pods.server import PodServer
 from ..hosts.uploads import uploaded
-from ..sandbox.channel import Execute, feed
 
 # The upload belongs to the SSH user, so only the checksum of root's copy counts.
 _INSTALL = """
@@ -22,15 +23,18 @@ mv "$2.new" "$2"
 """
 
 
-def install_program(server: PodServer, execute: Execute, connection: Any, host: str, path: str) -> bool:
+def install_program(
+    server: PodServer, execute: Callable[[str], Mapping[str, Any]], connection: Any, host: str, path: str
+) -> bool:
     """Return whether the file has changed. Raises CustodesError and AnsibleError."""
     checksum = server.read_checksum(server.program)
-    if checksum in feed(execute, ["sha256sum", path], "")[1].split():
+    if checksum in execute(shlex.join(["sha256sum", path]))["stdout"].split():
         return False
     with open_program_directory() as directory:
         server.copy_program(server.program, directory / PROGRAM)
         with uploaded(connection, host, {PROGRAM: str(directory / PROGRAM)}) as uploads:
-            status, out, error = feed(execute, ["sh", "-ec", _INSTALL, "sh", uploads[PROGRAM], path, checksum], "")
-    if status:
-        raise ProtectionError(f"Cannot install {path} on {host}: {(out + error).strip()}. That file is unchanged.")
+            result = execute(shlex.join(["sh", "-ec", _INSTALL, "sh", uploads[PROGRAM], path, checksum]))
+    if result["rc"]:
+        output = (result["stdout"] + result["stderr"]).strip()
+        raise ProtectionError(f"Cannot install {path} on {host}: {output}. That file is unchanged.")
     return True

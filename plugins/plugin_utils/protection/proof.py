@@ -7,7 +7,9 @@ from __future__ import annotations
 
 import base64
 import os
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import ExitStack
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -17,16 +19,22 @@ from ansible.errors import AnsibleError
 from ...module_utils.base.disk.files import new_file
 from ...module_utils.base.door.marks import Private, on_controller
 from ...module_utils.base.errors import CustodesError, ProtectionError
+from ...module_utils.base.hiding.redaction import mask_values
 from ...module_utils.vault.catalog.history import History
-from ...module_utils.vault.protection.proving import pod_proof, proof
+from ...module_utils.vault.protection.proving import proof
+from ...module_utils.vault.sandbox.pod_loan import Loan
+from ...module_utils.vault.state.expected_shares import ExpectedShares
+from ...module_utils.vault.stores.spec import StoreSpec
+from ...module_utils.vault_api.pods.server import read_pod_server
+from ...module_utils.vault_api.pods.statefulset import open_statefulset
 from ..ansible_core import Result
 from ..door.task import Task
 from ..hosts import transfers
 from ..inputs.ssh_hosts import allow_ssh
 from ..kit.current_kit import CurrentKit
 from ..kit.locked_kit import read_agent_settings
-from ..sandbox.channel import Channel
-from ..terminal.prompts import ask
+from ..sandbox.caller import Caller
+from ..terminal.share_questions import run_with_key_shares
 from ..values import hide
 
 
@@ -50,17 +58,54 @@ def prove(task: Task, request: Private[Mapping[str, Any]]) -> dict[str, Any]:
 
 def _restore(task: Task, request: Mapping[str, Any]) -> proof.Verdict:
     if request.get("pods"):
-        return pod_proof.prove(request, _Node(task), os.environ, ask)
+        return _restore_like_pod(task, request)
     if not request.get("runs_on_host"):
         return proof.prove(request, _Node(task), os.environ)
     try:
-        kit = read_agent_settings(CurrentKit(task.templar, task.variables).path)
-        channel = Channel.open(task.run_command, task.variables, request["host"], kit)
+        caller = Caller.to_host(
+            task, request["host"], read_agent_settings(CurrentKit(task.templar, task.variables).path)
+        )
         if request["key_shares"]:
-            channel.run("equip", {})
-        return proof.Verdict(**channel.run("prove_snapshot", request))
+            caller.require("vault.protection.proving.tasks.equip", {})
+        return proof.Verdict(**caller.require("vault.protection.proving.tasks.prove", {"request": request})["verdict"])
     except (CustodesError, AnsibleError) as error:
         return proof.Verdict(f"Not proven: {error}")
+
+
+def _restore_like_pod(task: Task, request: Mapping[str, Any]) -> proof.Verdict:
+    """Return the verdict with a pod's program and seal in the controller's sandbox, followed by that of the escrow."""
+    with ExitStack() as stack:
+        try:
+            server = read_pod_server(open_statefulset(request["pods"]))
+            place = Caller(task).borrow(stack, server, Loan.read(server)).place
+        except (CustodesError, OSError) as error:
+            return proof.Verdict(f"Not proven: {error}", has_failed=True)
+        verdict = proof.prove(request, _Node(task), os.environ, place)
+        if request["escrow"]:
+            make = partial(proof.make_first_escrow, store=StoreSpec(request["store"]), environ=os.environ, place=place)
+            escrow = make_escrow(proof.FirstEscrow(**request["escrow"]), make)
+            has_failed = verdict.has_failed or escrow.has_failed
+            verdict = verdict._replace(text=f"{verdict.text} {escrow.text}", has_failed=has_failed)
+    return proof.Verdict(**mask_values(verdict._asdict(), place.secrets))
+
+
+def make_escrow(job: proof.FirstEscrow, make: Callable[[proof.FirstEscrow], Result]) -> proof.Verdict:
+    """Return the verdict on an escrow snapshot, without any share. Only a sandbox can test recovery key shares."""
+    tried: list[str] = []
+
+    def attempt(shares: Sequence[str]) -> Result:
+        tried.extend(shares)
+        return make(replace(job, key_shares=list(shares)))
+
+    try:
+        result = run_with_key_shares(ExpectedShares(job.threshold), attempt, job.key_shares)
+    except (CustodesError, AnsibleError, OSError) as error:
+        result = {"failed": True, "msg": str(error)}
+    if result.get("failed"):
+        return proof.Verdict(f"No escrow snapshot was made: {mask_values(result['msg'], tried)}", has_failed=True)
+    return proof.Verdict(
+        f"Escrow snapshot: {result['name']}. With the recovery key shares, it opens every later snapshot."
+    )
 
 
 class _Node:

@@ -33,7 +33,7 @@ def create_login(task: Task, connection: Private[Options], options: Private[Opti
 
     if not key_threshold:
         return run(options["key_shares"])
-    return dict(run_with_key_shares(ExpectedShares(key_threshold), run))
+    return run_with_key_shares(ExpectedShares(key_threshold), run)
 
 
 @on_controller

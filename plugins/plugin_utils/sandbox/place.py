@@ -11,6 +11,7 @@ from __future__ import annotations
 import os
 import shutil
 from collections.abc import Mapping
+from contextlib import ExitStack
 from typing import Any
 
 from ansible.errors import AnsibleError
@@ -24,19 +25,17 @@ from ...module_utils.report.model import Note
 from ...module_utils.settings.parsers import to_bool
 from ...module_utils.vault.node.agent.environment import Python
 from ...module_utils.vault.protection.proving.placement import ON_NODES
-from ...module_utils.vault.protection.proving.sandbox_jobs import SECRETS_DIRECTORY
 from ...module_utils.vault.protection.proving.sandbox_place import Candidate, choose_place
 from ...module_utils.vault.sandbox.bubblewrap import find_obstacle
 from ...module_utils.vault.sandbox.node_options import NodeOptions
+from ...module_utils.vault.sandbox_operations import SECRETS_DIRECTORY
 from ...module_utils.vault_api.pods import selection as pod_selection
 from .. import run_state
 from ..ansible_core import Result
 from ..door.task import Task
-from ..hosts.uploads import uploaded
 from ..protection import wheels
 from ..values import read_set, to_plain
-from .channel import Channel
-from .pod_lender import Lender
+from .caller import Caller, find_lender
 
 _CONTROLLER, _SURVEY = "__vault_sandbox_controller", "__vault_sandbox_survey"
 _PROGRAMS = {"vault": "vault", "openbao": "bao"}
@@ -49,8 +48,8 @@ def check_controller(task: Task) -> Result:
     """Return the ``obstacle`` to a sandbox on the controller, or ""."""
     obstacle = find_obstacle()
     has_choice = not obstacle and task.variables["groups"].get("vault_restore_test")
-    lender = Lender.find(task.variables) if has_choice else None
-    if lender and (reason := lender.loan.find_obstacle(NodeOptions(), os.environ)):
+    lender = find_lender(task.variables) if has_choice else None
+    if lender and (reason := lender[1].find_obstacle(NodeOptions(), os.environ)):
         obstacle = escape_line(f"it {reason}")
     nodes = to_plain(task.variables["groups"].get("vault"))
     hostvars = task.variables["hostvars"]
@@ -78,11 +77,10 @@ def _describe_missing_program(node_variables: Mapping[str, Any]) -> str:
 @on_controller
 def survey_host(task: Task) -> Result:
     """Return the task's host as a ``candidate``, also if it cannot run the sandbox."""
-    channel = _open_channel(task)
     try:
-        return channel.run("survey", {})
-    except CustodesError as error:
-        return {"candidate": Candidate(channel.host.name, str(error).rstrip("."))._asdict()}
+        return Caller.to_host(task, task.host).require("vault.protection.proving.tasks.survey", {})
+    except (CustodesError, AnsibleError) as error:
+        return {"candidate": Candidate(task.host, str(error).rstrip("."))._asdict()}
 
 
 @on_controller
@@ -108,27 +106,22 @@ def equip_host(task: Task) -> Result:
 
     A ``problem`` stops only the runs that need cryptography. Most restores of a secret work without it.
     """
-    channel, python = _open_channel(task), to_plain(task.variables[_SURVEY]["python"])
+    python = to_plain(task.variables[_SURVEY]["python"])
     missing = _list_missing(python)
-    lack = f"{channel.host.name} lacks the Python package cryptography."
+    lack = f"{task.host} lacks the Python package cryptography."
     if task.check_mode:
         return {"problem": f"{lack} Run this once without --check, which installs it." if missing else ""}
-    bundle, problem = {}, ""
+    bundle, problem = [], ""
     try:
-        bundle = {"wheels": wheels.download(missing, python)} if missing else {}
+        bundle = [wheels.download(missing, python)] if missing else []
     except FileError as error:
         problem = escape_line(f"{lack} {str(error).rstrip('.')}. {wheels.advise_download(missing, python)}")
         run_state.report(Note(problem))
-    try:
-        with uploaded(task.connection, channel.host.name, bundle) as uploads:
-            return {**channel.run("equip", uploads), "problem": problem}
-    except (CustodesError, AnsibleError) as error:
-        # The message may quote the host's output.
-        return {"failed": True, "msg": escape_line(str(error))}
-
-
-def _open_channel(task: Task) -> Channel:
-    return Channel.open(task.run_command, task.variables, to_plain(task.variables["inventory_hostname"]))
+    with ExitStack() as stack:
+        return {
+            **Caller.to_host(task, task.host).send(stack, bundle).call("vault.protection.proving.tasks.equip", {}),
+            "problem": problem,
+        }
 
 
 def _list_missing(python: Python) -> list[str]:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import os
 import shutil
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from contextlib import ExitStack
 from dataclasses import asdict, replace
 from pathlib import Path
@@ -38,7 +38,6 @@ from ...module_utils.vault.state.expected_shares import find_expected_shares
 from ...module_utils.vault_api.login.key_shares import find_key_shares
 from ..ansible_core import Result
 from ..door.task import Task
-from ..hosts.uploads import uploaded
 from ..kit.locked_kit import find_edition
 from ..terminal.prompts import ask
 from ..terminal.reports import conclude
@@ -47,10 +46,8 @@ from ..values import (
     hide,
     list_login_secrets,
     read_set,
-    to_plain,
 )
-from .channel import Channel
-from .pod_lender import Lender
+from .caller import Caller, open_caller, require_equipment
 from .restore_input import VARIABLES, ask_seal_secret, read_node, read_recovery
 
 _VARIABLES = (
@@ -69,7 +66,6 @@ def prove_kit(task: Task, servers: Mapping[str, Any] = EMPTY, for_drill: bool = 
     """
     variables: dict[str, Any] = {}
     secrets: list[Any] = []
-    host = to_plain(task.variables.get("__vault_sandbox", {}).get("host", ""))
     stack = ExitStack()
     try:
         variables = read_set(task.variables["hostvars"]["localhost"], _VARIABLES)
@@ -78,33 +74,33 @@ def prove_kit(task: Task, servers: Mapping[str, Any] = EMPTY, for_drill: bool = 
         recovery, node = read_recovery(variables), _read_node(variables.get("vault_secrets_node", {}))
         if not recovery.store:
             raise ConfigError("Cannot prove a snapshot: run this in a recovery kit, or set vault_store.")
-        lender, kit = Lender.find(task.variables), find_kit(task.variables.get("ansible_inventory_sources", ()))
+        caller = stack.enter_context(open_caller(task))
+        kit, loan = find_kit(task.variables.get("ansible_inventory_sources", ())), caller.place.loan
         saved = recall_servers(kit) if kit and not node.vault_binary else SavedServers()
-        if host:
-            _require_equipment(task.variables["hostvars"][host])
-        else:
-            node = lender.lend(stack, node) if lender else node
+        require_equipment(caller)
+        if not caller.place.host and not (loan and loan.runs_here):
             _require_program(node, saved)
+        if not caller.place.host and (not loan or loan.find_obstacle(node, os.environ)):
             node = ask_seal_secret(node)
         shares, may_correct = _get_shares(variables, recovery)
         request = replace(_build_request(variables, servers, recovery, node, shares), servers=saved)
         secrets = [
-            lender.loan.secrets if lender else [],
+            caller.place.secrets,
             request.key_shares,
             request.token,
             request.node.seal_credentials,
             list_login_secrets(request.recovery.login),
             *map(list_login_secrets, request.recovery.previous_auth),
         ]
-        run = _prepare_run(task, stack, host, lender)
-        record = run(request)
+        caller = caller.send(stack, [request.new_program] if "/" in request.new_program else [])
+        record = _prove(caller, request)
         while may_correct and _has_refused_shares(record):
             corrected = correct_key_shares(request.key_shares, record["wrong_shares"])
             if corrected == request.key_shares:
                 break
             secrets.append(corrected)
             request = replace(request, key_shares=corrected)
-            record = run(request)
+            record = _prove(caller, request)
         del record["wrong_shares"]
         if not for_drill:
             record["checks"].append(check_controller(request, record))
@@ -123,29 +119,15 @@ def prove_kit(task: Task, servers: Mapping[str, Any] = EMPTY, for_drill: bool = 
         stack.close()
 
 
-def _prepare_run(task: Task, stack: ExitStack, host: str, lender: Lender | None) -> Callable[[Request], Record]:
-    loan, programs = lender.pack(stack) if host and lender else ({}, {})
-
-    def run(request: Request) -> Record:
-        Display().display("Restoring the newest snapshot on isolated nodes.")
-        if not host:
-            return prove(request, os.environ, stores_result=not task.check_mode)
-        channel = Channel.open(task.run_command, task.variables, host)
-        options = {"request": asdict(request), "stores_result": not task.check_mode}
-        program = {"program": request.new_program} if "/" in request.new_program else {}
-        with uploaded(task.connection, host, program | programs) as uploads:
-            return channel.run("prove_recovery", {**options, **loan, **uploads})
-
-    return run
+def _prove(caller: Caller, request: Request) -> Record:
+    Display().display("Restoring the newest snapshot on isolated nodes.")
+    if not caller.place.host:
+        return prove(request, os.environ, caller.place, stores_result=not caller.task.check_mode)
+    return dict(caller.require("vault.sandbox_operations.prove_recovery", {"request": asdict(request)})["record"])
 
 
 def _has_refused_shares(record: Record) -> bool:
     return any(check["id"] == SHARES and check["result"] == FAILED for check in record["checks"])
-
-
-def _require_equipment(host_variables: Mapping[str, Any]) -> None:
-    if problem := to_plain(host_variables.get("__vault_sandbox_equipment", {}).get("problem")):
-        raise ConfigError(f"No isolated node was started: {problem}")
 
 
 def _get_shares(variables: Mapping[str, Any], recovery: Settings) -> tuple[list[str], bool]:

@@ -121,15 +121,12 @@ def _rescue(task: Task, stack: ExitStack, variables: Options, secrets: list[Any]
         options = replace(node, key_shares=shares)
         login = _ask_login(options, variables)
         secrets.extend([shares, node.seal_credentials, node.restored_secret_id, *list_login_secrets(login)])
-        try:
-            source = opener.open(options, login, os.environ)
-        except CustodesError as error:
-            return {**error.fields, "failed": True, "msg": hide(str(error), variables, secrets)}
+        source = opener.open(options, login, os.environ)
         return rescue(source, paths, dest, Path(directory, RECORD), check_mode=task.check_mode)
 
     if node.key_shares:
         return attempt(node.key_shares)
-    return dict(run_with_key_shares(ExpectedShares.find(opener.wanted.to_dict(), opener.escrow_stores), attempt))
+    return run_with_key_shares(ExpectedShares.find(opener.wanted.to_dict(), opener.escrow_stores), attempt)
 
 
 def _note(text: str) -> None:

@@ -22,7 +22,7 @@ from ansible.utils.display import Display
 from ...filter.controller_path import controller_path
 from ...module_utils.base.disk.files import new_file
 from ...module_utils.base.door.marks import Secret, on_controller
-from ...module_utils.base.errors import Code, CustodesError, TlsError, VaultConfigError
+from ...module_utils.base.errors import CustodesError, TlsError
 from ...module_utils.net.addresses import normalize_address
 from ...module_utils.pki import own_pki
 from ...module_utils.pki.chain import get_alt_names, matches_host
@@ -35,7 +35,7 @@ from ...module_utils.vault_api.client import VaultClient
 from ...module_utils.vault_api.connection import Connection
 from ...module_utils.vault_api.login.auth import find_token
 from ...module_utils.vault_api.login.generate_root import is_allowed
-from ...module_utils.vault_api.login.key_shares import collect_shares, parse_key_shares
+from ...module_utils.vault_api.login.key_shares import parse_key_shares, use_with_corrections
 from ...module_utils.vault_api.nodes.health import read_health
 from ...module_utils.vault_api.nodes.operator import revoke, seal_status
 from ...module_utils.vault_api.products import name_product
@@ -95,31 +95,18 @@ def log_out(task: Task) -> Result:
 
 
 def _create_token(client: VaultClient, given: Sequence[str], refusal: own_pki.Refusal) -> str:
-    tokens: list[str] = []
-
-    def create(shares: Sequence[str]) -> None:
-        login = create_login(VaultClient(client.connection), shares, None, ["root"], cancel_existing=False)
-        tokens.append(login["token"])
-
-    def are_right(shares: Sequence[str]) -> bool:
-        try:
-            create(shares)
-        except VaultConfigError as error:
-            if error.cause is not Code.KEY_SHARE_REFUSED:
-                raise
-        return bool(tokens)
+    def create(shares: Sequence[str]) -> str:
+        if not shares:
+            raise TlsError(
+                f"Cannot get a certificate. {refusal.reason} Enter enough key shares, or set vault_key_shares or "
+                f"vault_recovery_pki_token. {_ALTERNATIVE}"
+            )
+        return str(create_login(VaultClient(client.connection), shares, None, ["root"], cancel_existing=False)["token"])
 
     if given:
-        create(parse_key_shares(given))
-    else:
-        purpose = f"{refusal.reason} Key shares can take the place of a token."
-        collect_shares(partial(ask, is_secret=True), purpose, seal_status(client).get("t"), are_right)
-    if not tokens:
-        raise TlsError(
-            f"Cannot get a certificate. {refusal.reason} Enter enough key shares, or set vault_key_shares or "
-            f"vault_recovery_pki_token. {_ALTERNATIVE}"
-        )
-    return tokens[0]
+        return create(parse_key_shares(given))
+    purpose = f"{refusal.reason} Key shares can take the place of a token."
+    return use_with_corrections(create, partial(ask, is_secret=True), seal_status(client).get("t"), purpose=purpose)
 
 
 def _describe_other_logins(task: Task, client: VaultClient, refusal: own_pki.Refusal) -> str:

@@ -5,16 +5,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
 from itertools import combinations
-from typing import Any
 
+from ...module_utils.base.errors import Code, VaultConfigError
 from ...module_utils.vault.state.expected_shares import ExpectedShares
-from ...module_utils.vault_api.login.key_shares import SHARES_REFUSED, collect_shares, drop_repeated
+from ...module_utils.vault_api.login.key_shares import (
+    SHARES_REFUSED,
+    collect_shares,
+    drop_repeated,
+    use_with_corrections,
+)
+from ..ansible_core import Result
 from .prompts import ask
-
-Result = Mapping[str, Any]
 
 _PURPOSE = "The snapshot needs the key shares that were valid when it was taken."
 _ask_hidden = partial(ask, is_secret=True)
@@ -25,18 +29,19 @@ def ask_key_shares(expected: ExpectedShares) -> list[str]:
     return collect_shares(_ask_hidden, _PURPOSE, expected.threshold, expected.are_right)
 
 
-def run_with_key_shares(expected: ExpectedShares, run: Callable[[Sequence[str]], Result]) -> Result:
-    """Return the result of a job. If its server refuses the shares, ask again. Raises ProtectionError."""
-    results: list[Result] = []
+def run_with_key_shares(
+    expected: ExpectedShares, run: Callable[[Sequence[str]], Result], given: Sequence[str] = ()
+) -> Result:
+    """Return the result of a task. If its server refuses the shares, ask again. Raises CustodesError."""
 
-    def are_right(shares: Sequence[str]) -> bool:
-        if expected.are_right(shares) is False:
-            return False
-        results.append(run(shares))
-        return not results[-1].get(SHARES_REFUSED)
+    def use(shares: Sequence[str]) -> Result:
+        result = run(shares)
+        if result.get(SHARES_REFUSED):
+            raise VaultConfigError(result["msg"]).with_code(Code.KEY_SHARE_REFUSED)
+        return result
 
-    entered = collect_shares(_ask_hidden, _PURPOSE, expected.threshold, are_right)
-    return results[-1] if results else run(entered)
+    threshold, test = expected.threshold, expected.are_right
+    return use_with_corrections(use, _ask_hidden, threshold, purpose=_PURPOSE, given=given, test=test)
 
 
 def ask_all_key_shares(expected: ExpectedShares) -> list[str]:

@@ -77,8 +77,9 @@ def load(kind: type[_Dataclass], options: Mapping[str, Any]) -> _Dataclass:
 
 def dump(value: Any) -> dict[str, Any]:
     """Return the argument for a dataclass. A default is left out, because a module refuses an empty option."""
-    fields = dataclasses.fields(value)
-    return {one.name: getattr(value, one.name) for one in fields if getattr(value, one.name) != one.default}
+    fields = [one.name for one in dataclasses.fields(value) if getattr(value, one.name) != one.default]
+    values = {name: getattr(value, name) for name in fields}
+    return {name: dump(item) if dataclasses.is_dataclass(item) else item for name, item in values.items()}
 
 
 def _bind(function: Callable[..., Any], options: Mapping[str, Any]) -> dict[str, Any]:

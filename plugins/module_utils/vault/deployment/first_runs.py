@@ -1,13 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Start what needs the first snapshot: the standby site's service, the restore test and the escrow snapshot."""
+"""Start what needs the first snapshot: the standby site's service, and the restore test."""
 
 from __future__ import annotations
 
-import json
-import shlex
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
 from ...base.disk.files import write_json
@@ -19,9 +17,6 @@ from ...base.untrusted import load_json
 from ...services.program import AGENT
 from ..node.agent.messages import SKIPPED
 from ..node.agent.units import RESTORE_TEST, RESTORE_TEST_COMMAND, RESTORE_TEST_REQUEST
-
-Feeder = Callable[[Sequence[str], str], tuple[int, str, str]]
-"""Runs a program with a standard input."""
 
 
 class Verdict(NamedTuple):
@@ -100,24 +95,3 @@ def check_lock(run: Runner, host: str, config_file: str) -> Verdict:
 def _read_report(run: Runner) -> dict[str, Any]:
     status, out, _error = run([*RESTORE_TEST_COMMAND, "--last", "--json"])
     return {} if status else dict(load_json(out, surrogates=True))
-
-
-def limit_command(command: Sequence[str], limits: Sequence[str]) -> list[str]:
-    """Return a command that runs within the restore test's `limits`, and that inherits the standard input."""
-    values = dict(limit.split("=", 1) for limit in limits)
-    # The input has key shares, which must not reach the swap space.
-    values["MemorySwapMax"] = "0"
-    # A scope takes only the settings of its control group.
-    properties = [f"--property={name}={value}" for name, value in values.items() if name.startswith(("CPU", "Memory"))]
-    priority = ["nice", "-n", values["Nice"], "ionice", "-t", "-c", values["IOSchedulingClass"]]
-    script = f"echo {values['OOMScoreAdjust']} > /proc/self/oom_score_adj; exec {shlex.join([*priority, *command])}"
-    return ["systemd-run", "--scope", "--quiet", "--collect", *properties, "sh", "-c", script]
-
-
-def make_escrow(feed: Feeder, request: Mapping[str, Any], limits: Sequence[str]) -> Verdict:
-    """Make an escrow snapshot, within the restore test's `limits`."""
-    command = limit_command([*RESTORE_TEST_COMMAND, "--escrow"], limits)
-    status, out, error = feed(command, json.dumps(request))
-    if status:
-        return Verdict(f"No escrow snapshot was made: {(error or out).strip()}", has_failed=True)
-    return Verdict(f"Escrow snapshot: {out.strip()}. With the recovery key shares, it opens every later snapshot.")

@@ -19,7 +19,6 @@ from ...base.text import escape_line, join_names
 from ...base.times import format_utc
 from ...report.model import Note, OpenPoint, Remark
 from ...report.outcome import REMARKS
-from ...vault_api.login.key_shares import marking_refused_shares
 from ..catalog.fetch import FetchResult
 from ..catalog.request import Kind, Request
 from ..sandbox.workspace import remove_directory, workspace
@@ -51,7 +50,6 @@ class Wish(NamedTuple):
     live_secrets: Sequence[str] = ()
 
 
-@marking_refused_shares()
 def compare(job: Job, request: Request, wish: Wish) -> dict[str, Any]:
     """Return the result of `publish`. For ``latest``, search the earlier states. Raises CustodesError."""
     comparison = _Comparison(job, request, wish)

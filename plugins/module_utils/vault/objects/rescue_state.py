@@ -15,7 +15,6 @@ from ...base.disk.paths import make_directory
 from ...base.errors import RecoveryError, RestoredNodeError, UnknownFormatError
 from ...vault_api.configuration import Configuration
 from ...vault_api.login import auth
-from ...vault_api.login.key_shares import marking_refused_shares
 from ..catalog.fetch import FetchResult
 from ..catalog.request import Request
 from ..sandbox.node import Restored, restored_node
@@ -68,7 +67,6 @@ class Opener:
             self.downloads.note(text)
         return found
 
-    @marking_refused_shares()
     def open(self, node: NodeOptions, login: Mapping[str, Any], environ: Mapping[str, str]) -> Source:
         """Raises CustodesError. The escrow comes before the KMS, whose credentials may be among the lost secrets.
 

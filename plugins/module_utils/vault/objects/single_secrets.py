@@ -34,8 +34,6 @@ from ...report.outcome import REMARKS
 from ...report.risks import Consent
 from ...report.terminal import render_lines
 from ...vault_api.client import VaultClient
-from ...vault_api.login.generate_root import generate_root
-from ...vault_api.login.key_shares import marking_refused_shares
 from ...vault_api.nodes.cluster_name import read_cluster_name
 from ...vault_api.nodes.health import read_health
 from ...vault_api.products import name_product
@@ -43,7 +41,7 @@ from ..catalog.fetch import FetchResult
 from ..catalog.lineage import Relation, identify, identify_cluster, relate
 from ..catalog.request import Request
 from ..catalog.retrieval import describe_compared
-from ..sandbox.node import restored_node
+from ..sandbox.node import generate_node_root, restored_node
 from ..sandbox.node_options import NODE_SPEC, NodeOptions
 from ..sandbox.workspace import workspace
 from ..snapshot.chosen import Replay, get_moment
@@ -179,7 +177,7 @@ class Job:
         if not cluster_id or cluster_id != read_health(live).cluster_id:
             raise SecretsError("They go only to the cluster that the snapshot is from, or to its recovered successor.")
         if self.node.restored_role_id:
-            root.token = generate_root(VaultClient(root.connection), self.node.key_shares)
+            root.token = generate_node_root(VaultClient(root.connection), self.node.key_shares)
         return OpenStorage(VaultClient(node.connection, root.token), root, self.rate, taken_at)
 
     def report(self, text: str) -> None:
@@ -519,7 +517,6 @@ def _summarize(rows: list[dict[str, Any]], omitted: Mapping[str, Any], record: P
     return result
 
 
-@marking_refused_shares()
 def compare_snapshots(
     sources: Sequence[tuple[Sequence[Store], Request]],
     node: NodeOptions,

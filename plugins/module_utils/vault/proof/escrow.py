@@ -10,43 +10,47 @@ isolation can be shown: the snapshot is encrypted, so the systems that it manage
 
 from __future__ import annotations
 
-import os
 import re
 import socket
+import tempfile
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import ExitStack, contextmanager
-from dataclasses import dataclass, field
+from contextlib import AbstractContextManager, contextmanager
+from dataclasses import dataclass, replace
 from datetime import timezone
 from pathlib import Path
 from typing import Any, Optional
 
 from ...base.disk.files import new_file
+from ...base.disk.paths import remove_file
 from ...base.errors import CustodesError, EscrowError, FileError, RestoredNodeError, SnapshotError
 from ...base.times import parse_datetime
 from ...net.ports import probe_ports
 from ...report.model import Note, Remark
 from ...report.outcome import REMARKS
 from ...vault_api.configuration import Configuration
-from ...vault_api.login.key_shares import marking_refused_shares
 from ...vault_api.products import OPENBAO
-from ...vault_api.seal import Seal
 from ..backup.download import file_name
 from ..backup.take import verify_copy
 from ..catalog.copies import Copy, isolate_store, list_store, may_affect_one_item
 from ..catalog.description import describe
 from ..catalog.escrows import MARKS
 from ..catalog.lineage import describe_source
-from ..sandbox.bubblewrap import Sandbox, find_obstacle, list_needed_paths
-from ..sandbox.network import parse_address
-from ..sandbox.workspace import temporary_directory
+from ..catalog.request import NEWEST
+from ..sandbox.bubblewrap import find_obstacle
+from ..sandbox.node_options import NodeOptions
+from ..sandbox.place import HERE, Place
+from ..sandbox.workspace import check_resources, temporary_directory, workspace
 from ..snapshot.archive import verify_file
 from ..snapshot.authentication import NO_KEYS, Keyring
 from ..snapshot.chosen import ChosenSnapshot
-from ..snapshot.manifest import Manifest, Origin, check_fields, known_dependencies, known_seal_type
+from ..snapshot.manifest import Manifest, Origin, check_fields, known_seal_type
 from ..snapshot.names import time_in_name
 from ..snapshot.passport import get_passport
-from ..stores.base import Store
-from .escrow_migration import EscrowNode, Stanza, Steps, migrate, verify_escrow
+from ..state.download import Downloads
+from ..stores import open_store
+from ..stores.base import MANIFEST_SUFFIX, Store
+from ..stores.spec import StoreSpec
+from .escrow_migration import Migration
 
 _TARGET = re.compile(r"\[?([^\[\]]+?)\]?:([0-9]{1,5})")
 _NOT_AUTHENTIC = (
@@ -90,104 +94,40 @@ def check_isolation(
         )
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, repr=False)
 class Request:
-    """The options of a run.
+    """The input of an escrow snapshot.
 
     Attributes:
-        source: Snapshot of a cluster that uses a KMS seal.
-        shares: Recovery key shares of the source cluster.
-        seal: Seal stanza of the source cluster. It includes credentials unless the environment provides them.
-        stores: Stores for the escrow snapshot. Each store receives a copy.
+        source: a snapshot of a cluster with auto-unseal, or the store whose newest snapshot is meant.
+        node: the options of the nodes, with the recovery key shares and the seal of that cluster.
+        stores: each of them receives a copy.
         canaries: KV paths that must be readable in the escrow snapshot.
         must_not_reach: ``host:port`` of the systems on which a restored copy of Vault would revoke leases.
-        binary: Path or name of the vault binary.
-        work_directory: Parent directory for the data of the ephemeral nodes.
-        timeout: Timeout for a single operation, in seconds.
-        extra_config: HCL for both ephemeral nodes.
-        sha256: Expected checksum of `source`, if it is known.
-        allowed_hosts, read_only_paths: Further things that the sandbox lets the nodes use, as in `NodeOptions`.
+        sha256, seal_type: those that the source must have, if the operator has named them.
     """
 
-    source: Path
-    shares: Sequence[str] = field(repr=False)
-    seal: Stanza = field(repr=False)
+    source: str | StoreSpec
+    node: NodeOptions
     stores: Sequence[Store]
-    canaries: Sequence[str]
-    must_not_reach: Sequence[str]
-    binary: str
-    work_directory: Path
-    timeout: float
-    extra_config: str = ""
-    sha256: Optional[str] = None
-    allowed_hosts: Sequence[str] = ()
-    read_only_paths: Sequence[str] = ()
+    canaries: Sequence[str] = ()
+    must_not_reach: Sequence[str] = ()
+    sha256: str | None = None
+    seal_type: str | None = None
 
 
-@dataclass(frozen=True)
-class _Nodes:
-    """Creates the ephemeral nodes of one run."""
-
-    request: Request
-    environ: Mapping[str, str]
-    source: ChosenSnapshot
-
-    @property
-    def kms_seal(self) -> Seal:
-        [(kind, stanza)] = self.request.seal.items()
-        return Seal.resolve(kind, stanza, kms_node_environment(self.environ), get_passport(self.source)["key_id"])
-
-    @property
-    def no_seal(self) -> Seal:
-        return Seal("shamir", {}, shamir_node_environment(self.environ))
-
-    @contextmanager
-    def open(self, directory: Path, seal: Seal) -> Iterator[EscrowNode]:
-        """Yield a node that is not started yet."""
-        request = self.request
-        with ExitStack() as stack:
-            sandbox = self._open_sandbox(stack, directory, seal)
-            environ = {**seal.node_environment, "PATH": self.environ.get("PATH", os.defpath)}
-            node = EscrowNode(directory, request.binary, environ, request.timeout, request.extra_config, sandbox)
-            yield stack.enter_context(node)
-
-    def _open_sandbox(self, stack: ExitStack, directory: Path, seal: Seal) -> Sandbox:
-        extra_config = self.request.extra_config
-        hosts = [*seal.list_hosts(), *seal.list_metadata_hosts()]
-        if seal.type != "shamir":
-            hosts += self.request.allowed_hosts
-        paths = [*self.request.read_only_paths, *list_needed_paths(seal, extra_config)]
-        sandbox = Sandbox(stack, directory, set(filter(None, map(parse_address, hosts))), paths, seal.get_proxy)
-        sandbox.discard_audit_logs(_list_audit_devices(self.source, extra_config))
-        return sandbox
-
-
-def kms_node_environment(environ: Mapping[str, str]) -> dict[str, str]:
-    """Return the environment for the node that uses the KMS. Omit variables that would reconfigure it."""
-    return {
-        name: value for name, value in environ.items() if not name.startswith(("VAULT_", "BAO_")) or "LICENSE" in name
-    }
-
-
-def shamir_node_environment(environ: Mapping[str, str]) -> dict[str, str]:
-    """Return the environment for the node that has no KMS access. It contains no credentials."""
-    return {name: value for name, value in environ.items() if name == "PATH" or name.startswith("VAULT_LICENSE")}
-
-
-@marking_refused_shares()
-def run(request: Request, environ: Mapping[str, str], check_mode: bool = False) -> dict[str, Any]:
+def run(request: Request, environ: Mapping[str, str], place: Place = HERE, check_mode: bool = False) -> dict[str, Any]:
     """Create the escrow snapshot in every store that does not have it yet, and verify the existing copies.
 
     Args:
-        request: The options of the run.
         environ: Environment of this process.
         check_mode: Return what would change, without starting Vault.
 
     Returns:
-        The result of the module.
+        The result of the task.
 
     Raises:
-        RestoredNodeError: This host has no sandbox.
+        RestoredNodeError: This host has no sandbox, or too little disk space or memory. Or a node has failed.
         EscrowError, VaultError, SnapshotError, FileError: At least one store has no verified escrow snapshot.
     """
     if not request.stores:
@@ -200,33 +140,73 @@ def run(request: Request, environ: Mapping[str, str], check_mode: bool = False) 
             "that are still in use. Nothing was started. Run this as root on Linux with bubblewrap, or name such a "
             "host in vault_escrow_host."
         )
-    source = describe(request.source)
+    # The operator's own seal needs none from a pod.
+    report = (lambda _note: None) if request.node.seal_options or request.node.seal_credentials else None
+    with place.equip(request.node, environ, report) as lent, _open_directory(lent, place) as directory:
+        source = _get_source(request, place, directory)
+        seal_type = _check_seal(request, source)
+        node = _prefer_own_options(request.node, lent, place)
+        _check_audit_stanzas(source, node.extra_config)
+        check_resources(directory, source["state_size"])
+        check_isolation(request.must_not_reach, 3.0)
+        return _fill_stores(request, Migration(node, seal_type, source, directory, environ), check_mode=check_mode)
+
+
+def _open_directory(node: NodeOptions, place: Place) -> AbstractContextManager[Path]:
+    """A host with the agent runs only one node at a time."""
+    if place.host:
+        return workspace(node.directory)
+    return temporary_directory(Path(node.work_directory or tempfile.gettempdir()))
+
+
+def _prefer_own_options(own: NodeOptions, lent: NodeOptions, place: Place) -> NodeOptions:
+    """The operator's credentials come with the operator's seal, and the operator's HCL has its own audit stanzas."""
+    if place.host and own.seal_credentials:
+        lent = replace(lent, seal_options=own.seal_options, seal_credentials=own.seal_credentials)
+    extra_config = own.extra_config or f"{lent.extra_config}\n{lent.audit_config or own.audit_config}".strip()
+    return replace(lent, extra_config=extra_config, vault_binary=lent.vault_binary or own.vault_binary)
+
+
+def _get_source(request: Request, place: Place, directory: Path) -> ChosenSnapshot:
+    if isinstance(request.source, StoreSpec):
+        path = Downloads([open_store(request.source)], directory).get_snapshot(NEWEST).path
+    else:
+        path = place.take(request.source, directory)
+        place.take(request.source + MANIFEST_SUFFIX, directory)
+    source = describe(path)
     if not source["verified"]:
         raise SnapshotError(source["problem"])
     if not source["taken_at"]:
         raise SnapshotError(
-            f"Cannot date an escrow snapshot of {request.source}: no manifest or tar header has its time. Nothing was "
+            f"Cannot date an escrow snapshot of {path}: no manifest or tar header has its time. Nothing was "
             "started. Use another snapshot."
         )
     if request.sha256 not in (None, source["sha256"]):
         raise SnapshotError(
-            f"{request.source} has the SHA-256 {source['sha256']}, not {request.sha256}. Nothing was started. Find out "
+            f"{path} has the SHA-256 {source['sha256']}, not {request.sha256}. Nothing was started. Find out "
             "who replaced the file."
         )
+    return source
+
+
+def _check_seal(request: Request, source: ChosenSnapshot) -> str:
+    """Return the type of the seal. Raises EscrowError."""
     seal_type = get_passport(source)["seal_type"] or known_seal_type(source["manifest"] or {})
     if seal_type == "shamir":
         raise EscrowError(
-            f"{request.source} needs no escrow snapshot: its cluster uses a Shamir seal, so the unseal keys work "
+            f"{source['path']} needs no escrow snapshot: its cluster uses a Shamir seal, so the unseal keys work "
             "without a KMS. Nothing was started."
         )
-    if seal_type not in (None, *request.seal):
+    if seal_type and request.seal_type not in (None, seal_type):
         raise EscrowError(
-            f"{request.source} was sealed with '{seal_type}', but seal_type is '{next(iter(request.seal))}'. Nothing "
-            "was started. Set seal_type to the seal type of the source cluster."
+            f"{source['path']} was sealed with '{seal_type}', but seal_type is '{request.seal_type}'. Nothing was "
+            "started. Set seal_type to the seal type of the source cluster."
         )
-    _check_audit_stanzas(source, request.extra_config)
-    check_isolation(request.must_not_reach, 3.0)
-    nodes = _Nodes(request, environ, source)
+    return seal_type or request.seal_type or "awskms"
+
+
+def _fill_stores(request: Request, migration: Migration, *, check_mode: bool) -> dict[str, Any]:
+    source = migration.source
     result: dict[str, Any] = {"stores": [store.label for store in request.stores]}
     # The time comes from the source's manifest, so a forged one must not become authentic here.
     keyring = Keyring.of(request.stores)
@@ -243,11 +223,11 @@ def run(request: Request, environ: Mapping[str, str], check_mode: bool = False) 
                 continue
             result.update(name=manifest["name"], manifest=manifest)
             if not check_mode and (manifest["sha256"], manifest.get("index")) not in verified:
-                result.update(_verify_existing(nodes, store, manifest))
+                result["canaries"] = _verify_existing(migration, store, manifest, request.canaries)
                 verified.add((manifest["sha256"], manifest.get("index")))
     if missing and not check_mode:
         try:
-            result.update(_create(nodes, missing, keyring, failures))
+            result.update(_create(migration, missing, request.canaries, keyring, failures))
         except CustodesError as error:
             error.args = (" ".join(map(str, (error, *failures))),)
             raise
@@ -283,78 +263,66 @@ def _check_audit_stanzas(source: ChosenSnapshot, extra_config: str) -> None:
         )
 
 
-def _list_audit_devices(source: ChosenSnapshot, extra_config: str) -> list[dict[str, str]]:
-    devices = known_dependencies(source["manifest"] or {})["audit_devices"] or ()
-    return [*Configuration.parse(extra_config).audit_devices.values(), *devices]
-
-
-def _create(nodes: _Nodes, stores: Sequence[Store], keyring: Keyring, failures: list[CustodesError]) -> dict[str, Any]:
-    request, source, steps = nodes.request, nodes.source, Steps()
+def _create(
+    migration: Migration,
+    stores: Sequence[Store],
+    canaries: Sequence[str],
+    keyring: Keyring,
+    failures: list[CustodesError],
+) -> dict[str, Any]:
+    source, escrow_file = migration.source, migration.directory / "escrow.snap"
     remarks: list[Remark] = []
     if "authentication" in (source["manifest"] or {}) and not keyring.keys:
         remarks.append(Note(_NOT_AUTHENTIC))
+    manifest = migration.convert(escrow_file)
+    secrets = migration.verify(escrow_file, verify_file(escrow_file), canaries)
     marks = {name: value for name, value in get_passport(source).items() if name in MARKS}
     names = describe_source(source["manifest"] or {})
-    with temporary_directory(request.work_directory) as directory:
-        escrow_file = directory / "escrow.snap"
-        with nodes.open(directory / "kms", nodes.kms_seal) as node:
-            _unused, manifest = migrate(
-                node,
-                nodes.kms_seal.stanza,
-                request.source,
-                request.shares,
-                escrow_file,
-                request.timeout,
-                steps,
-                source["sha256"],
-            )
-        with nodes.open(directory / "shamir", nodes.no_seal) as node:
-            secrets = verify_escrow(node, escrow_file, request.shares, request.canaries, request.timeout, steps)
-        with steps.step("Store the escrow snapshot and verify every copy"):
-            # The name and taken_at come from the source snapshot, because the escrow snapshot has no newer data.
-            recorded = parse_datetime(str(source["taken_at"])).astimezone(timezone.utc)
-            taken_at = min(recorded, time_in_name(request.source.name) or recorded) if source["manifest"] else recorded
-            manifest = {
-                **manifest,
-                # The name must differ from the source name, because `_store` deletes an unverified file of this name.
-                "name": file_name(Origin(f"{manifest['cluster_name'] or 'vault'}-escrow"), taken_at),
-                "taken_at": taken_at.isoformat(timespec="seconds"),
-                "node": None,
-                "escrow_of": {"sha256": source["sha256"], "index": source["index"], **marks, **names},
-            }
-            check_fields(manifest, str(manifest["name"]))
-            for store in stores:
-                with _collect_failure(store, failures):
-                    remarks += _store(escrow_file, store, keyring.authenticate(manifest))
-    result = {"name": manifest["name"], "manifest": manifest, "canaries": secrets, "steps": steps.completed}
+    # The name and taken_at come from the source snapshot, because the escrow snapshot has no newer data.
+    recorded = parse_datetime(str(source["taken_at"])).astimezone(timezone.utc)
+    named = time_in_name(Path(source["path"]).name) if source["manifest"] else None
+    taken_at = min(recorded, named or recorded)
+    manifest = {
+        **manifest,
+        # The name must differ from the source name, because `_store` deletes an unverified file of this name.
+        "name": file_name(Origin(f"{manifest['cluster_name'] or 'vault'}-escrow"), taken_at),
+        "taken_at": taken_at.isoformat(timespec="seconds"),
+        "node": None,
+        "escrow_of": {"sha256": source["sha256"], "index": source["index"], **marks, **names},
+    }
+    check_fields(manifest, str(manifest["name"]))
+    for store in stores:
+        with _collect_failure(store, failures):
+            remarks += _store(escrow_file, store, keyring.authenticate(manifest))
+    result = {"name": manifest["name"], "manifest": manifest, "canaries": secrets}
     return {**result, REMARKS: [remark.to_dict() for remark in remarks]}
 
 
-def _verify_existing(nodes: _Nodes, store: Store, manifest: Manifest) -> dict[str, Any]:
+def _verify_existing(
+    migration: Migration, store: Store, manifest: Manifest, canaries: Sequence[str]
+) -> list[dict[str, Any]]:
     """Verify an existing escrow snapshot in full, because its manifest alone is not proof. Raise EscrowError."""
-    request, source_index = nodes.request, nodes.source["index"]
-    steps, name = Steps(), str(manifest["name"])
-    with temporary_directory(request.work_directory) as directory:
-        copy = directory / "escrow.snap"
-        with store.reader(name) as chunks, new_file(copy, sync=False) as file:
-            for chunk in chunks:
-                file.write(chunk)
-        try:
-            # The key shares also unseal an older escrow snapshot whose manifest was edited to name this source.
-            if (index := verify_file(copy).index) < source_index:
-                raise EscrowError(f"its Raft index is {index}, but the source snapshot has {source_index}")
-            if manifest.get("index") not in (None, index):
-                raise EscrowError(f"its Raft index is {index}, but its manifest has {manifest['index']}")
-            with nodes.open(directory / "shamir", nodes.no_seal) as node:
-                secrets = verify_escrow(node, copy, request.shares, request.canaries, request.timeout, steps)
-        except CustodesError as error:
-            raise EscrowError(
-                f"Cannot verify the existing escrow snapshot {name} in {store.label}: {str(error).rstrip('.')}. "
-                "The store was not changed. Check that the key shares and canaries are correct, and that Vault can run "
-                "on this host. If you are certain that the escrow snapshot itself is the cause, move it and its "
-                "manifest aside, and run this again to create a new one."
-            ) from error
-    return {"canaries": secrets, "steps": steps.completed}
+    name, source_index, copy = str(manifest["name"]), migration.source["index"], migration.directory / "existing.snap"
+    with store.reader(name) as chunks, new_file(copy, sync=False) as file:
+        for chunk in chunks:
+            file.write(chunk)
+    try:
+        info = verify_file(copy)
+        # The key shares also unseal an older escrow snapshot whose manifest was edited to name this source.
+        if info.index < source_index:
+            raise EscrowError(f"its Raft index is {info.index}, but the source snapshot has {source_index}")
+        if manifest.get("index") not in (None, info.index):
+            raise EscrowError(f"its Raft index is {info.index}, but its manifest has {manifest['index']}")
+        return migration.verify(copy, info, canaries)
+    except CustodesError as error:
+        raise EscrowError(
+            f"Cannot verify the existing escrow snapshot {name} in {store.label}: {str(error).rstrip('.')}. "
+            "The store was not changed. Check that the key shares and canaries are correct, and that Vault can run "
+            "on this host. If you are certain that the escrow snapshot itself is the cause, move it and its "
+            "manifest aside, and run this again to create a new one."
+        ) from error
+    finally:
+        remove_file(copy)
 
 
 def _store(escrow_file: Path, store: Store, manifest: Manifest) -> Sequence[Remark]:

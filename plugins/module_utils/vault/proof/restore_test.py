@@ -56,6 +56,7 @@ from ..catalog.trials.proven import COUNTS, RESTORE, RESTORE_TEST, Trial, find_l
 from ..catalog.trials.restore_tests import DAMAGED, FAILED, PASSED, RESULTS
 from ..node.agent import units as agent_units
 from ..objects import secrets_compare, secrets_objects
+from ..sandbox.local_server import LocalServer
 from ..sandbox.node import Restored, restored_node
 from ..sandbox.node_options import NODE_SPEC, NodeOptions
 from ..sandbox.workspace import workspace
@@ -66,7 +67,6 @@ from ..state.download import download
 from ..stores import open_store
 from ..stores.base import Store, get_restore_test_name
 from ..stores.options import parse_stores
-from .local_server import LocalServer
 from .mount_check import check_mounts
 
 STATE_FORMAT = 1

@@ -24,6 +24,7 @@ from ..recovery.engine import manifest_defaults
 from ..sandbox.bubblewrap import find_obstacle
 from ..sandbox.node import choose_binary, find_program
 from ..sandbox.node_options import NodeOptions
+from ..sandbox.place import HERE, Place
 from ..sandbox.workspace import workspace
 from ..snapshot.authentication import Keyring
 from ..snapshot.manifest import Manifest
@@ -40,25 +41,39 @@ Record = dict[str, Any]
 """See docs/guides/proof.md. The proof's files lack ``source``, for the drill, and ``wrong_shares``, for a prompt."""
 
 
-def prove(request: Request, environ: Mapping[str, str], *, stores_result: bool = True) -> Record:
+def prove(request: Request, environ: Mapping[str, str], place: Place = HERE, *, stores_result: bool = True) -> Record:
     """Return the record. No request reaches the cluster. Raises CustodesError if no check can run."""
     if obstacle := find_obstacle():
         raise RestoredNodeError(f"Cannot isolate a node on this machine: {obstacle}. Nothing was started.")
-    if request.new_program:
-        find_program(request.new_program)
-    stores = [open_store(options) for options in request.recovery.stores]
+    first, *others = place.adapt_stores(request.recovery.stores)
+    escrow_stores = place.adapt_stores(request.recovery.escrow_stores)
+    recovery = replace(
+        request.recovery,
+        store=dict(first),
+        other_stores=[*map(dict, others)],
+        escrow_stores=[*map(dict, escrow_stores)],
+    )
+    stores = [open_store(options) for options in recovery.stores]
     recording = stores if stores_result else []
     started_at = time.time()
     notes: list[str] = []
-    with workspace(request.node.directory) as directory:
+    with (
+        place.equip(request.node, environ, lambda note: notes.append(note.text)) as node,
+        workspace(node.directory) as directory,
+    ):
+        request = replace(request, recovery=recovery, node=node)
+        if request.new_program:
+            program = place.take(request.new_program, directory / "program") if place.host else request.new_program
+            request = replace(request, new_program=str(program))
+            find_program(request.new_program)
         try:
             snapshot = download(stores, NEWEST, directory, request.recovery.snapshot_candidates, request.recovery.seal)
         except SnapshotError as error:
             _store(recording, make_trial(PROOF, time.time(), {}, failed=[RESTORE], problem=str(error)))
             raise
         manifest, passport = snapshot.manifest or {}, Subject(snapshot).passport
-        node = _choose_program(request, manifest, directory, notes.append)
-        request = replace(request, node=node, recovery=manifest_defaults.apply(request.recovery, manifest))
+        with_program = _choose_program(request, manifest, directory, notes.append)
+        request = replace(request, node=with_program, recovery=manifest_defaults.apply(request.recovery, manifest))
         bench = Bench(request.node, directory, environ)
         rehearsal = Rehearsal(request, bench, snapshot)
         rehearsal.run()
@@ -75,6 +90,11 @@ def prove(request: Request, environ: Mapping[str, str], *, stores_result: bool =
         notes.append("assess_vault will not show this result, because the run has no log_key. Run it in the kit.")
     elif trial["passed"] or trial["failed"]:
         notes += _store(recording, trial)
+    if place.host:
+        notes.append(
+            f"The isolated nodes ran on {place.host.name}, with that host's access to the store and to the seal. "
+            "The kit's own access to the seal is not proven."
+        )
     return {
         "format": FORMAT,
         "proven_at": format_utc(trial["ended_at"]),

@@ -101,8 +101,6 @@ class Startup:
 
 
 class _TrialNode(EphemeralNode):
-    _log_bytes = 2**20
-
     def try_start(self, command: list[str], handles: list[int], environment: Mapping[str, str]) -> str:
         """Start the server and end it. Return why it has not started, or ""."""
         try:

@@ -39,7 +39,7 @@ from . import access
 from .destinations import storage
 from .host import Server
 from .nodes import find_nodes, read_members
-from .proving.pod_proof import observe_pod
+from .proving.proof import observe_pod
 from .run import Run
 
 LOGINS = {

@@ -20,6 +20,7 @@ from ...report.model import Fix, Note
 from ...settings.declaration import Options
 from ...vault_api.client import VaultClient
 from ...vault_api.login import approle
+from ...vault_api.login.key_shares import collect_shares
 from ...vault_api.own_objects import AUTH_MOUNT, RECOVERY, RESTORE_TEST, SNAPSHOT, get_role_path
 from ...vault_api.products import OPENBAO
 from ..assessment.cluster import read_present_keys
@@ -54,7 +55,6 @@ from .plan import Answers, Plan, ShareUse, find_source, takes_snapshot
 from .pods.plan import CronJob, ProtectedCronJob
 from .pods.target import Target, choose_target
 from .proving import proof
-from .proving.key_shares import correct_shares
 from .proving.placement import Placement, choose_placement
 from .proving.sandbox_place import SandboxPlace, place_shamir_proof
 from .questions import Interview
@@ -278,7 +278,8 @@ class Preparation:
             plan = replace(plan, cluster=cluster, placement=placement)
         if plan.share_use is ShareUse.PROOF and plan.answers.key_shares:
             are_right = partial(self._are_unseal_shares, plan.cluster)
-            shares = correct_shares(plan.answers.key_shares, plan.cluster.threshold or 1, are_right, run.ask)
+            threshold, given = plan.cluster.threshold or 1, plan.answers.key_shares
+            shares = collect_shares(lambda question: run.ask(question, True), "", threshold, are_right, given)
             self.interview.secrets += shares
             plan = replace(plan, answers=replace(plan.answers, key_shares=shares))
         return plan

@@ -47,7 +47,7 @@ class HostProof:
         needs_all: each of them runs it.
         is_needed: run it even if its settings have not changed.
         is_forced: run it even if a node has recently passed.
-        escrow: the request of `first_runs.make_escrow`, or {}.
+        escrow: the fields of a `FirstEscrow`, or {}.
     """
 
     provers: list[str] = field(default_factory=list)

@@ -16,7 +16,7 @@ from ...base.door.tasks import NodeTask
 from ...base.errors import FileError, VaultConfigError
 from ...vault_api.client import VaultClient
 from ...vault_api.login.generate_root import is_allowed
-from ...vault_api.login.key_shares import marking_refused_shares, parse_key_shares
+from ...vault_api.login.key_shares import parse_key_shares
 from .restore.new_login import create_login
 
 
@@ -50,7 +50,7 @@ def write_login(
             "docs/runbooks/disasters/vault-login-lost.md."
         )
     if not task.check_mode:
-        with marking_refused_shares(), new_file(dest) as file:
+        with new_file(dest) as file:
             login = create_login(client, parse_key_shares(key_shares), role, policies, cancel_existing)
             file.write(json.dumps({"vault_recovery_auth": login}).encode())
     return {"changed": True, "path": dest}

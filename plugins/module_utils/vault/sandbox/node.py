@@ -21,7 +21,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
 from pathlib import Path
-from typing import Any, NamedTuple, Optional
+from typing import Any, NamedTuple, Optional, TypeVar
 
 from ...base.disk.files import explain
 from ...base.disk.paths import make_directory, open_file, open_for_reading, remove_file
@@ -37,23 +37,25 @@ from ...base.errors import (
 )
 from ...base.host.programs import find_installed
 from ...base.waiting import attempts
+from ...vault_api import products
 from ...vault_api.client import VaultClient
 from ...vault_api.configuration import Configuration
 from ...vault_api.connection import Connection
 from ...vault_api.login import auth
 from ...vault_api.login.generate_root import generate_root
-from ...vault_api.login.key_shares import check_key_shares
+from ...vault_api.login.key_shares import check_key_shares, is_refusal, iter_choices
 from ...vault_api.nodes import operator
 from ...vault_api.nodes.health import NodeHealth, read_health
 from ...vault_api.products import OPENBAO
 from ...vault_api.seal import Seal
-from ...vault_api.server_log import hide_in_server_error
+from ...vault_api.server_log import find_cause, hide_in_server_error
 from ..backup.download import SNAPSHOT_API
 from ..catalog.fetch import FetchResult
 from ..snapshot.archive import SnapshotInfo
+from ..snapshot.chosen import ChosenSnapshot, describe_content
 from ..snapshot.database import Member
 from ..snapshot.manifest import Manifest, known_dependencies, known_product
-from ..snapshot.passport import Passport
+from ..snapshot.passport import Passport, get_passport
 from .audit_targets import find_failed_targets
 from .bubblewrap import Sandbox, list_needed_paths
 from .node_options import SEAL_TYPES, NodeOptions
@@ -63,12 +65,12 @@ from .written_data import accepts_written_data, write_data
 CLIENT_ADDRESS = "192.0.2.1"
 """The address from which the node sees all requests. No real client has it (RFC 5737), so a login that is bound to
 this address works on a restored node, but not on the origin."""
-STOP_GRACE_SECONDS = 30.0
-"""Seconds to wait for Vault to stop after SIGTERM."""
 SEAL_FAILURE = "failed to unseal core"
 """A server logs this each time its auto-unseal fails. That includes the time before its initialization."""
 
+_Result = TypeVar("_Result")
 _NODE_ID = "restored"
+_LOG_BYTES = 2**20
 _NEW_TARGET_SECONDS = 15.0
 """Time for the server to use a new audit target. Go reads /etc/hosts again after five seconds."""
 _DAMAGED_TABLE = (
@@ -99,11 +101,6 @@ class EphemeralNode:
         create_socket: returns a socket in the node's network.
     """
 
-    _transient: type[VaultError] = VaultError
-    """The errors after which `wait` tries again."""
-    _log_bytes = -1
-    """Maximum number of bytes to read from the log, or -1 for all."""
-
     def __init__(self, directory: Path, timeout: float, create_socket: Callable[[], socket.socket]) -> None:
         self.directory, self.timeout, self._log = directory, timeout, directory / "server.log"
         self._process: Optional[subprocess.Popen[bytes]] = None
@@ -130,14 +127,6 @@ class EphemeralNode:
             if sandbox.needs_restart or time.monotonic() > deadline:
                 raise self._error("refuses every request")
             time.sleep(0.5)
-
-    def stop(self) -> None:
-        """Stop Vault and wait until the process has ended."""
-        if self._process is not None:
-            self._process.terminate()
-            with suppress(subprocess.TimeoutExpired):
-                self._process.wait(STOP_GRACE_SECONDS)
-            self.kill()
 
     def kill(self) -> None:
         """Send SIGKILL to Vault and its child processes."""
@@ -202,7 +191,7 @@ class EphemeralNode:
         for _attempt in attempts(self.timeout, 0.1):
             if self._process is None or self._process.poll() is not None:
                 raise self._error("exited")
-            with suppress(self._transient):
+            with suppress(VaultError):
                 if condition():
                     return
             if self._is_hopeless():
@@ -211,7 +200,7 @@ class EphemeralNode:
 
     def _read_log(self) -> str:
         with suppress(FileNotFoundError), open_for_reading(self._log, own=True) as file:
-            return file.read(self._log_bytes).decode(errors="replace")
+            return file.read(_LOG_BYTES).decode(errors="replace")
         return ""
 
 
@@ -242,50 +231,50 @@ def restored_node(
     directory = directory or snapshot.path.parent
     if info is None:
         raise RestoredNodeError(f"{snapshot.path} was not verified.")
-    seal_type = _check_seal(info, options, snapshot.copy.entry.name)
-    binary = find_program(choose_binary(options, manifest))
+    _check_seal(info, options, snapshot.copy.entry.name)
     check_resources(directory, info.state_size)
-    seal = options.get_seal(info.passport, environ)
+    with open_node(options, options.get_seal(info.passport, environ), manifest, directory) as node:
+        node.load(snapshot.path, describe_content(info), snapshot.title)
+        node.run_step("log in", node.log_in)
+        # The copy would enforce the rate limits of its origin. The login may lack the permission to remove them.
+        for quota in info.passport["quotas"]:
+            with suppress(VaultError):
+                node.client.request("DELETE", f"sys/quotas/rate-limit/{quota}")
+        yield Restored(node.client, snapshot, node.seconds, node.restart)
+
+
+@contextmanager
+def open_node(options: NodeOptions, seal: Seal, manifest: Manifest, directory: Path) -> Iterator[IsolatedNode]:
+    """Yield a node for the snapshot with this manifest, which is not started yet. Raises RestoredNodeError."""
+    binary = find_program(choose_binary(options, manifest))
     paths = [*options.read_only_paths, *list_needed_paths(seal, options.extra_config)]
     with ExitStack() as stack:
         sandbox = Sandbox(stack, directory, options.list_allowed(seal), paths, seal.get_proxy)
         devices = known_dependencies(manifest)["audit_devices"] or []
         sandbox.discard_audit_logs([*Configuration.parse(options.extra_config).audit_devices.values(), *devices])
-        node = _RestoredNode(sandbox, directory, options)
+        node = IsolatedNode(sandbox, directory, options, seal, binary)
         stack.callback(node.kill)
-        seconds: dict[str, float] = {}
+        yield node
 
-        def run(step: str, action: Callable[[], None]) -> None:
-            started = time.monotonic()
-            try:
-                node.run_step(action, seal, binary)
-            except CustodesError as error:
-                failure = node.explain(f"Cannot use {snapshot.title}: the step '{step}' failed: {error}")
-                raise (NodeStartError(str(failure)) if step == "start" else failure) from error
-            seconds[step] = round(time.monotonic() - started, 1)
 
-        start_empty = partial(node.start_empty, binary, seal, info.passport)
-        if accepts_written_data(sandbox, binary):
-            run("restore", lambda: write_data(sandbox, snapshot.path, info.sha256, node.as_member(_NODE_ID)))
-            try:
-                run("unseal", lambda: node.start_on_data(binary, seal))
-            except ContentError:
+def generate_node_root(client: VaultClient, shares: Sequence[str]) -> str:
+    """Return a root token of an isolated node. Shares from before or after a rekey may be among these."""
+    return _use_fitting_shares(generate_root, client, shares)
+
+
+def _use_fitting_shares(
+    use: Callable[[VaultClient, Sequence[str]], _Result], client: VaultClient, shares: Sequence[str]
+) -> _Result:
+    """A server combines the first shares that it gets, and only it can test recovery key shares."""
+    threshold = operator.seal_status(client).get("t") or len(shares)
+    *earlier, last = list(iter_choices(shares, threshold)) or [shares]
+    for choice in earlier:
+        try:
+            return use(client, choice)
+        except CustodesError as error:
+            if not is_refusal(error):
                 raise
-            except RestoredNodeError:
-                # If an empty node fails too, the cause is the program or its access to the KMS, not the snapshot.
-                node.discard_data()
-                run("start", start_empty)
-                raise
-        else:
-            run("start", start_empty)
-            run("restore", lambda: node.upload(snapshot.path, info.index))
-            run("unseal", lambda: node.unseal(seal_type))
-        run("log in", node.log_in)
-        # The copy would enforce the rate limits of its origin. The login may lack the permission to remove them.
-        for quota in info.passport["quotas"]:
-            with suppress(VaultError):
-                node.client.request("DELETE", f"sys/quotas/rate-limit/{quota}")
-        yield Restored(node.client, snapshot, seconds, partial(node.restart, seal))
+    return use(client, last)
 
 
 def find_program(name: str) -> str:
@@ -303,7 +292,7 @@ def choose_binary(options: NodeOptions, manifest: Manifest) -> str:
     return "bao" if known_product(manifest) == OPENBAO or (has_only_openbao and not manifest) else "vault"
 
 
-def _check_seal(info: SnapshotInfo, options: NodeOptions, name: str) -> str:
+def _check_seal(info: SnapshotInfo, options: NodeOptions, name: str) -> None:
     seal_type, threshold = str(info.passport["seal_type"]), info.passport["threshold"]
     if seal_type == "shamir" or not options.restored_role_id:
         check_key_shares(options.key_shares)
@@ -319,19 +308,28 @@ def _check_seal(info: SnapshotInfo, options: NodeOptions, name: str) -> str:
         )
     if problem:
         raise RestoredNodeError(f"Cannot unseal {name}: {problem}. Nothing was started.")
-    return seal_type
 
 
-class _RestoredNode(EphemeralNode):
-    _log_bytes = 2**20
+class IsolatedNode(EphemeralNode):
+    """A node in a sandbox, from `open_node`. Its methods raise CustodesError.
+
+    Attributes:
+        client: for the namespace of the options.
+        admin: for the root namespace.
+        seconds: the duration of each step.
+    """
+
     _started_on_data = False
+    _is_migrating = False
+    _title = "the snapshot"
 
-    def __init__(self, sandbox: Sandbox, directory: Path, options: NodeOptions) -> None:
+    def __init__(self, sandbox: Sandbox, directory: Path, options: NodeOptions, seal: Seal, binary: str) -> None:
         super().__init__(directory, options.restore_timeout, sandbox.create_socket)
-        self._sandbox, self._options = sandbox, options
+        self._sandbox, self._options, self._seal, self._binary = sandbox, options, seal, binary
+        self.seconds: dict[str, float] = {}
         url = f"http://127.0.0.1:{self._port}"
         self.client = VaultClient(Connection(url, namespace=options.namespace or None, connect=self._connect))
-        self._admin = VaultClient(Connection(url, timeout=options.restore_timeout, retries=0, connect=self._connect))
+        self.admin = VaultClient(Connection(url, timeout=options.restore_timeout, retries=0, connect=self._connect))
 
     def _connect(self, timeout: float) -> socket.socket:
         connection = self._open_socket(timeout)
@@ -343,8 +341,40 @@ class _RestoredNode(EphemeralNode):
             raise
         return connection
 
-    def _run(self, binary: str, seal: Seal) -> None:
-        options = self._options
+    def load(self, path: Path, content: ChosenSnapshot, title: str) -> None:
+        """Start the node with the data of a verified snapshot, and unseal it. For the errors, see `restored_node`."""
+        self._title = title
+        start_empty = partial(self.start_empty, get_passport(content))
+        if not accepts_written_data(self._sandbox, self._binary):
+            self.run_step("start", start_empty)
+            self.run_step("restore", lambda: self._upload(path, content["index"]))
+            self.run_step("unseal", self._unseal)
+            return
+        self.run_step("restore", lambda: write_data(self._sandbox, path, content["sha256"], self.as_member(_NODE_ID)))
+        try:
+            self.run_step("unseal", self._start_on_data)
+        except ContentError:
+            raise
+        except RestoredNodeError:
+            # If an empty node fails too, the cause is the program or its access to the KMS, not the snapshot.
+            self._discard_data()
+            self.run_step("start", start_empty)
+            raise
+
+    def migrate_to_shamir(self) -> None:
+        """Replace the auto-unseal of a loaded node. Its recovery key shares become the unseal key shares."""
+        self.kill()
+        remove_file(self._log)
+        self._is_migrating = True
+        self._run({name: {**stanza, "disabled": "true"} for name, stanza in self._seal.stanza.items()})
+        self._send_shares()
+        self.wait_active()
+        self._unblock_audit(self.admin, self._sandbox)
+        if (kind := products.seal_type(operator.seal_status(self.admin))) != "shamir":
+            raise RestoredNodeError(f"The node accepted the shares, but its seal is still {kind or 'an auto-unseal'}.")
+
+    def _run(self, stanza: Mapping[str, Any]) -> None:
+        options, seal = self._options, self._seal
         home, timeout = self._sandbox.home, f"{options.restore_timeout:.0f}s"
         listener = {
             "tls_disable": True,
@@ -352,10 +382,10 @@ class _RestoredNode(EphemeralNode):
             "http_read_timeout": timeout,
             "max_request_duration": timeout,
         }
-        configs = {"node.json": self._build_config(_NODE_ID, home, listener, seal.stanza)}
+        configs = {"node.json": self._build_config(_NODE_ID, home, listener, stanza)}
         configs.update({"raw.json": b'{"raw_storage_endpoint": true}'} if options.opens_storage else {})
         configs.update({"extra.hcl": options.extra_config.encode()} if options.extra_config else {})
-        command, handles = self._sandbox.build_command(binary, configs)
+        command, handles = self._sandbox.build_command(self._binary, configs)
         inherited = {**seal.node_environment, "PATH": os.environ.get("PATH", os.defpath), "HOME": home, "TMPDIR": home}
         try:
             self._launch(command, env=inherited, pass_fds=handles)
@@ -363,54 +393,68 @@ class _RestoredNode(EphemeralNode):
             raise RestoredNodeError(f"Cannot run {command[0]}: {explain(error)}.") from error
         self._wait("respond", lambda: self._read_health().reachable)
 
-    def restart(self, seal: Seal, program: str, timeout: float) -> None:
+    def restart(self, program: str, timeout: float) -> None:
+        """Run a program on the data of the node, and wait for it for this many seconds."""
         # In a sandbox, SIGTERM reaches only bubblewrap. Raft survives a kill.
         self.kill()
         remove_file(self._log)
         self.timeout = timeout
         try:
-            self.start_on_data(find_program(program), seal)
+            self._binary = find_program(program)
+            self._start_on_data()
         except CustodesError as error:
             raise self.explain(str(error)) from error
 
-    def run_step(self, step: Callable[[], None], seal: Seal, binary: str) -> None:
-        """If the step fails for lack of an audit target that needs a new mount, restart the node with that mount."""
+    def run_step(self, name: str, action: Callable[[], object]) -> None:
+        """Run a step, and add the end of the log to its error."""
+        started = time.monotonic()
         try:
-            step()
+            self._run_with_audit_targets(action)
+        except CustodesError as error:
+            failure = self.explain(f"Cannot use {self._title}: the step '{name}' failed: {error}")
+            raise (NodeStartError(str(failure)) if name == "start" else failure) from error
+        self.seconds[name] = round(time.monotonic() - started, 1)
+
+    def _run_with_audit_targets(self, action: Callable[[], object]) -> None:
+        """If the action fails for lack of an audit target that needs a new mount, restart the node with that mount."""
+        try:
+            action()
         except CustodesError:
             self._sandbox.provide(find_failed_targets(self._read_log()))
-            if not self._sandbox.needs_restart:
+            if not self._sandbox.needs_restart or self._is_migrating:
                 raise
-            self.restart(seal, binary, self.timeout)
+            self.restart(self._binary, self.timeout)
 
-    def start_on_data(self, binary: str, seal: Seal) -> None:
+    def _start_on_data(self) -> None:
         self._started_on_data = True
-        self._run(binary, seal)
-        if seal.type != "shamir":
+        self._run(self._seal.stanza)
+        if self._seal.type != "shamir":
             self.wait_active()
-        self.unseal(seal.type)
+        self._unseal()
 
-    def discard_data(self) -> None:
+    def _discard_data(self) -> None:
         self.kill()
         remove_file(self._log)
         remove_directory(self._sandbox.data_directory)
         make_directory(self._sandbox.data_directory)
 
-    def start_empty(self, binary: str, seal: Seal, passport: Passport) -> None:
+    def start_empty(self, passport: Passport) -> dict[str, Any]:
+        """Start and initialize a node without data. Return its keys."""
         self._started_on_data = False
-        self._run(binary, seal)
+        self._run(self._seal.stanza)
         # After the restore, the server still expects the number of key shares with which it was initialized.
-        keys = operator.initialize(self._admin, passport["shares"] or 1, passport["threshold"] or 1)
-        if seal.type == "shamir":
-            operator.unseal(self._admin, keys["unseal_keys_b64"])
-        self._admin.token = keys["root_token"]
+        keys = operator.initialize(self.admin, passport["shares"] or 1, passport["threshold"] or 1)
+        if self._seal.type == "shamir":
+            operator.unseal(self.admin, keys["unseal_keys_b64"])
+        self.admin.token = keys["root_token"]
         self.wait_active()
+        return keys
 
-    def upload(self, path: Path, index: int) -> None:
+    def _upload(self, path: Path, index: int) -> None:
         before = self._read_health()
         with open_for_reading(path, own=True) as file:
-            self._admin.upload(f"{SNAPSHOT_API}-force", file, self._options.restore_timeout)
-        self._admin.token = None
+            self.admin.upload(f"{SNAPSHOT_API}-force", file, self._options.restore_timeout)
+        self.admin.token = None
 
         def has_loaded() -> bool:
             # The request returns before the node loads the snapshot, which gets a Raft index above all others.
@@ -423,16 +467,22 @@ class _RestoredNode(EphemeralNode):
     def _has_new_data(self) -> bool:
         return "post-unseal setup complete" in self._read_log().partition("applying snapshot")[2]
 
-    def unseal(self, seal_type: str) -> None:
+    def _unseal(self) -> None:
         if self._read_health().sealed:
-            if seal_type != "shamir":
-                raise RestoredNodeError(f"The node sealed itself. Check that the {seal_type} seal has the right key.")
-            if operator.unseal(self._admin, self._options.key_shares).get("progress"):
-                raise RestoredNodeError("The node needs more key shares.")
+            if (kind := self._seal.type) != "shamir":
+                raise RestoredNodeError(f"The node sealed itself. Check that the {kind} seal has the right key.")
+            self._send_shares()
         self.wait_active()
-        self._unblock_audit(self._admin, self._sandbox)
+        self._unblock_audit(self.admin, self._sandbox)
+
+    def _send_shares(self) -> None:
+        shares, unseal = self._options.key_shares, partial(operator.unseal, migrate=self._is_migrating, reset=True)
+        status = _use_fitting_shares(unseal, self.admin, shares)
+        if status.get("sealed") and status.get("progress"):
+            raise RestoredNodeError(f"The node needs {status.get('t')} key shares, and got {len(shares)}.")
 
     def log_in(self) -> None:
+        """Give `client` the token of the AppRole, or else a root token from the key shares, if there are any."""
         options = self._options
         if options.restored_role_id:
             login = {"role_id": options.restored_role_id, "secret_id": options.restored_secret_id}
@@ -452,15 +502,15 @@ class _RestoredNode(EphemeralNode):
                         f"without an AppRole, use key shares. The response was: {error.__cause__ or error}"
                     ) from error
         if options.key_shares:
-            self.client.token = generate_root(self._admin, options.key_shares)
+            self.client.token = generate_node_root(self.admin, options.key_shares)
         return None
 
     def _read_health(self) -> NodeHealth:
-        return read_health(self._admin)
+        return read_health(self.admin)
 
     def _error(self, problem: str) -> CustodesError:
         message = f"The node {problem}."
-        if SEAL_FAILURE in self._read_log_of_data():
+        if SEAL_FAILURE in self._read_log_of_data() and not self._is_migrating:
             message += " Check that the seal has the right key, and may decrypt with it."
         if targets := ", ".join(map(str, find_failed_targets(self._read_log()))):
             message += (
@@ -471,7 +521,8 @@ class _RestoredNode(EphemeralNode):
 
     def _is_hopeless(self) -> bool:
         # The server would repeat such a failed attempt forever.
-        return bool(re.search(_HOPELESS, self._read_log_of_data()))
+        # Before a migration, it logs SEAL_FAILURE although nothing is wrong.
+        return not self._is_migrating and bool(re.search(_HOPELESS, self._read_log_of_data()))
 
     def _read_log_of_data(self) -> str:
         """Return the log since the node has the data of the snapshot."""
@@ -484,5 +535,7 @@ class _RestoredNode(EphemeralNode):
         lines = [line for line in log.splitlines() if re.search(r"\[ERROR\]|^[Ee]rror|^(?:bwrap|nsenter):", line)]
         lines += [line for line in self._read_log_of_data().splitlines() if SEAL_FAILURE in line][-1:]
         tail = " / ".join(hide_in_server_error(line)[:400] for line in lines[-3:])
+        if advice := find_cause(log)["cause"]:
+            message += f" {advice}"
         kind = ContentError if re.search(_DAMAGED_TABLE, log) else RestoredNodeError
         return kind(f"{message} The live cluster was not changed.{tail and f' The node logged: {tail}'}")

@@ -45,6 +45,7 @@ class NodeOptions:
 
     `environment` is that of the server whose seal the node uses, or None for the environment of this process.
     With `opens_storage`, a root token can read the node's decrypted storage.
+    `audit_config` has that server's audit stanzas, without which OpenBao removes the devices from an escrow snapshot.
     """
 
     key_shares: Sequence[str] = field(default=(), repr=False)
@@ -61,6 +62,7 @@ class NodeOptions:
     restore_timeout: float = 600.0
     namespace: str = ""
     opens_storage: bool = False
+    audit_config: str = ""
     environment: Mapping[str, str] | None = field(default=None, repr=False)
 
     @classmethod

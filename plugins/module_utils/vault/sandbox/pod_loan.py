@@ -14,7 +14,7 @@ import platform
 import re
 from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
@@ -39,7 +39,7 @@ _SECRET_NAME = re.compile(r"(?i)secret|token|password|access_key|credentials|(cu
 
 @dataclass(frozen=True, repr=False)
 class Loan:
-    """The settings of a pod's server, with secrets. They can travel to a host as JSON.
+    """The settings of a pod's server, with secrets. They pass the door as they are.
 
     Attributes:
         options, environment: those of the seal.
@@ -49,9 +49,9 @@ class Loan:
 
     machine: str
     seal_type: str
-    options: Mapping[str, Any]
-    environment: Mapping[str, str]
-    files: Mapping[str, str]
+    options: Mapping[str, Any] = field(default_factory=dict)
+    environment: Mapping[str, str] = field(default_factory=dict)
+    files: Mapping[str, str] = field(default_factory=dict)
     kms_plugins: str = ""
     audit_config: str = ""
 
@@ -132,7 +132,7 @@ class Loan:
                     file.write(base64.b64decode(content))
             local = replace(self, options=_relocate(self.options, root), environment=_relocate(self.environment, root))
         seal = Loan._merge(local, node, environ)
-        return replace(node, seal_options=seal.options, environment=seal.environment)
+        return replace(node, seal_options=seal.options, environment=seal.environment, audit_config=self.audit_config)
 
     def _merge(self, node: NodeOptions, environ: Mapping[str, str]) -> Seal:
         """The user's options win. This machine's credentials replace an identity that only the pod has."""
@@ -152,14 +152,14 @@ def open_program_directory() -> Iterator[Path]:
         yield directory
 
 
-def copy_programs(server: PodServer, directory: Path) -> dict[str, str]:
-    """Copy the server and its plugins. Return the path of each copy by its relative path. Raises CustodesError."""
+def copy_programs(server: PodServer, directory: Path) -> list[str]:
+    """Copy the server and its plugins. Return the path of each copy. Raises CustodesError."""
     plugins = {f"{PLUGINS}/{name}": path for name, path in server.list_plugins().items()}
     sources = {PROGRAM: server.program, **plugins}
     for name, path in sources.items():
         make_directory((directory / name).parent)
         server.copy_program(path, directory / name)
-    return {name: str(directory / name) for name in sources}
+    return [str(directory / name) for name in sources]
 
 
 def _get_path(name: str, value: object) -> str:

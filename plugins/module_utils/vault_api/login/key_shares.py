@@ -13,11 +13,12 @@ import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from itertools import combinations, islice
-from typing import Optional
+from typing import Optional, TypeVar
 
 from ...base.errors import Code, CustodesError, VaultConfigError
 from ...base.text_files import UTF_16_ADVICE
 
+_Result = TypeVar("_Result")
 SHARES_REFUSED = "key_shares_refused"
 """The field of a failed result if a server has refused the key shares."""
 
@@ -97,6 +98,7 @@ def collect_shares(
     purpose: str,
     threshold: Optional[int] = None,
     are_right: Callable[[Sequence[str]], Optional[bool]] = lambda _shares: None,
+    given: Sequence[str] = (),
 ) -> list[str]:
     """Ask the key holders in turn, until they have entered `threshold` right shares, or an empty answer.
 
@@ -106,15 +108,16 @@ def collect_shares(
         ask: returns a hidden answer, or None if no operator can answer.
         purpose: a sentence that says which shares are needed, and what for.
         are_right: tests `threshold` shares. It returns None if it cannot.
+        given: the shares that the run already has. They take the place of the first answer.
 
     Returns:
         The distinct shares. After an empty answer, they can be too few, or wrong.
     """
     shares: list[str] = []
     rejected: set[Sequence[str]] = set()
-    remark = purpose
-    while answer := (ask(_format_question(remark, len(shares), threshold)) or "").strip():
-        found = find_key_shares(answer)
+    remark, first_answer = purpose, " ".join(given)
+    while answer := first_answer or (ask(_format_question(remark, len(shares), threshold)) or "").strip():
+        found, first_answer = find_key_shares(answer), ""
         if remark := describe_invalid(found, "that answer") or "":
             continue
         known, shares = len(shares), drop_repeated([*shares, *found])
@@ -134,6 +137,50 @@ def collect_shares(
     return shares
 
 
+def use_with_corrections(
+    use: Callable[[Sequence[str]], _Result],
+    ask: Callable[[str], Optional[str]],
+    threshold: Optional[int],
+    *,
+    purpose: str = "",
+    given: Sequence[str] = (),
+    test: Callable[[Sequence[str]], Optional[bool]] = lambda _shares: None,
+) -> _Result:
+    """Return the result of `use` for the first shares that its server accepts. After a refusal, ask again.
+
+    Args:
+        test: returns False for shares that are wrong, which then reach no server. For the others, see `collect_shares`.
+
+    Raises:
+        CustodesError: `use` has failed for another reason, or the operator has given up.
+    """
+    results: list[_Result] = []
+    refusals: dict[frozenset[str], CustodesError] = {}
+
+    def are_right(shares: Sequence[str]) -> bool:
+        if frozenset(shares) in refusals or test(shares) is False:
+            return False
+        try:
+            results.append(use(shares))
+        except CustodesError as error:
+            if not is_refusal(error):
+                raise
+            refusals[frozenset(shares)] = error
+        return bool(results)
+
+    entered = given if given and are_right(given) else collect_shares(ask, purpose, threshold, are_right, given)
+    if results:
+        return results[0]
+    if refusals:
+        raise next(iter(refusals.values()))
+    return use(entered)
+
+
+def is_refusal(error: BaseException | None) -> bool:
+    """Return whether the error, or one of its causes, is that a server has refused the key shares."""
+    return isinstance(error, CustodesError) and (error.cause is Code.KEY_SHARE_REFUSED or is_refusal(error.__cause__))
+
+
 def _format_question(remark: str, entered: int, threshold: Optional[int]) -> str:
     if not threshold:
         share = f"key share {entered + 1}"
@@ -150,11 +197,8 @@ def marking_refused_shares() -> Iterator[None]:
     try:
         yield
     except CustodesError as error:
-        reason: BaseException | None = error
-        while isinstance(reason, CustodesError):
-            if reason.cause is Code.KEY_SHARE_REFUSED:
-                error.fields = {**error.fields, SHARES_REFUSED: True}
-            reason = reason.__cause__
+        if is_refusal(error):
+            error.fields = {**error.fields, SHARES_REFUSED: True}
         raise
 
 

@@ -22,12 +22,14 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     RestoredNodeError,
     SnapshotError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import escrow, escrow_migration
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import escrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.escrow import (
     check_isolation,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox import workspace
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox import node, workspace
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.manifest import manifest_path
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.seal import Seal
 from lab.archives import archive, write_archive
 from lab.stores import open_store
 from unit.vault.backup.world import MemoryStore
@@ -44,11 +46,15 @@ class StubSandbox:
     """Runs the tests' shell scripts without isolation. The integration tests use the real sandbox."""
 
     home, create_socket = "/nonexistent", socket.socket
+    needs_restart = False
 
     def __init__(self, _stack: object, directory: Path, *_access: object) -> None:
         directory.mkdir()
 
     def discard_audit_logs(self, _devices: object) -> None:
+        """Do nothing."""
+
+    def provide(self, _targets: object) -> None:
         """Do nothing."""
 
     def build_command(self, binary: str, _configs: object) -> tuple[list[str], list[int]]:
@@ -58,7 +64,7 @@ class StubSandbox:
 @pytest.fixture(autouse=True)
 def _stub_sandbox(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(escrow, "find_obstacle", lambda: "")
-    monkeypatch.setattr(escrow, "Sandbox", StubSandbox)
+    monkeypatch.setattr(node, "Sandbox", StubSandbox)
 
 
 def make_connector(*reachable_addresses: tuple[str, int]) -> Callable[..., FakeConnection]:
@@ -86,16 +92,10 @@ class TestIsolation:
             check_isolation([target], 3.0, make_connector())
 
 
-ENVIRON = {"PATH": "/bin", "AWS_SECRET_ACCESS_KEY": "s", "VAULT_SEAL_TYPE": "awskms", "VAULT_LICENSE_PATH": "/l"}
-
-
-def test_the_environment_of_the_nodes() -> None:
-    assert escrow.kms_node_environment(ENVIRON) == {
-        "PATH": "/bin",
-        "AWS_SECRET_ACCESS_KEY": "s",
-        "VAULT_LICENSE_PATH": "/l",
-    }
-    assert escrow.shamir_node_environment(ENVIRON) == {"PATH": "/bin", "VAULT_LICENSE_PATH": "/l"}
+def test_the_operators_vault_variables_do_not_reach_the_seal() -> None:
+    environ = {"TRANSIT_WRAPPER_KEY_NAME": "key", "VAULT_TOKEN": "mine", "VAULT_LICENSE_PATH": "/l"}
+    seal = escrow.Migration(NodeOptions(), "transit", {}, Path(), environ)._resolve_seal()
+    assert (seal.options, seal.node_environment) == ({"key_name": "key"}, {"VAULT_LICENSE_PATH": "/l"})
 
 
 # ---- the work directory
@@ -164,38 +164,28 @@ def test_a_work_directory_that_cannot_be_created(tmp_path: Path) -> None:
 # ---- an ephemeral node
 
 
-def make_ephemeral_node(tmp_path: Path, script: str, timeout: float = 30.0) -> escrow_migration.EscrowNode:
-    program, directory = tmp_path / "vault", tmp_path / "node"
+def open_script_node(tmp_path: Path, script: str, timeout: float = 30.0) -> Any:
+    program = tmp_path / "vault"
     program.write_text(f"#!/bin/sh\n{script}\n")
     program.chmod(0o700)
-    environ = {"PATH": os.environ["PATH"]}
-    return escrow_migration.EscrowNode(directory, str(program), environ, timeout, "", StubSandbox(None, directory))
+    options = NodeOptions(vault_binary=str(program), restore_timeout=timeout)
+    return node.open_node(options, Seal("awskms", {"secret_key": "s"}), {}, tmp_path / "node")
 
 
 def test_the_error_includes_the_log_if_vault_exits(tmp_path: Path) -> None:
-    expected = r"node exited. Its log ends with: \[ERROR\] core: no seal$"
-    ephemeral_node = make_ephemeral_node(tmp_path, "echo '[INFO] up'; echo '[ERROR] core: no seal'; exit 1")
-    with pytest.raises(EscrowError, match=expected), ephemeral_node:
-        ephemeral_node.start({})
-    assert not (tmp_path / "node").exists()
+    script, expected = "echo '[ERROR] core: no seal'; exit 1", r"node exited.* logged: \[ERROR\] core: no seal$"
+    with open_script_node(tmp_path, script) as started, pytest.raises(RestoredNodeError, match=expected):
+        started.run_step("start", lambda: started.start_empty({}))
 
 
 @pytest.mark.slow
 def test_a_vault_that_hangs_is_killed(tmp_path: Path) -> None:
-    with make_ephemeral_node(tmp_path, "echo $$ > ../pid; exec sleep 60", 3.0) as ephemeral_node:
-        with pytest.raises(EscrowError, match=r"did not respond within 3 s"):
-            ephemeral_node.start({"awskms": {"secret_key": "s"}})
+    with open_script_node(tmp_path, f"echo $$ > {tmp_path}/pid; exec sleep 60", 3.0) as started:
+        with pytest.raises(RestoredNodeError, match=r"did not respond within 3 s"):
+            started.start_empty({})
         assert [file.name for file in (tmp_path / "node").iterdir()] == ["server.log"]
-        pid = int((tmp_path / "pid").read_text())
     with pytest.raises(ProcessLookupError):
-        os.kill(pid, 0)
-
-
-def test_reports_a_missing_vault_binary(tmp_path: Path) -> None:
-    directory = tmp_path / "node"
-    ephemeral_node = escrow_migration.EscrowNode(directory, "no-such-vault", {}, 1.0, "", StubSandbox(None, directory))
-    with ephemeral_node, pytest.raises(EscrowError, match=r"Cannot run no-such-vault: .*vault_binary"):
-        ephemeral_node.start({})
+        os.kill(int((tmp_path / "pid").read_text()), 0)
 
 
 # ---- the steps before the first Vault server starts
@@ -210,15 +200,9 @@ def source(tmp_path: Path) -> Path:
 
 def make_request(source: Path, **overrides: Any) -> escrow.Request:
     defaults: dict[str, Any] = {
-        "source": source,
-        "shares": ["share"],
-        "seal": {"awskms": {}},
+        "source": str(source),
+        "node": NodeOptions(["share"], vault_binary="no-such-vault", work_directory=str(source.parent)),
         "stores": [open_store({"type": "filesystem", "path": str(source.parent / "escrow")})],
-        "canaries": [],
-        "must_not_reach": [],
-        "binary": "no-such-vault",
-        "work_directory": source.parent,
-        "timeout": 1.0,
     }
     return escrow.Request(**{**defaults, **overrides})
 
@@ -226,7 +210,7 @@ def make_request(source: Path, **overrides: Any) -> escrow.Request:
 def test_check_mode_does_not_start_vault(source: Path) -> None:
     result = escrow.run(make_request(source), {}, check_mode=True)
     assert result["changed"] is True
-    with pytest.raises(EscrowError, match="Restore the snapshot on an ephemeral node: Cannot run no-such-vault"):
+    with pytest.raises(RestoredNodeError, match="Cannot find no-such-vault"):
         escrow.run(make_request(source), {})
     assert [file.name for file in source.parent.iterdir()] == [source.name]
 
@@ -238,7 +222,7 @@ def test_refuses_a_snapshot_with_a_different_seal(source: Path, seal_type: str, 
     sha256 = escrow.describe(source)["sha256"]
     write_json(manifest_path(source), {"sha256": sha256, "seal_type": seal_type})
     with pytest.raises(EscrowError, match=reason):
-        escrow.run(make_request(source), {})
+        escrow.run(make_request(source, seal_type="awskms"), {})
 
 
 def test_the_seal_type_in_the_manifest_of_an_old_vault_is_ignored(source: Path) -> None:
@@ -268,7 +252,7 @@ def test_an_existing_escrow_snapshot_is_kept_if_it_can_be_verified(
     manifest = {**metadata, "sha256": escrow.describe(escrow_snapshot)["sha256"]}
     escrow._store(escrow_snapshot, escrow_request.stores[0], manifest)
     with pytest.raises(
-        EscrowError, match=r"Cannot verify the existing .*Cannot run no-such-vault.*Check that the key shares"
+        EscrowError, match=r"Cannot verify the existing .*Cannot find no-such-vault.*Check that the key shares"
     ):
         escrow.run(escrow_request, {})
     verified_contents: list[bytes] = []
@@ -277,7 +261,7 @@ def test_an_existing_escrow_snapshot_is_kept_if_it_can_be_verified(
         verified_contents.append(snapshot.read_bytes())
         return [{"path": "secret/canary"}]
 
-    monkeypatch.setattr(escrow, "verify_escrow", verify)
+    monkeypatch.setattr(escrow.Migration, "verify", verify)
     result = escrow.run(escrow_request, {})
     assert (result["changed"], result["name"], result["stores"]) == (
         False,
@@ -316,11 +300,11 @@ def test_an_escrow_snapshot_that_a_recovery_rejects_is_refused(source: Path, for
 
 def test_a_failed_store_does_not_prevent_the_other_copies(source: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def migrate(*arguments: Any) -> Any:
-        write_archive(arguments[4], level=1)
-        return None, {"cluster_name": "prod", "sha256": escrow.describe(arguments[4])["sha256"]}
+        write_archive(arguments[1], level=1)
+        return {"cluster_name": "prod", "sha256": escrow.describe(arguments[1])["sha256"]}
 
-    monkeypatch.setattr(escrow, "migrate", migrate)
-    monkeypatch.setattr(escrow, "verify_escrow", lambda *_arguments: [])
+    monkeypatch.setattr(escrow.Migration, "convert", migrate)
+    monkeypatch.setattr(escrow.Migration, "verify", lambda *_arguments: [])
     # The manifest has a time zone, and is dated after the name of the snapshot.
     source = source.rename(source.with_name("prod-20261124T020000Z.snap"))
     manifest = {"taken_at": "2027-01-01T09:00:00+09:00", "sha256": escrow.describe(source)["sha256"]}
@@ -340,7 +324,7 @@ def test_a_replaced_source_is_refused(source: Path) -> None:
 def test_a_failed_creation_also_reports_the_other_stores(source: Path) -> None:
     broken, empty = MemoryStore("broken"), MemoryStore("empty")
     broken.errors["list_snapshots"] = FileError("The manifest was modified.")
-    with pytest.raises(EscrowError, match=r"no-such-vault.*The manifest was modified"):
+    with pytest.raises(RestoredNodeError, match=r"no-such-vault.*The manifest was modified"):
         escrow.run(make_request(source, stores=[broken, empty]), {})
 
 
@@ -359,4 +343,11 @@ def test_an_escrow_snapshot_that_looks_like_an_outdated_copy_is_refused(source: 
 def test_a_host_without_a_sandbox_is_refused(source: Path, monkeypatch: pytest.MonkeyPatch, check_mode: bool) -> None:
     monkeypatch.setattr(escrow, "find_obstacle", lambda: "it does not run Linux")
     with pytest.raises(RestoredNodeError, match="it does not run Linux"):
+        escrow.run(make_request(source), {}, check_mode=check_mode)
+
+
+@pytest.mark.parametrize("check_mode", [True, False])
+def test_the_controller_checks_its_disk_and_memory(source, monkeypatch, check_mode):
+    monkeypatch.setattr(workspace, "BASE_BYTES", 2**60)
+    with pytest.raises(RestoredNodeError, match="MiB of disk space"):
         escrow.run(make_request(source), {}, check_mode=check_mode)

@@ -7,10 +7,10 @@ from unittest.mock import Mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.outcome import Outcome
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.deployment.first_runs import Verdict
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.proving.key_shares import (
-    make_with_right_shares,
-)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.proving.proof import FirstEscrow
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import SHARES_REFUSED
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.proof import make_escrow
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal import share_questions
 from unit.vault.protection.estate import Estate
 
 STORE = {"vault_store": "s3://backups/prod", "vault_store_credentials": "role"}
@@ -44,14 +44,18 @@ def test_no_answer_does_not_excuse_the_proof_of_a_shamir_seal(tmp_path, monkeypa
 
 
 @pytest.mark.parametrize(
-    ("error", "typed", "has_failed"),
-    [("refused key share 2", [OTHER], False), ("refused key share 2", [None], True), ("No space", [], True)],
+    ("is_refused", "typed", "has_failed"), [(True, [OTHER], False), (True, [None], True), (False, [], True)]
 )
-def test_only_refused_recovery_shares_are_asked_for_again(error, typed, has_failed):
-    def make(request):
-        return Verdict(f"{error} {WRONG}", has_failed=True) if WRONG in request["key_shares"] else Verdict("Made.")
+def test_only_refused_recovery_shares_are_asked_for_again(is_refused, typed, has_failed, monkeypatch):
+    attempts = []
 
-    ask = Mock(side_effect=typed)
-    verdict = make_with_right_shares(make, {"key_shares": [RIGHT, WRONG], "threshold": 2}, ask)
+    def make(job):
+        attempts.append(job.key_shares)
+        failure = {"failed": True, "msg": f"It has failed with {WRONG}.", SHARES_REFUSED: is_refused}
+        return failure if WRONG in job.key_shares else {"name": "escrow.snap"}
+
+    monkeypatch.setattr(share_questions, "_ask_hidden", ask := Mock(side_effect=typed))
+    verdict = make_escrow(FirstEscrow([RIGHT, WRONG], 2), make)
     assert (verdict.has_failed, ask.call_count) == (has_failed, len(typed))
+    assert attempts.count([RIGHT, WRONG]) == 1
     assert WRONG not in verdict.text

@@ -17,11 +17,12 @@ PYTHON = {"version": "3.11.2", "machine": "x86_64", "glibc": "2.36", "packages":
 def test_a_proof_stops_before_it_asks_for_shares(monkeypatch, check_mode, advice):
     monkeypatch.setattr(place.wheels, "download", Mock(side_effect=FileError("No index.")))
     monkeypatch.setattr(proof, "ask_all_key_shares", lambda _expected: pytest.fail("asked"))
-    channel = Mock(**{"run.return_value": {}})
-    monkeypatch.setattr(place.Channel, "open", lambda *_arguments: channel)
-    equipping = build_task({"__vault_sandbox_survey": {"python": PYTHON}}, check_mode=check_mode)
+    call = Mock(return_value={})
+    monkeypatch.setattr(place.Caller, "call", call)
+    inventory = {"hostvars": {"localhost": {"inventory_hostname": "localhost"}}, "groups": {}}
+    equipping = build_task({**inventory, "__vault_sandbox_survey": {"python": PYTHON}}, check_mode=check_mode)
     node = {"__vault_sandbox_equipment": run_task(equipping, "sandbox.place.equip_host")}
-    assert channel.run.called != check_mode
+    assert call.called != check_mode
 
     hosts = {"localhost": {"vault_store": "s3://bucket"}, "node": node}
     proving = build_task({"hostvars": hosts, "groups": {}, "__vault_sandbox": {"host": "node"}}, check_mode=check_mode)

@@ -7,17 +7,17 @@ import json
 import os
 import shutil
 import subprocess
-from contextlib import ExitStack
-from dataclasses import asdict
 from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
+from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.door import signature
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import KubectlError, ProtectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl import Kubectl
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.proving import sandbox_jobs
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox import pod_loan
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.place import Place, SandboxHost
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.pod_loan import Loan, copy_programs
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.server import read_pod_server
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.statefulset import StatefulSet
@@ -60,11 +60,12 @@ def server(tmp_path, monkeypatch):
 
 
 def test_a_host_gets_the_programs_and_the_seal_only_during_its_job(server, tmp_path, monkeypatch):
-    monkeypatch.setattr(sandbox_jobs.SandboxHost, "adapt_node", lambda _host, node: node)
+    monkeypatch.setattr(SandboxHost, "adapt_node", lambda _host, node: node)
     loan, programs = Loan.read(server), copy_programs(server, tmp_path / "copies")
-    options = json.loads(json.dumps({"loan": asdict(loan), "lent_programs": list(programs), **programs}))
-    with ExitStack() as stack:
-        node = sandbox_jobs._open_host(stack, {"name": "t", "is_node": False}, options).adapt_node(NodeOptions())
+    sent = Place(SandboxHost("t"), loan, str(tmp_path / "copies"), loan.secrets, {path: path for path in programs})
+    arrived = ArgumentSpecValidator(signature.read_spec(Place)).validate(json.loads(json.dumps(signature.dump(sent))))
+    assert signature.load(Place, arrived.validated_parameters) == sent
+    with sent.equip(NodeOptions(), {}) as node:
         key, program = Path(node.seal_options["current_key"].removeprefix("file://")), Path(node.vault_binary)
         assert (key.read_text(), node.seal_options["previous_key"]) == ("the current key", "/the+previous+key")
         assert (program.read_text(), (program.parent / "plugins/kms").read_text()) == (PROGRAM, "plugin")

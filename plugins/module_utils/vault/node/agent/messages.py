@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 LOGIN_FAILED = "Cannot log in to Vault from this host"
-SHARE_REFUSED = "refused key share"
 SKIPPED = "Restore test skipped"
 SNAPSHOT_DONE = r"(?m)^Snapshot[^:]*: (success|skipped),"
 OTHER_JOB = "The backup has succeeded, but its heartbeat also answers for another job."

@@ -223,7 +223,7 @@ class HostPlanner:
 
 
 def describe_pod_proof(plan: Plan) -> Options:
-    """Return the part of the request that `pod_proof.prove` adds, or {} if it has no work."""
+    """Return the part of the request that pods add, or {} if it has no work."""
     has_shares = bool(plan.answers.key_shares)
     if plan.cluster.is_shamir:
         has_work = has_shares and not plan.cluster.pod_obstacle

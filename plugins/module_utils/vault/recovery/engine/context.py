@@ -27,6 +27,7 @@ from ....vault_api.client import VaultClient
 from ....vault_api.connection import Connection
 from ....vault_api.login.generate_root import generate_root
 from ....vault_api.login.history import LoginHistory
+from ....vault_api.login.key_shares import use_with_corrections
 from ....vault_api.nodes.operator import revoke
 from ....vault_api.pods.statefulset import StatefulSet, open_statefulset
 from ...snapshot.chosen import ChosenSnapshot
@@ -35,7 +36,6 @@ from . import manifest_defaults
 from .facts import State
 from .inventory import Inventory
 from .journal import Journal, check_lock
-from .refused_shares import use_with_corrections
 from .run import Question, Run
 from .settings import CORRECTED_SHARE, KEY_SHARES, LIVING_SOURCE, LOGIN, PKI_TOKEN, PROMOTER, TARGET_TOKEN, Settings
 
@@ -284,7 +284,7 @@ class Context:
             self.keep_answer(KEY_SHARES, "\n".join(shares))
             return result
 
-        return use_with_corrections(use_and_keep, typed, threshold, ask)
+        return use_with_corrections(use_and_keep, ask, threshold, given=typed)
 
     def keep_answer(self, name: str, answer: object) -> None:
         """Add an answer to the settings. It may be a secret, so the journal does not get it."""

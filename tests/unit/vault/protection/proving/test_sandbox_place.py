@@ -10,15 +10,13 @@ import os
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import NodeStartError, RestoredNodeError
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.proving.sandbox_host import (
-    SandboxHost,
-)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.proving.sandbox_place import (
     Candidate,
     choose_place,
     judge_node,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox import bubblewrap as sandbox
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox import place as places
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import StoreSpec
 
@@ -53,10 +51,11 @@ def test_without_a_place_each_host_has_its_reason():
     assert "standby: vault_protect_test_on_nodes is false" in choose_place("x", [STANDBY], allows_nodes=False).problem
 
 
-def test_a_host_refuses_a_directory_of_the_controller(tmp_path):
+def test_a_host_refuses_a_directory_of_the_controller(tmp_path, monkeypatch):
+    monkeypatch.setattr(places, "CONFIG_DIRECTORY", str(tmp_path))
     (tmp_path / "snapshot.json").write_text(json.dumps({"destinations": ["/srv/agent"]}))
     with pytest.raises(RestoredNodeError, match="/home/me, because it is not a store of this host"):
-        SandboxHost("a", True, directory=str(tmp_path)).adapt_stores([{"type": "filesystem", "path": "/home/me"}])
+        places.Place(places.SandboxHost("a", True)).adapt_stores([{"type": "filesystem", "path": "/home/me"}])
 
 
 def test_the_obstacle_has_the_error_and_names_apparmor(tmp_path, monkeypatch):

@@ -21,8 +21,8 @@ from ...vault_api.connection import Connection
 from ...vault_api.nodes.health import NodeHealth, read_health
 from ..node.server.config import read_configuration
 from ..node.server.process import find_server_unit
-from ..node.server.seal import get_program, read_plugin_config, read_seals
-from ..sandbox.node_options import NodeOptions
+from ..node.server.seal import get_program, read_audit_config, read_plugin_config, read_seals
+from .node_options import NodeOptions
 
 _SPEC: dict[str, tuple[Kind, Any]] = {
     "vault": (dict, ...),
@@ -82,6 +82,7 @@ class LocalServer:
         return replace(
             options,
             seal_options=seal.options,
+            audit_config=read_audit_config(config),
             environment=seal.environment,
             allowed_hosts=[*options.allowed_hosts, *seal.list_metadata_hosts()],
         )
