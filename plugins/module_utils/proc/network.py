@@ -175,6 +175,27 @@ class Network:
         return Owners(pid_by_inode, permission_denied, bool(inode_by_link) and budget <= 0)
 
 
+def list_tcp_sockets(pids: Iterable[int | str] | None = None) -> list[Socket]:
+    """Return the TCP listeners of this network namespace, or of these processes. Unlike a scan, this has no limits."""
+    tables = filter(os.path.exists, ("/proc/net/tcp", "/proc/net/tcp6"))
+    listeners = [one for table in tables for one in parse_tcp(read_chunks(table), frozenset())[0]]
+    if pids is None:
+        return listeners
+    links = {link for pid in pids for link in read_handles(pid).values()}
+    return [one for one in listeners if f"socket:[{one.inode}]" in links]
+
+
+def read_handles(pid: int | str) -> dict[str, str]:
+    """Return the target of each link in /proc/PID/fd by the link's path, such as a file or ``socket:[INODE]``."""
+    targets = {}
+    # A process can end or close a file at any time, or belong to another user.
+    with suppress(OSError), os.scandir(f"/proc/{pid}/fd") as entries:
+        for entry in entries:
+            with suppress(OSError):
+                targets[entry.path] = os.readlink(entry.path)
+    return targets
+
+
 def read_chunks(path: str) -> Iterator[bytes]:
     """Yield a file in chunks that end on line boundaries."""
     fd = os.open(path, os.O_RDONLY | os.O_CLOEXEC | os.O_NONBLOCK)

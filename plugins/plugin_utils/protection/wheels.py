@@ -8,7 +8,6 @@ from __future__ import annotations
 import hashlib
 import os
 import shutil
-import subprocess
 import sys
 import tempfile
 import zipfile
@@ -22,6 +21,7 @@ from ...module_utils.base.disk.files import explain, new_file
 from ...module_utils.base.disk.paths import make_directory
 from ...module_utils.base.errors import FileError
 from ...module_utils.base.hiding.command_output import hide_in_output
+from ...module_utils.base.host.commands import run_program
 from ...module_utils.report.model import Note
 from ...module_utils.vault.node.agent.environment import Python, normalize_name
 from ...module_utils.vault.protection.settings import DEFAULT_LOCK, PackageSettings
@@ -161,7 +161,7 @@ def _run_pip(requirements: Sequence[str], target: Sequence[str], directory: Path
     with new_file(directory / "requirements.txt", sync=False) as file:
         file.write("\n".join(requirements).encode())
     command = [*pip, "download", *_PIP_OPTIONS, *target, f"--dest={directory}", f"-r{directory}/requirements.txt"]
-    finished = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
-    if finished.returncode:
+    finished = run_program(command)
+    if finished.status:
         last_line = hide_in_output(finished.stderr).strip().rpartition("\n")[2]
         raise FileError(f"Cannot download the Python packages on the controller: {last_line}")

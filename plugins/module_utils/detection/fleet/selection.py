@@ -10,12 +10,12 @@ from __future__ import annotations
 
 import os
 import re
-import subprocess
 import sys
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
 
 from ...base.disk.files import read_regular
+from ...base.host.commands import NOT_STARTED, TIMED_OUT, run_program
 from ...base.playbooks.inventory_files import is_encrypted
 from ...base.untrusted import MAX_BYTES
 from ...net.addresses import is_address
@@ -53,27 +53,17 @@ def find_unread_sources(sources: Sequence[str], hosts: Collection[str]) -> Itera
     if not readable:
         return
     command = [sys.executable, "-m", "ansible", "inventory", "--graph", *(f"--inventory={one}" for one in readable)]
-    try:
-        # pylint: disable-next=ansible-bad-function
-        result = subprocess.run(
-            command,
-            env={**os.environ, **_STRICT},
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            timeout=_MAX_SECONDS,
-            start_new_session=True,
-            check=False,
-        )
-    except (OSError, subprocess.TimeoutExpired) as error:
-        yield f"Cannot check the inventory: ansible-inventory has ended with {type(error).__name__}."
+    result = run_program(command, _STRICT, timeout=_MAX_SECONDS, has_terminal=False)
+    if result.status in (TIMED_OUT, NOT_STARTED):
+        yield f"Cannot check the inventory with ansible-inventory: {result.reason}."
         return
-    if result.returncode:
+    if result.status:
         # The other lines quote the source, which may have a password.
-        error_line = re.search(r"(?m)^(?:ERROR!|\[ERROR\]:) (.*)", os.fsdecode(result.stderr))
-        response = error_line[1] if error_line else f"exit status {result.returncode}"
+        error_line = re.search(r"(?m)^(?:ERROR!|\[ERROR\]:) (.*)", result.stderr)
+        response = error_line[1] if error_line else f"exit status {result.status}"
         yield f"Ansible cannot read the whole inventory: {one_line(response).rstrip('.')}."
         return
-    listed = re.findall(r"(?m)^[ |]*\|--([^@].*)$", os.fsdecode(result.stdout))
+    listed = re.findall(r"(?m)^[ |]*\|--([^@].*)$", result.stdout)
     if missing := sorted(set(listed).difference(hosts)):
         yield f"A second reading of the inventory has hosts that this run lacks: {name_hosts(missing)}."
 

@@ -9,7 +9,6 @@ import ipaddress
 import socket
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
-from pathlib import Path
 from typing import Any, Optional
 
 from ...base.errors import DrillError
@@ -18,10 +17,11 @@ from ...base.host.systemd import Systemd
 from ...base.host.units import Unit
 from ...net import transport
 from ...net.addresses import format_host_port
-from ...proc.sockets import parse_tcp
+from ...proc.network import list_tcp_sockets
+from ...proc.procfs import Proc
 from . import vault_servers
 from .affected import Affected
-from .units import has_process, list_processes
+from .units import has_process
 
 _TIMEOUT = 3
 _READINESS_PATHS = ("/ready", "/-/ready", "/health")
@@ -60,11 +60,11 @@ def _list_differences(run: Runner, answers: Mapping[str, Any]) -> Iterator[str]:
 
 
 def _list_pids(units: Sequence[Unit]) -> set[int]:
-    return {pid for pid in list_processes() if any(has_process(unit, pid) for unit in units)}
+    return {pid for pid in map(int, Proc().pids()) if any(has_process(unit, pid) for unit in units)}
 
 
 def _may_be_random(port: int) -> bool:
-    first, last = map(int, Path("/proc/sys/net/ipv4/ip_local_port_range").read_text().split())
+    first, last = Proc().network.ephemeral_ports()
     return first <= port <= last
 
 
@@ -114,19 +114,7 @@ def _get_status(host: str, port: int, path: str) -> Optional[int]:
 
 def _list_listeners(pids: set[int]) -> list[tuple[str, int]]:
     """Return a local address for each TCP socket on which the processes listen."""
-    if not pids:
-        return []
-    handles = set()
-    for pid in pids:
-        with suppress(OSError):
-            for handle in Path(f"/proc/{pid}/fd").iterdir():
-                with suppress(OSError):
-                    handles.add(str(handle.readlink()))
-    listeners = []
-    for table in Path("/proc/net").glob("tcp*"):
-        listeners += parse_tcp([table.read_bytes()], frozenset())[0]
-    own = [listener for listener in listeners if f"socket:[{listener.inode}]" in handles]
-    return sorted({(_get_host(one.address), one.port) for one in own})
+    return sorted({(_get_host(one.address), one.port) for one in list_tcp_sockets(pids)})
 
 
 def _get_host(packed: bytes) -> str:

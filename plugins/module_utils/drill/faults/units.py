@@ -6,13 +6,12 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from contextlib import suppress
-from pathlib import Path
 
 from ...base.errors import DrillError
 from ...base.host.commands import Runner
 from ...base.host.systemd import Systemd
 from ...base.host.units import Unit
+from ...proc.procfs import Proc
 
 _STOP_PROPAGATES_TO = ("RequiredBy", "RequisiteOf", "BoundBy", "ConsistsOf", "PropagatesStopTo")
 
@@ -32,18 +31,4 @@ def list_stopping_units(run: Runner, names: Sequence[str]) -> list[Unit]:
 def has_process(unit: Unit, pid: int) -> bool:
     """Return whether a process is in the unit's control group, or in one below it."""
     group = unit.get("ControlGroup")
-    return bool(group) and f"{read_control_group(pid)}/".startswith(group.rstrip("/") + "/")
-
-
-def list_processes() -> list[int]:
-    """Return the IDs of all processes on this host."""
-    return sorted(int(entry.name) for entry in Path("/proc").glob("[0-9]*"))
-
-
-def read_control_group(pid: int) -> str:
-    """Return the control group in which systemd keeps a process, or "" if the process has ended."""
-    with suppress(OSError):
-        lines = Path(f"/proc/{pid}/cgroup").read_text(errors="replace").splitlines()
-        groups = dict(line.split(":", 2)[1:] for line in lines)
-        return groups.get("name=systemd") or groups.get("", "")
-    return ""
+    return bool(group) and f"{Proc().read_cgroup(str(pid))}/".startswith(group.rstrip("/") + "/")

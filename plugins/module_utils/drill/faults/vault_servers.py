@@ -18,12 +18,12 @@ from ...base.errors import CustodesError, DrillError
 from ...base.untrusted import load_json
 from ...formats.pem import split_certificates
 from ...net import transport
+from ...proc.procfs import Proc
 from ...vault.node.server.config import read_configuration
 from ...vault.node.server.listeners import Listener, list_tcp_listeners
 from ...vault.node.server.process import ServerProcess, find_server, run_as_server
 from ...vault_api.configuration import list_config_paths
 from .seal_safety import SEAL_STATUS, why_stays_sealed
-from .units import list_processes, read_control_group
 
 _TIMEOUT = 5
 _GO_MAIN_PACKAGES = (b"path\tgithub.com/hashicorp/vault", b"path\tgithub.com/openbao/openbao")
@@ -49,7 +49,7 @@ class Server(NamedTuple):
     @property
     def is_service_of_host(self) -> bool:
         """Whether a unit of this host runs the server, other than the unit that runs the drill itself."""
-        is_own_unit = self.control_group == read_control_group(os.getpid())
+        is_own_unit = self.control_group == Proc().read_cgroup("self")
         return self.control_group.endswith(".service") and not (is_own_unit or self.is_in_container)
 
     @property
@@ -62,12 +62,12 @@ class Server(NamedTuple):
 
 def find_servers() -> list[Server]:
     """Return the running servers, whatever their programs and units are named."""
-    servers = []
-    for pid in list_processes():
+    servers, proc = [], Proc()
+    for pid in map(int, proc.pids()):
         with suppress(OSError):
             arguments = os.fsdecode(Path(f"/proc/{pid}/cmdline").read_bytes()).split("\0")
             if arguments[1:2] == ["server"] and _may_be_vault(pid, arguments):
-                servers.append(Server(pid, list_config_paths(arguments), read_control_group(pid)))
+                servers.append(Server(pid, list_config_paths(arguments), proc.read_cgroup(str(pid))))
     return servers
 
 

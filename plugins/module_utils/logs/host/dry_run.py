@@ -6,16 +6,14 @@
 from __future__ import annotations
 
 import errno
-import glob
-import os
 import socket
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import suppress
 from typing import Any
 
 from ...base.errors import LogsError
 from ...net import http_api, transport
 from ...net.tls import create_tls_context
+from ...proc.network import list_tcp_sockets
 from ...report.model import OpenPoint
 from ..config.listeners import PORTS
 from ..config.outputs import PRIMARY, SECONDARY, format_origin
@@ -35,26 +33,12 @@ def check_ports(sections: Mapping[str, Any], processes: Sequence[str]) -> None:
                 probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
                 probe.bind((host, port))
         except OSError as error:
-            is_taken = error.errno == errno.EADDRINUSE and port not in _list_ports(processes)
+            is_taken = error.errno == errno.EADDRINUSE and all(one.port != port for one in list_tcp_sockets(processes))
             if is_taken or error.errno == errno.EADDRNOTAVAIL:
                 raise LogsError(
                     f"Cannot listen on port {port} of {host}: {error.strerror}. Nothing was changed. Choose another "
                     "port or address for Fluent Bit."
                 ) from error
-
-
-def _list_ports(processes: Sequence[str]) -> Iterator[int]:
-    files = set()
-    for pid in processes:
-        for link in glob.glob(f"/proc/{pid}/fd/*"):
-            with suppress(OSError):
-                files.add(os.readlink(link))
-    for path in ("/proc/net/tcp", "/proc/net/tcp6"):
-        with suppress(OSError), open(path, encoding="ascii") as table:
-            for row in map(str.split, table):
-                address, inode = row[1], row[9]
-                if f"socket:[{inode}]" in files:
-                    yield int(address.rpartition(":")[2], 16)
 
 
 def iter_unreachable(

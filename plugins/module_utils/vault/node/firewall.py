@@ -95,25 +95,13 @@ def set_fence(run: Runner, addresses: Sequence[str], service: str) -> None:
         raise RecoveryError(f"The table {FENCE} is loaded, but packets still leave for {', '.join(open_addresses)}")
 
 
-def _open_socket(address: str) -> socket.socket:
-    return socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET, socket.SOCK_DGRAM)
-
-
 def _can_send(address: str) -> bool:
     """Return whether a packet leaves this host. Unlike a connection, this distinguishes a fence from a dead host."""
-    with suppress(OSError), _open_socket(address) as one:
+    family = socket.AF_INET6 if ":" in address else socket.AF_INET
+    with suppress(OSError), socket.socket(family, socket.SOCK_DGRAM) as one:
         # Port 9 is the discard service.
         one.sendto(b"", (address, 9))
         return True
-    return False
-
-
-def is_own(address: str) -> bool:
-    """Return whether this host has the IP address."""
-    with suppress(OSError), _open_socket(address) as one:
-        # Connecting sends nothing. It only chooses the source address, which for a local address is that address.
-        one.connect((address, 9))
-        return bool(one.getsockname()[0] == address or ipaddress.ip_address(address).is_loopback)
     return False
 
 

@@ -21,7 +21,7 @@ from ...base.host.commands import Runner
 from ...base.host.systemd import Systemd
 from ...net.addresses import resolve_name
 from . import raft_data
-from .firewall import is_own
+from .own_addresses import is_own
 from .server.config import read_configuration
 from .server.identity import Identity, read_identity
 from .server.process import find_server

@@ -22,6 +22,11 @@ def list_own_addresses() -> list[str]:
     return sorted(filter(_is_own_source, _list_addresses()))
 
 
+def is_own(address: str) -> bool:
+    """Return whether this host has the IP address."""
+    return ipaddress.ip_address(address).is_loopback or _is_own_source(address)
+
+
 def list_source_networks(url: str) -> list[str]:
     """Return the subnets of this host if the name in `url` means only this host, or else [].
 

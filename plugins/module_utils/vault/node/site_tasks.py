@@ -25,18 +25,20 @@ from ...base.host.systemd import Systemd
 from ...base.waiting import poll
 from ...net.addresses import resolve_name
 from ...net.ports import probe_ports
+from ...proc.network import list_tcp_sockets
 from ...report.model import Note, Remark
 from ...vault_api.configuration import Configuration
 from ...vault_api.sites.record import SiteRecord, read_site, write_site
 from . import export, firewall
 from .lock import RECOVERY_LOCK, lock_node
 from .origin_query import query_nodes
+from .own_addresses import is_own
 from .peers_json import write_peers
 from .raft_data import DATABASE, back_up_data, is_in_use, read_peers, wait_until_closed
 from .seal_check import check_seal
 from .server.config import read_configuration
 from .server.identity import read_generated_id, read_identity
-from .server.process import ServerProcess, find_data_directory, find_server, find_unit, list_ports
+from .server.process import ServerProcess, find_data_directory, find_server, find_unit
 
 Action = Literal[
     "inspect",
@@ -186,7 +188,7 @@ class SiteNode:
             }
             found = [*self.result["addresses"].values(), *self.result["peer_addresses"].values()]
             every = {address for one in found for address in one}
-            self.result["own_addresses"] = [address for address in every if firewall.is_own(address)]
+            self.result["own_addresses"] = [address for address in every if is_own(address)]
         return bool(lock["changed"])
 
     def _read_peers(self) -> list[dict[str, Any]]:
@@ -266,8 +268,9 @@ class SiteNode:
     def block_clients(self, own_port: int | None = None) -> bool:
         """Close every port of the server but that of Raft. The local connection from `own_port` stays open."""
         server, url = self._find_server(), urlsplit(self.work.url)
+        listening = {one.port for one in list_tcp_sockets([server.pid] if server else [])}
         raft = {_split(peer["address"])[1] for peer in self._read_peers()}
-        ports = (set(list_ports(server) if server else ()) - raft) | {url.port or (80 if url.scheme == "http" else 443)}
+        ports = (listening - raft) | {url.port or (80 if url.scheme == "http" else 443)}
         if self.writes:
             firewall.block_clients(self.run, list(ports), own_port)
         return True

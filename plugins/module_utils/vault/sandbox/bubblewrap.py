@@ -13,7 +13,6 @@ import os
 import shutil
 import socket
 import stat
-import subprocess
 import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, suppress
@@ -23,7 +22,7 @@ from urllib.parse import urlsplit
 from ...base.disk.memory_files import write_to_memory
 from ...base.disk.paths import make_directory, open_file, open_private_directory, set_up_directory
 from ...base.errors import RestoredNodeError
-from ...base.text import shorten_output
+from ...base.host.commands import run_program
 from ...vault_api.configuration import Configuration
 from ...vault_api.seal import Seal
 from .audit_targets import FILE, Target
@@ -70,14 +69,13 @@ def find_obstacle() -> str:
                 "/proc",
                 "true",
             ]
-            # pylint: disable-next=ansible-bad-function
-            trial = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, check=False)
+            trial = run_program(command)
     except (RestoredNodeError, OSError) as error:
         answer = str(error).removesuffix(f". {NO_NAMESPACES}").removeprefix("Cannot create a network namespace: ")
         need = "which needs root or unprivileged user namespaces"
         return f"a network namespace cannot be created, {need} ({answer}){_describe_apparmor()}"
-    if trial.returncode:
-        return f"bubblewrap fails: {shorten_output(os.fsdecode(trial.stderr))}{_describe_apparmor()}"
+    if trial.status:
+        return f"bubblewrap fails: {trial.reason}{_describe_apparmor()}"
     return ""
 
 
@@ -274,8 +272,7 @@ class Sandbox:
         trial = self._directory / "unreadable"
         os.close(open_file(trial, os.O_WRONLY | os.O_CREAT, 0))
         command = [*self._network.enter, "bwrap", *_CAPABILITIES, "--ro-bind", "/", "/", "cat", str(trial.absolute())]
-        # pylint: disable-next=ansible-bad-function
-        return subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, check=False).returncode != 0
+        return run_program(command).status != 0
 
     def _copy_closed_paths(self, binary: str) -> Copies:
         """Raises OSError."""

@@ -26,12 +26,12 @@ from ....base.host.commands import Runner
 from ....base.host.systemd import Systemd
 from ....base.waiting import attempts
 from ....net.addresses import resolve_name
+from ....proc.network import list_tcp_sockets
 from ..own_addresses import list_own_addresses
 from ..raft_data import UPLOAD_DIRECTORY
 from ..server.install import Installer, has_checksum
 from ..server.large_files import CHECKSUMS, name_version
 from ..server.listeners import is_loopback
-from ..server.process import list_listeners
 from ..server.saved import Footprint, Installation, SavedServer, select
 from ..tls.files import Pair, TlsFiles
 from . import fapolicyd, unused_server
@@ -171,7 +171,7 @@ def start(run: Runner, service: str, port: int, sleep: Callable[[float], None] =
     for _attempt in attempts(START_SECONDS, 0.1, sleep):
         if not systemd.find(unit).is_active:
             break
-        if port in list_listeners().values():
+        if any(one.port == port for one in list_tcp_sockets()):
             write_json(MARKER, {**read_own_json(MARKER), "has_started": True})
             return
     journal = systemd.read_journal([f"--unit={unit}"])
@@ -231,7 +231,7 @@ def _iter_problems(state: HostState, footprint: Footprint) -> Iterator[str]:
         yield "it does not use systemd"
     if state.value not in NEW_STATES:
         return
-    for port in sorted(set(footprint["ports"]) & set(list_listeners().values())):
+    for port in sorted(set(footprint["ports"]) & {one.port for one in list_tcp_sockets()}):
         yield f"another program listens on port {port}"
     for path in filter(os.path.islink, footprint["data_paths"]):
         try:

@@ -17,6 +17,7 @@ from pathlib import Path
 
 from ....base.errors import RecoveryError, VaultConfigError
 from ....base.host.commands import Runner
+from ....proc.network import read_handles
 from .config import read_configuration
 from .process import ServerProcess, find_unit, list_servers
 
@@ -63,11 +64,10 @@ def _list_declared(server: ServerProcess) -> list[str]:
 
 
 def _iter_open(server: ServerProcess) -> Iterator[str]:
-    with suppress(OSError):
-        for handle in Path("/proc", str(server.pid), "fd").iterdir():
-            with suppress(OSError):
-                if _is_audit_file(handle):
-                    yield str(handle.readlink())
+    for handle, path in read_handles(server.pid).items():
+        with suppress(OSError):
+            if _is_audit_file(Path(handle)):
+                yield path
 
 
 def _is_audit_file(handle: Path) -> bool:

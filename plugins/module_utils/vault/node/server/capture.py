@@ -25,7 +25,6 @@ import subprocess
 from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
-from pathlib import Path
 
 from ....base.disk.files import explain, read_own_json, read_regular, write_json
 from ....base.errors import CustodesError, FileError, ProtectionError
@@ -35,6 +34,7 @@ from ....base.host.units import Unit
 from ....formats.hcl import MAX_LENGTH
 from ....formats.hcl_tokens import Scalar
 from ....formats.pem import select_certificates
+from ....proc.procfs import Proc
 from ....vault_api.configuration import list_config_paths
 from ....vault_api.products import parse_version_output, read_variable
 from ..new_host import system_cas
@@ -112,9 +112,9 @@ def _refuse(reason: str) -> CustodesError:
 
 def _find_wrapper_unit(process: ServerProcess, run: Runner) -> str:
     """Return the unit whose main process is a shell that waits for the server."""
-    proc = Path("/proc", str(process.pid))
-    unit = (proc / "cgroup").read_text(encoding="utf-8").strip().rpartition("/")[2]
-    parent = int((proc / "stat").read_bytes().rpartition(b")")[2].split()[1])
+    proc, pid = Proc(), str(process.pid)
+    unit = proc.read_cgroup(pid).rpartition("/")[2]
+    parent = int(proc.read_stat(pid)[1])
     is_shell = os.path.realpath(f"/proc/{parent}/exe").endswith("sh")
     if not is_shell or Systemd(run).find(unit).main_pid != parent:
         raise _refuse("it has no systemd unit of its own")

@@ -21,6 +21,8 @@ from ....base.errors import RecoveryError
 from ....base.host.commands import Runner
 from ....base.host.systemd import Systemd
 from ....base.untrusted import load_json
+from ....proc.network import list_tcp_sockets, read_handles
+from ....proc.procfs import Proc
 
 _PROGRAMS = ("vault", "bao", "openbao")
 _TIMEOUT = 90
@@ -58,7 +60,7 @@ def find_server(main_pid: int, port: int) -> ServerProcess:
 
 def list_servers() -> list[ServerProcess]:
     """Return each process that calls itself a Vault or OpenBao server. Any local user can start one."""
-    pids = sorted(int(entry.name) for entry in Path("/proc").iterdir() if entry.name.isdigit())
+    pids = map(int, Proc().pids())
     processes = filter(None, map(_read_process, pids))
     return [one for one in processes if os.path.basename(one.arguments[0]).startswith(_PROGRAMS)]
 
@@ -72,35 +74,17 @@ def find_server_unit(run: Runner, service: str | None, port: int) -> tuple[Serve
 
 def find_unit(process: ServerProcess, run: Runner) -> str:
     """Return "" for a server that was started by hand, which is in the unit of something else, such as SSH."""
-    with suppress(OSError):
-        unit = Path("/proc", str(process.pid), "cgroup").read_text(encoding="utf-8").strip().rpartition("/")[2]
-        is_own = unit.endswith(".service") and Systemd(run).find(unit).main_pid == process.pid
-        return unit.removesuffix(".service") if is_own else ""
-    return ""
-
-
-def list_ports(server: ServerProcess) -> list[int]:
-    """Return the TCP ports on which the server listens. Raises OSError."""
-    sockets = set()
-    for handle in Path("/proc", str(server.pid), "fd").iterdir():
-        with suppress(OSError):
-            sockets.add(str(handle.readlink()))
-    return [port for name, port in list_listeners().items() if name in sockets]
-
-
-def list_listeners() -> dict[str, int]:
-    """Return the port of each listening TCP socket, by the target of its link in /proc/PID/fd."""
-    rows = [line.split() for table in Path("/proc/net").glob("tcp*") for line in table.read_text().splitlines()[1:]]
-    return {f"socket:[{row[9]}]": int(row[1].rpartition(":")[2], 16) for row in rows if row[3] == "0A"}
+    unit = Proc().read_cgroup(str(process.pid)).rpartition("/")[2]
+    is_own = unit.endswith(".service") and Systemd(run).find(unit).main_pid == process.pid
+    return unit.removesuffix(".service") if is_own else ""
 
 
 def find_data_directory(server: ServerProcess) -> str | None:
     """Return the directory of the Raft database that the server has open, if this host sees it at the same path."""
-    with suppress(OSError):
-        for handle in Path("/proc", str(server.pid), "fd").iterdir():
-            with suppress(OSError):
-                if (file := handle.readlink()).name == "vault.db" and handle.samefile(file):
-                    return str(file.parent)
+    for handle, file in read_handles(server.pid).items():
+        with suppress(OSError):
+            if os.path.basename(file) == "vault.db" and os.path.samefile(handle, file):
+                return os.path.dirname(file)
     return None
 
 
@@ -207,12 +191,6 @@ def _is_trusted(pid: int) -> bool:
 
 def _find_listener(port: int) -> int | None:
     """Return the ID of the process that listens on the port. Return None unless exactly one process does."""
-    sockets = {name for name, own in list_listeners().items() if own == port}
-    pids = set()
-    for process in Path("/proc").iterdir():
-        with suppress(OSError):
-            for handle in (process / "fd").iterdir() if process.name.isdigit() else ():
-                with suppress(OSError):
-                    if str(handle.readlink()) in sockets:
-                        pids.add(int(process.name))
-    return pids.pop() if len(pids) == 1 else None
+    sockets = {f"socket:[{one.inode}]" for one in list_tcp_sockets() if one.port == port}
+    pids = [pid for pid in Proc().pids() if sockets and not sockets.isdisjoint(read_handles(pid).values())]
+    return int(pids[0]) if len(pids) == 1 else None
