@@ -29,6 +29,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.ser
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.secrets import hide_secrets
 from unit.detection.excerpts import extract_lines
 from unit.door.controller import build_task, run_task
+from unit.fake_systemd import answer
 
 SHARE = "SesameXyZAbCdEfGhIjKlMnOpQrStUvWxYz012345678"
 TOKEN = "s.SesameabEFGHijkl12345678"
@@ -184,7 +185,7 @@ def test_key_in_place_of_its_path_is_not_repeated() -> None:
     with pytest.raises(VaultConfigError) as connection_error:
         Connection("https://vault:8200", client_cert=(__file__, key))
     with pytest.raises(DrillError) as signer_error:
-        SshSigner(key, run=lambda *_: (1, "", key)).sign("digest")
+        SshSigner(key, run=answer(1, "", key)).sign("digest")
     assert "Sesame" not in f"{connection_error.value} {signer_error.value}"
 
 

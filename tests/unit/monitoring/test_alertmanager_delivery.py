@@ -16,6 +16,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.al
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.delivery import Counts, judge
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.setup import _is_packaged
+from unit.fake_systemd import answer
 
 CASES = {
     "alone": ("webhook", (0, 0, 0), (1, 1, 0), "accepted", "accepted"),
@@ -57,4 +58,4 @@ def test_an_invalid_configuration_is_refused(changed: dict[str, Any], message: s
 
 def test_only_the_unchanged_file_of_the_package_is_replaced_without_asking() -> None:
     output = f" /etc/default/a 0\n /etc/a.yml {hashlib.md5(b'example', usedforsecurity=False).hexdigest()}"
-    assert [_is_packaged("/etc/a.yml", data, lambda _: (0, output)) for data in (b"example", b"own")] == [True, False]
+    assert [_is_packaged("/etc/a.yml", data, answer(0, output)) for data in (b"example", b"own")] == [True, False]

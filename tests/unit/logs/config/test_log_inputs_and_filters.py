@@ -16,6 +16,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.logs import p
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.config import listeners, redact
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import ACCEPT, Consent, RiskError
 from lab.pki import Authority
+from unit.fake_systemd import FakeSystemd
 
 ROOT = Path(__file__).resolve().parents[4]
 GUIDE = (ROOT / "docs/guides/logs.md").read_text()
@@ -35,7 +36,7 @@ def configure(directory: Path, accepted_risks: str = "", **changed: Any) -> dict
     }  # fmt: skip
     options = {**params, **changed}
     consent = Consent(read={ACCEPT: accepted_risks}.get)
-    return pipeline.configure(options, lambda *_arguments: (0, ""), consent, check_mode=True, root=str(directory))
+    return pipeline.configure(options, FakeSystemd(), consent, check_mode=True, root=str(directory))
 
 
 def output(**options: Any) -> dict[str, Any]:

@@ -5,6 +5,7 @@
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.deployment.removal import remove_agent
+from unit.fake_systemd import FakeSystemd
 from unit.vault.kit.test_kit import plant, read_all
 
 SHARED = {"usr/local/bin/custodes": "", "opt/custodes/venv/bin/python": "", "etc/custodes/vault-ca.pem": ""}
@@ -28,6 +29,6 @@ OWN = {
 def test_only_the_snapshots_and_the_files_of_other_commands_stay(tmp_path, others):
     kept = {"run/systemd/system/running": "", "var/backups/vault/a.snap": "", **others}
     plant(tmp_path, {**SHARED, **OWN, **kept})
-    changes = [remove_agent("", lambda *_arguments: (0, "", ""), str(tmp_path)) for _run in range(2)]
+    changes = [remove_agent("", FakeSystemd(), str(tmp_path)) for _run in range(2)]
     assert [bool(one) for one in changes] == [True, False]
     assert read_all(tmp_path).keys() == kept.keys()

@@ -11,6 +11,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError, VaultConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import living_node
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.process import ServerProcess
+from unit.fake_systemd import FakeSystemd
 
 STORAGE = '# node_id = "old"\nbackend raft { retry_join {} path = "ROOT/data" node_id = "a" }\n'
 TRANSIT = 'seal "transit" { token = "s3cret" }\n'
@@ -39,7 +40,7 @@ def check(tmp_path, monkeypatch):
         defaults = {"service": "vault", "port": 8200, "node_id": "a", "seal_types": ["shamir"], "protects_seal": True}
         try:
             fields = {**files, **defaults, "data_path": f"{tmp_path}/{data_path}", **wanted}
-            living_node.check(lambda _: (0, "0"), living_node.Deployment(**fields))
+            living_node.check(FakeSystemd(), living_node.Deployment(**fields))
         except VaultConfigError as error:
             return str(error)
         return ""

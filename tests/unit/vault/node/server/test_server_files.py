@@ -362,12 +362,12 @@ def test_file_that_is_replaced_during_the_validation_is_written_again(host: Host
     host.apply()
     files, environment = host.files(), host.root / "etc/vault.env"
 
-    def replace_environment(_command: Sequence[str]) -> tuple[int, str, str]:
+    def replace_environment(*_call: object) -> Completed:
         environment.write_text("LD_PRELOAD=x")
-        return 0, "", ""
+        return Completed(0)
 
-    files._run = replace_environment
-    files.apply()
+    host.run_other = replace_environment
+    assert files.apply().changed == [str(environment)]
     assert environment.read_text() == SECRET
 
 
