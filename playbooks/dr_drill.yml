@@ -13,7 +13,7 @@
 # If one part fails, the other parts still run. At the end of each part, the drill rolls its
 # fault back. If the controller fails, a rollback timer on the host does that. If a real alert fires, the drill
 # rolls its fault back immediately and aborts.
-# Variables: roles/dr_drill/defaults/main.yml and docs/guides/drills.md. Weekly rehearsal: schedule_dr_drill.yml.
+# Variables: roles/dr_drill/meta/argument_specs.yml and docs/guides/drills.md. Weekly rehearsal: schedule_dr_drill.yml.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost

@@ -80,29 +80,18 @@ def test_the_playbook_fails_for_the_backend_without_the_line(tmp_path: Path) -> 
     assert f"one: second did not return the line {(tmp_path / 'first').read_text().split()[-1]}" in result.flat_output
 
 
-def test_the_proof_and_the_drill_search_the_backends_of_the_outputs(tmp_path, loki_servers):
+def test_the_proof_searches_the_backends_of_the_outputs(tmp_path, loki_servers):
     primary, secondary, ca_file = loki_servers
     outputs = {
         f"fluent_bit_{name}": {"type": "loki", "host": url.hostname, "port": url.port, "ca_file": "ca.pem"}
         for name, url in (("primary", urlsplit(primary.url)), ("secondary", urlsplit(secondary.url)))
     }
-    backends = "{{ [__dr_drill_settings.logs_primary, __dr_drill_settings.logs_secondary] }}"
-    drill = [
-        # Only the variables of the role are needed.
-        {"import_role": {"name": "custodes.security_dr.dr_drill", "tasks_from": "step"}, "tags": "never"},
-        {"custodes.security_dr._call": {"on_host": "logs.tasks.find_marker", "backends": backends}},
-    ]
-    plays = [
-        {"import_playbook": "custodes.security_dr.prove_log_pipeline"},
-        {"hosts": "localhost", "gather_facts": False, "tasks": drill},
-    ]
-    (tmp_path / "play.json").write_text(json.dumps(plays))
     inventory = tmp_path / "hosts.json"
     inventory.write_text(json.dumps({"all": {"hosts": {"one": {"ansible_connection": "local", **outputs}}}}))
-    variables = {"ansible_python_interpreter": sys.executable, "ansible_become": False, "dr_drill_logs_hosts": ["one"]}
-    playbook = Playbook(variables, tmp_path / "run", inventory, str(tmp_path / "play.json"))
+    variables = {"ansible_python_interpreter": sys.executable, "ansible_become": False}
+    playbook = Playbook(variables, tmp_path / "run", inventory, "playbooks/prove_log_pipeline.yml")
     shutil.copy(ca_file, playbook.cwd / "ca.pem")
-    expected = [count_queries(loki, ca_file) + 2 for loki in (primary, secondary)]
+    expected = [count_queries(loki, ca_file) + 1 for loki in (primary, secondary)]
     result = playbook.run("--check", log_pipeline_marker_file=str(tmp_path / "app.log"))
     assert result.rc == 0, result.output
     assert [count_queries(loki, ca_file) for loki in (primary, secondary)] == expected

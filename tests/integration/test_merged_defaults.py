@@ -11,13 +11,8 @@ from lab.playbook import ROOT, Playbook
 
 
 def test_empty_dictionary_turns_a_default_off_if_ansible_merges_dictionaries(tmp_path: Path) -> None:
-    names = (
-        "vault_server_telemetry",
-        "monitoring_rules_kubernetes_labels",
-        "dr_drill_abort_labels",
-        "dr_drill_alerting_labels",
-    )
-    roles = ("vault_server", "monitoring_rules", "dr_drill")
+    names = ("vault_server_telemetry", "monitoring_rules_kubernetes_labels")
+    roles = ("vault_server", "monitoring_rules")
     for role in roles:
         directory = tmp_path / "roles" / role
         directory.mkdir(parents=True)
@@ -30,8 +25,8 @@ def test_empty_dictionary_turns_a_default_off_if_ansible_merges_dictionaries(tmp
     )
     hosts = {"unset": {}, "empty": {name: {} for name in names}, "added": {name: {"a": "b"} for name in names}}
     (inventory := tmp_path / "inventory.json").write_text(json.dumps({"all": {"hosts": hosts}}))
-    for behavior, added in (("merge", "3322"), ("replace", "1111")):
+    for behavior, added in (("merge", "33"), ("replace", "11")):
         env = {"ANSIBLE_HASH_BEHAVIOUR": behavior}
         output = Playbook({}, tmp_path / behavior, inventory, str(tmp_path / "play.json"), env).run().flat_output
         sizes = dict(re.findall(r"(unset|empty|added)=(\d+)\.", output))
-        assert sizes == {"unset": "2211", "empty": "0000", "added": added}, output
+        assert sizes == {"unset": "22", "empty": "00", "added": added}, output

@@ -21,18 +21,23 @@ TYPES = """
   gather_facts: false
   vars_files: FILES
   tasks:
+    - custodes.security_dr._call: {on_controller: drill.job.check}
+      vars:
+        dr_drill_alertmanagers: ["http://127.0.0.1:1"]
+        dr_drill_rollback_after: 10m
+        dr_drill_window: {begin: 2027-01-01T08:00:00Z}
+      register: drill
     - assert:
         that:
           - __host_detection_config.log_keep == 3
           - __host_detection_config.metrics_file is none
           - __host_detection_config.allow[0].expires == '2027-01-01'
-          - __dr_drill_settings.rollback_after == 600
+          - drill.scope == ['alerting']
           - __watchdog_config.grace_period == 45
       vars:
         host_detection_log_keep: "3"
         host_detection_metrics_directory: ""
         host_detection_allow: [{expires: 2027-01-01}]
-        dr_drill_window: {begin: 2027-01-01T08:00:00Z}
 """
 
 

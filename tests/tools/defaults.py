@@ -15,6 +15,7 @@ from typing import Any
 
 import jinja2
 import yaml
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill import settings as drill
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment import settings as monitoring
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.lock import RECOVERY_LOCK
@@ -36,6 +37,7 @@ _GROUPS = (
     recovery.Settings,
     RestoreOptions,
     QuorumOptions,
+    drill.Settings,
 )
 _FILES = ("defaults/main.yml", "vars/main.yml", "meta/argument_specs.yml")
 

@@ -138,20 +138,6 @@ def test_every_variable_with_a_path_on_the_controller_is_resolved():
     )
 
 
-def test_the_drill_resolves_each_dictionary_that_it_gives_to_a_module():
-    specs = yaml.load((ROOT / "roles/dr_drill/meta/argument_specs.yml").read_text(), yaml.CSafeLoader)
-    options = {
-        name: spec for entry in specs["argument_specs"].values() for name, spec in entry.get("options", {}).items()
-    }
-    (settings,) = parse(load_definitions()["__dr_drill_settings"])
-    unresolved = {name for name in trace(settings) if options.get(name, {}).get("type") in ("dict", "path")}
-    # A fault runs on its host. The paths of the last three are read in another place.
-    harmless = ("_fault", "_labels", "_window", "_signature", "_heartbeats", "_alertmanager_options")
-    on_hosts = {"dr_drill_logs_marker_file", "dr_drill_host_detection_directory"}
-    # plugin_utils/drill/settings.py resolves the paths of the plan.
-    assert {name for name in unresolved if not name.endswith(harmless)} == {*on_hosts, "dr_drill_plan"}
-
-
 @pytest.fixture
 def variables(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)

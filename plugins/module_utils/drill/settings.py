@@ -9,10 +9,14 @@ import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
-from typing import Any, Optional
+from typing import Any, Optional, TypedDict
 
+from ..base.durations import WHOLE_SECONDS
 from ..base.host.user import user_name
 from ..net.addresses import format_host_port, normalize_address
+from ..settings import declaration
+from ..settings.declaration import declare
+from ..settings.parsers import as_given, to_bool, to_dict, to_dicts, to_list, to_text
 from .estate import Estate
 
 Json = dict[str, Any]
@@ -35,12 +39,42 @@ _DEFAULT_SCAN = ["systemctl", "start", "custodes-detection.service"]
 _LOAD_PLAN = "its entry in drill.yml, loaded with -e @drill.yml"
 
 
-@dataclass(frozen=True)
-class Settings:
-    """The variables of the role dr_drill without their prefix, and the inventory.
+class VaultConnection(TypedDict, total=False):
+    """The options of the modules that query the nodes. Each path is absolute, and None selects the default.
 
     Attributes:
-        vault_connection: the TLS options of the modules that query the DR nodes.
+        namespace: always the root namespace, whatever the environment says.
+        ca_cert: the CA certificates of the nodes.
+        cert_auth_public_key, cert_auth_private_key: the client certificate of vault_recovery_auth.
+    """
+
+    namespace: str
+    ca_cert: Optional[str]
+    cert_auth_public_key: Optional[str]
+    cert_auth_private_key: Optional[str]
+
+
+def _to_parts(value: object) -> list[str]:
+    return list(dict.fromkeys(to_list(value)))
+
+
+def _to_hosts(value: object) -> list[str]:
+    """The tasks of the role loop over this variable themselves."""
+    if isinstance(value, str):
+        raise TypeError("it must be a list")
+    return to_list(value)
+
+
+def _to_window(value: object) -> dict[str, str]:
+    """YAML reads a time without quotes as an object, whose text is like 2026-11-27 20:00:00+00:00."""
+    return {name: re.sub(r"^([\d-]{10}) ", r"\1T", str(time)) for name, time in to_dict(value).items()}
+
+
+@dataclass(frozen=True, repr=False)
+class Settings(declaration.Settings):
+    """The variables of the role dr_drill, which its argument spec describes, and the inventory. Times are in seconds.
+
+    Attributes:
         production_hosts: the hosts of both sites.
         hostvars: the variables of each host.
         estate: the fields of `Estate`.
@@ -50,64 +84,67 @@ class Settings:
         started_parts: with a plan, the result that `list_started_parts` had without it.
     """
 
-    parts: Sequence[str]
-    tags: Sequence[str]
-    skip_tags: Sequence[str]
-    mode: str
-    operator: str
-    environment: str
-    window: Mapping[str, str]
-    records: str
-    has_signature: bool
-    heartbeats: Json
-    rollback_after: int
-    fault_wait: int
-    alertmanagers: Sequence[str]
-    alertmanager_options: Json
-    alertmanager_ca_cert: str
-    abort_labels: Json
-    abort_ignore: Sequence[str]
-    abort_unreachable_after: int
-    alert_resolve_wait: int
-    receiver: Json
-    vault_hosts: Sequence[str]
-    vault_unreachable: Sequence[Json]
-    vault_objective: int
-    vault_connection: Json
-    vault_recovery_canaries: Sequence[Any]
-    vault_recovery_snapshot: str
-    logs_fault: Json
-    logs_hosts: Sequence[str]
-    logs_primary: Json
-    logs_secondary: Json
-    logs_objective: int
-    logs_outage: int
-    logs_backlog_wait: int
-    certificates_fault: Json
-    certificates_endpoints: Sequence[Json]
-    certificates_ca_cert: str
-    certificates_renew: Json
-    certificates_objective: int
-    certificates_backdate: int
-    alerting_labels: Json
-    alerting_acknowledged: bool
-    alerting_acknowledge_wait: int
-    alerting_objective: int
-    host_detection_host: str
-    host_detection_fault: Json
-    host_detection_command: Sequence[str]
-    host_detection_receiver: Json
-    host_detection_objective: int
-    monitoring_fault: Json
-    monitoring_labels: Json
-    monitoring_objective: int
-    failover_objective: int
-    failover_directory: str
-    production_hosts: Sequence[str]
-    has_second_site: bool
-    hostvars: Mapping[str, Mapping[str, Any]]
-    logs_marker_file: str = ""
-    host_detection_directory: str = "/var/tmp"  # noqa: S108 - the miner gets a directory of its own in it
+    PREFIX = "dr_drill_"
+
+    parts: Sequence[str] = declare(_DEFAULT_PARTS, _to_parts, may_be_empty=True)
+    plan: Json = declare({}, as_given)
+    mode: str = declare("rehearsal", to_text)
+    operator: str = declare("", to_text)
+    environment: str = declare("", to_text)
+    window: Mapping[str, str] = declare({}, _to_window)
+    heartbeats: Json = declare({}, to_dict)
+    rollback_after: int = declare(600, WHOLE_SECONDS)
+    fault_wait: int = declare(60, WHOLE_SECONDS)
+    alertmanagers: Sequence[str] = declare([], to_list)
+    alertmanager_options: Json = declare({}, to_dict)
+    abort_labels: Json = declare({"severity": "critical"}, to_dict)
+    abort_ignore: Sequence[str] = declare(["Watchdog", "DR_DRILL_TEST"], to_list, may_be_empty=True)
+    abort_unreachable_after: int = declare(30, WHOLE_SECONDS)
+    alert_resolve_wait: int = declare(180, WHOLE_SECONDS)
+    receiver: Json = declare({}, to_dict)
+    vault_hosts: Sequence[str] = declare([], _to_hosts)
+    vault_unreachable: Sequence[Json] = declare([], to_dicts)
+    vault_objective: int = declare(300, WHOLE_SECONDS)
+    vault_recovery_canaries: Sequence[Any] = declare([], as_given, variable="vault_recovery_canaries")
+    vault_recovery_snapshot: str = declare("", to_text, variable="vault_recovery_snapshot", may_be_empty=True)
+    logs_fault: Json = declare({}, to_dict)
+    logs_hosts: Sequence[str] = declare([], to_list)
+    logs_marker_file: str = declare("", to_text)
+    logs_primary: Json = declare({}, to_dict)
+    logs_secondary: Json = declare({}, to_dict)
+    logs_objective: int = declare(30, WHOLE_SECONDS)
+    logs_outage: int = declare(75, WHOLE_SECONDS)
+    logs_backlog_wait: int = declare(120, WHOLE_SECONDS)
+    certificates_fault: Json = declare({}, to_dict)
+    certificates_endpoints: Sequence[Json] = declare([], to_dicts)
+    certificates_ca_cert: str = declare("", to_text)
+    certificates_renew: Json = declare({}, to_dict)
+    certificates_objective: int = declare(120, WHOLE_SECONDS)
+    certificates_backdate: int = declare(900, WHOLE_SECONDS)
+    alerting_labels: Json = declare({"severity": "critical"}, to_dict)
+    alerting_acknowledged: bool = declare(False, to_bool)
+    alerting_acknowledge_wait: int = declare(900, WHOLE_SECONDS)
+    alerting_objective: int = declare(120, WHOLE_SECONDS)
+    host_detection_host: str = declare("", to_text)
+    host_detection_fault: Json = declare({}, to_dict)
+    host_detection_command: Sequence[str] = declare(_DEFAULT_SCAN, to_list)
+    host_detection_directory: str = declare("/var/tmp", to_text)  # noqa: S108 - the miner gets its own directory in it
+    host_detection_receiver: Json = declare({}, to_dict)
+    host_detection_objective: int = declare(120, WHOLE_SECONDS)
+    monitoring_fault: Json = declare({}, to_dict)
+    monitoring_labels: Json = declare({"alertname": "PrometheusDown"}, to_dict)
+    monitoring_objective: int = declare(120, WHOLE_SECONDS)
+    failover_objective: int = declare(300, WHOLE_SECONDS)
+    failover_directory: str = declare("vault-failover", to_text, variable="vault_failover_directory")
+    tags: Sequence[str] = ()
+    skip_tags: Sequence[str] = ()
+    records: str = ""
+    has_signature: bool = False
+    alertmanager_ca_cert: str = ""
+    vault_connection: VaultConnection = field(default_factory=VaultConnection)
+    production_hosts: Sequence[str] = ()
+    has_second_site: bool = False
+    hostvars: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
     estate: Json = field(default_factory=dict)
     logs_problem: str = ""
     planned_parts: Sequence[str] = ()

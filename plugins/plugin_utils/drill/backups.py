@@ -16,7 +16,7 @@ from ...module_utils.base.durations import parse_duration
 from ...module_utils.base.errors import CustodesError
 from ...module_utils.drill.backups import observe_backups
 from ...module_utils.drill.history.record import Drill
-from ...module_utils.drill.settings import Json, Settings
+from ...module_utils.drill.settings import Settings
 from ...module_utils.report.model import OpenPoint
 from .. import run_state
 from ..door.task import Task
@@ -24,7 +24,7 @@ from ..inputs.stores import stores as read_stores
 from ..recovery.options import parse_settings
 from ..recovery.stores import add_stores
 from ..values import hide
-from .settings import read_drill_settings
+from .settings import reading_settings
 
 
 @dataclass(frozen=True)
@@ -38,16 +38,16 @@ class Stores:
 
 
 @on_controller
-def record(task: Task, settings: Private[Json], stores: Flat[Stores], rpo: str = "") -> None:
+def record(task: Task, stores: Flat[Stores], rpo: str = "") -> None:
     """Record the recovery point objective, the lag of the log archive and the numbers of restore tests."""
-    drill_settings = read_drill_settings(settings, task.variables["hostvars"])
     try:
         first = stores.store or read_stores(stores.vault_store, "vault_store", controller=True)
         recovery = parse_settings({"vault_recovery_age_identity": stores.age_identity})
         options = add_stores(recovery, first, stores.other_stores).stores
         objective = parse_duration(rpo) if rpo else None
-        backups = observe_backups(options, objective, partial(_read_index, task, drill_settings))
-        Drill(Path(drill_settings.records), task.check_mode).add_backups(backups)
+        with reading_settings(task) as settings:
+            backups = observe_backups(options, objective, partial(_read_index, task, settings))
+        Drill(Path(settings.records), task.check_mode).add_backups(backups)
     except (CustodesError, AnsibleError, ValueError) as error:
         # The Vault part reports invalid settings too, and then the drill still writes its record.
         reason = hide(str(error), asdict(stores), [])

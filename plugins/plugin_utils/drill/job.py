@@ -9,7 +9,7 @@ from dataclasses import replace
 from datetime import datetime, timezone
 from pathlib import Path
 
-from ...module_utils.base.door.marks import FilePath, Private, on_controller
+from ...module_utils.base.door.marks import FilePath, on_controller
 from ...module_utils.base.errors import CustodesError, DrillError
 from ...module_utils.base.text import escape_line
 from ...module_utils.drill import conclusion, preflight
@@ -25,19 +25,19 @@ from ..inputs.paths import operator_path
 from ..kit.current_kit import CurrentKit
 from ..logs.searches import explain_missing_search
 from ..terminal.reports import to_result
-from .settings import read_drill_settings
+from .settings import reading_settings
 
 
 @on_controller
-def check(task: Task, settings: Private[Json]) -> Result:
+def check(task: Task) -> Result:
     """Return the values of `preflight.check`, and the ``signing_kit`` whose key signs the record, or ""."""
-    drill = read_drill_settings(settings, task.variables["hostvars"])
-    missing = [alias for alias in ("primary", "secondary") if not getattr(drill, f"logs_{alias}")]
-    if "logs" in drill.scope and missing:
-        problem = explain_missing_search(missing, drill.logs_hosts, settings.get("plan") or {}, task.variables)
-        drill = replace(drill, logs_problem=problem)
-    checked = preflight.check(drill, datetime.now(timezone.utc), task.consent)
-    return {**checked, "signing_kit": _provide_kit_key(task, drill)}
+    with reading_settings(task) as drill:
+        missing = [alias for alias in ("primary", "secondary") if not getattr(drill, f"logs_{alias}")]
+        problem = ""
+        if "logs" in drill.scope and missing:
+            problem = explain_missing_search(missing, drill.logs_hosts, drill.plan, task.variables)
+        checked = preflight.check(replace(drill, logs_problem=problem), datetime.now(timezone.utc), task.consent)
+        return {**checked, "signing_kit": _provide_kit_key(task, drill)}
 
 
 def _provide_kit_key(task: Task, settings: Settings) -> str:
@@ -74,17 +74,17 @@ def sign_with_kit(task: Task, kit: FilePath, path: FilePath, sha256: str) -> Res
 
 
 @on_controller
-def conclude(task: Task, settings: Private[Json], results: Json) -> Result:
+def conclude(task: Task, results: Json) -> Result:
     """Show the verdicts, ping the heartbeat and end the job. `conclusion.conclude` describes the `results`."""
-    drill = read_drill_settings(settings, task.variables["hostvars"])
-    summary, outcome, is_ping_due = conclusion.conclude(drill, results, run_state.end_job(), task.check_mode)
-    if is_ping_due:
-        heartbeat = operator_path(drill.heartbeats[drill.mode], variables=task.variables)
-        options = {"heartbeat": heartbeat, "success": outcome.is_success}
-        pinged = task.run_module("custodes.security_dr.heartbeat_ping", options)
-        if pinged.get("failed"):
-            run_state.report(OpenPoint(str(pinged.get("msg"))))
-        outcome = replace(outcome, remarks=[*outcome.remarks, *run_state.end_job()])
+    with reading_settings(task) as drill:
+        summary, outcome, is_ping_due = conclusion.conclude(drill, results, run_state.end_job(), task.check_mode)
+        if is_ping_due:
+            heartbeat = operator_path(drill.heartbeats[drill.mode], variables=task.variables)
+            options = {"heartbeat": heartbeat, "success": outcome.is_success}
+            pinged = task.run_module("custodes.security_dr.heartbeat_ping", options)
+            if pinged.get("failed"):
+                run_state.report(OpenPoint(str(pinged.get("msg"))))
+            outcome = replace(outcome, remarks=[*outcome.remarks, *run_state.end_job()])
     run_state.show_lines(Line(escape_line(line)) for line in summary)
     run_state.show_lines(render_remarks(outcome.remarks))
     return to_result(outcome)

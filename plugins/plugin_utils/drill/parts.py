@@ -14,8 +14,9 @@ from typing import Any
 
 from ansible.errors import AnsibleError
 
-from ...module_utils.base.door.marks import EMPTY, FilePath, Private, on_controller
+from ...module_utils.base.door.marks import EMPTY, FilePath, on_controller
 from ...module_utils.drill import steps, subjects
+from ...module_utils.drill.faults.fault_options import fault_options
 from ...module_utils.drill.history.record import Drill
 from ...module_utils.drill.part import judge, list_obstacles, merge, result_from_failure
 from ...module_utils.drill.procedure import Code, Progress, Step, decide, describe
@@ -27,7 +28,7 @@ from ..ansible_core import Result
 from ..door.task import Task
 from ..logs.searches import search_marker_here
 from .records import WholeDays
-from .settings import read_drill_settings
+from .settings import reading_settings
 
 
 @dataclass
@@ -58,24 +59,24 @@ class _TaskCalls:
 
 
 @contextmanager
-def _resume(calls: _TaskCalls, settings: Json, name: str) -> Iterator[RunningPart]:
+def _resume(calls: _TaskCalls, name: str) -> Iterator[RunningPart]:
     """Read the part from the journal, and save it again even if the block fails."""
     task = calls.task
-    drill_settings = read_drill_settings(settings, task.variables["hostvars"])
-    drill = Drill(Path(drill_settings.records), task.check_mode)
-    drill_id, result = drill.read_part()
-    is_dry_run = drill_settings.mode != "drill" or task.check_mode
-    progress = Progress(**result.get("progress", {"drill_id": drill_id, "dry_run": is_dry_run}))
-    part = RunningPart(
-        name, drill_settings, progress, result, calls, is_check_mode=task.check_mode, report=run_state.report
-    )
-    try:
-        yield part
-    finally:
-        if task.check_mode:
-            # There will be no record from which the conclusion could read them.
-            run_state.report(*list_obstacles(part.result))
-        drill.update_part(lambda _previous: {**part.result, "progress": asdict(part.progress)})
+    with reading_settings(task) as settings:
+        drill = Drill(Path(settings.records), task.check_mode)
+        drill_id, result = drill.read_part()
+        is_dry_run = settings.mode != "drill" or task.check_mode
+        progress = Progress(**result.get("progress", {"drill_id": drill_id, "dry_run": is_dry_run}))
+        part = RunningPart(
+            name, settings, progress, result, calls, is_check_mode=task.check_mode, report=run_state.report
+        )
+        try:
+            yield part
+        finally:
+            if task.check_mode:
+                # There will be no record from which the conclusion could read them.
+                run_state.report(*list_obstacles(part.result))
+            drill.update_part(lambda _previous: {**part.result, "progress": asdict(part.progress)})
 
 
 def _list_steps(part: RunningPart) -> list[Json]:
@@ -86,9 +87,9 @@ def _list_steps(part: RunningPart) -> list[Json]:
 
 
 @on_controller
-def start(task: Task, settings: Private[Json], part: str) -> Result:
+def start(task: Task, part: str) -> Result:
     """Record the start of a part, and return its ``steps``. A part that must not run has none."""
-    with _resume(_TaskCalls(task), settings, part) as running:
+    with _resume(_TaskCalls(task), part) as running:
         steps.observe(running)
         title, description = describe(part, running.settings)
         maximum = float(running.settings.objective(part))
@@ -99,14 +100,21 @@ def start(task: Task, settings: Private[Json], part: str) -> Result:
 
 
 @on_controller
-def run_step(task: Task, settings: Private[Json], part: str, step: Json, outcome: Mapping[str, Any] = EMPTY) -> Result:
+def run_step(task: Task, part: str, step: Json, outcome: Mapping[str, Any] = EMPTY) -> Result:
     """Run an item of ``steps``. `outcome` has the results of the tasks that the role has run for it."""
     fields = {name: step[name] for name in Step._fields if name in step}
     fields["code"] = Code[step["code"]]
     calls = _TaskCalls(task)
-    with _resume(calls, settings, part) as running:
+    with _resume(calls, part) as running:
         values = steps.run(running, Step(**fields), dict(outcome))
         return {"changed": calls.has_changed, **values, "unfit_hosts": running.progress.unfit_hosts}
+
+
+@on_controller
+def ensure_fault(task: Task, part: str, state: str) -> Result:
+    """Bring the fault of a part into a state on the task's host."""
+    with reading_settings(task) as settings:
+        return task.call("drill.faults.fault_tasks.ensure_fault", {**fault_options(part, settings), "state": state})
 
 
 @on_controller
@@ -118,9 +126,9 @@ def record_failure(task: Task, directory: FilePath, failed_task: Json) -> Result
 
 
 @on_controller
-def plan_cleanup(task: Task, settings: Private[Json], part: str) -> Result:
+def plan_cleanup(task: Task, part: str) -> Result:
     """Give each subject of the part its verdict, and return the ``steps`` of the cleanup."""
-    with _resume(_TaskCalls(task), settings, part) as running:
+    with _resume(_TaskCalls(task), part) as running:
         running.progress.ended = True
         if not running.progress.skipped:
             subjects.record_verdicts(running)

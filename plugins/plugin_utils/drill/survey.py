@@ -15,7 +15,7 @@ from typing import Any
 from ansible.errors import AnsibleError
 
 from ...module_utils.base.disk.service_paths import make_work_directory
-from ...module_utils.base.door.marks import Private, on_controller
+from ...module_utils.base.door.marks import on_controller
 from ...module_utils.base.errors import CustodesError, FileError
 from ...module_utils.base.text import escape_line
 from ...module_utils.drill.estate import Estate
@@ -37,7 +37,7 @@ from ..logs.searches import explain_missing_search
 from ..monitoring.settings import choose_forecast_host, read_forecast
 from ..terminal.reports import list_inventories, show
 from ..values import read_set
-from .settings import read_drill_settings
+from .settings import reading_settings
 
 _REGISTERED = "__dr_drill_host"
 _ASSESSING_TAGS = {"all", "alerting", "monitoring"}
@@ -54,10 +54,11 @@ def search_host(task: Task) -> Json:
 
 
 @on_controller
-def plan(task: Task, settings: Private[Json]) -> Json:
+def plan(task: Task) -> Json:
     """Return the ``estate`` that follows from the answers of all hosts. A rehearsal also writes drill.yml."""
     check_role(task)
-    return _Search(task).plan(read_drill_settings(settings, task.variables["hostvars"]))
+    with reading_settings(task) as settings:
+        return _Search(task).plan(settings)
 
 
 class _Search:

@@ -5,8 +5,8 @@
 
 from __future__ import annotations
 
-from ...module_utils.base.door.marks import Private, on_controller
-from ...module_utils.drill.settings import Json, Settings
+from ...module_utils.base.door.marks import on_controller
+from ...module_utils.drill.settings import Json
 from ...module_utils.vault.kit.location import MARKER, find_kit
 from ...module_utils.vault.proof.checks import FAILED
 from ...module_utils.vault.proof.whole_kit import check_kit
@@ -16,11 +16,11 @@ from ..kit.locked_kit import find_edition
 from ..protection.assessment import read_assessment
 from ..sandbox.restore_input import VARIABLES, read_recovery
 from ..values import hide, read_set
-from .settings import read_drill_settings
+from .settings import reading_settings
 
 
 @on_controller
-def assess(task: Task, settings: Private[Json]) -> Result:
+def assess(task: Task) -> Result:
     """Return the ``assessment``, or the ``problem`` that has prevented it. A run in a kit also returns its ``kit``."""
     variables = read_set(task.variables["hostvars"]["localhost"], VARIABLES)
     result: Result = {}
@@ -32,15 +32,16 @@ def assess(task: Task, settings: Private[Json]) -> Result:
         result["kit"] = {"result": FAILED, "detail": detail}
     if "vault_kit_url" in task.variables or "vault_assess_vault" in task.variables:
         assessed = read_assessment(task, writes=False)
-    elif connection := _connect_to_production(read_drill_settings(settings, task.variables["hostvars"])):
+    elif connection := _connect_to_production(task):
         assessed = read_assessment(task, writes=False, connection=connection)
     else:
         assessed = {"msg": "The drill runs outside of a recovery kit, and the inventory has no group vault."}
     return {**result, "assessment": assessed.get("assessment"), "problem": assessed.get("msg", "")}
 
 
-def _connect_to_production(settings: Settings) -> Json:
+def _connect_to_production(task: Task) -> Json:
     """A placeholder keeps the operator's token at home. The stores and the agents need none."""
-    urls = list(filter(None, settings.addresses(settings.production_hosts)))
+    with reading_settings(task) as settings:
+        urls = list(filter(None, settings.addresses(settings.production_hosts)))
     options = {name: value for name, value in settings.vault_connection.items() if value is not None}
     return {**options, "url": urls[0], "token": "no-token"} if urls else {}

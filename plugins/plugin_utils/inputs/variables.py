@@ -48,7 +48,8 @@ class Reader:
     """The variables of a task in a playbook. A variable is rendered only when it is read.
 
     Args:
-        optional: variables that count as unset if they are only a reference to an undefined one.
+        optional: variables that count as unset if they are only a reference to an undefined one. A lookup
+            cannot use this, because Ansible then ignores the filter ``default``.
 
     Attributes:
         seen: the values that were read, whose secrets a message must hide.
@@ -71,6 +72,10 @@ class Reader:
             # Before 2.19, a template keeps its type only inside a list.
             [self.seen[name]] = to_plain(self._templar.template([self._task_vars.get(name)]))
         return self.seen[name]
+
+    def is_set(self, name: str) -> bool:
+        """Return whether a variable is not empty. Since ansible-core 2.19, this renders none of its secrets."""
+        return bool(evaluate(self._templar, f"true if {name} | default(none) else false"))
 
     def find(self, name: str) -> Any:
         """Return the variable, or else a synonym, or None. Raises AnsibleError."""

@@ -8,7 +8,7 @@ Most lookups return a ``value`` and a ``problem``, so that a task can report it 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any
 
@@ -18,9 +18,8 @@ from ...module_utils.base.door.marks import as_lookup
 from ...module_utils.base.errors import LogsError
 from ...module_utils.logs.backends.access import Access
 from ...module_utils.logs.host import ca_files
-from ..ansible_core import evaluate, is_controller, to_plain
+from ..ansible_core import evaluate, is_controller
 from ..inputs.paths import operator_path
-from .searches import find_shared_search
 
 Json = dict[str, Any]
 Variables = Mapping[str, Any]
@@ -37,12 +36,6 @@ def list_searches(query_host: str = "localhost", *, variables: Variables, templa
     """Return the backends as `query_host` searches them."""
     access = open_access(variables, templar, from_controller=is_controller(variables, query_host))
     return _attempt(lambda: access.find_searches()[0])
-
-
-@as_lookup
-def find_search(alias: str, hosts: Sequence[str] = (), plan: object = None, *, variables: Variables) -> Json:
-    """Return the result of `find_shared_search`."""
-    return _attempt(lambda: find_shared_search(alias, hosts or (), to_plain(plan or {}), variables))
 
 
 @as_lookup

@@ -123,7 +123,7 @@ argument_specs:
         default: true
       dr_drill_alertmanagers:
         description:
-          - URLs of the Alertmanager instances.
+          - URLs of the Alertmanager instances. If a real alert is firing at one of them, the drill rolls its fault back and aborts.
         type: list
         elements: str
         default: []

@@ -2,7 +2,6 @@
 - name: "{{ __dr_drill_step.name }}"
   custodes.security_dr._call:
     on_controller: drill.vault_assessment.assess
-    settings: "{{ __dr_drill_settings }}"
   register: __dr_drill_outcome
 
 - name: Judge the assessment and the kit

@@ -1,8 +1,8 @@
 ---
 - name: "{{ __dr_drill_step.name }}"
   custodes.security_dr._call:
-    on_host: drill.faults.fault_tasks.ensure_fault
-    arguments: "{{ dr_drill_part | custodes.security_dr._call('drill.settings.describe_fault', __dr_drill_settings, hostvars) }}"
+    on_controller: drill.parts.ensure_fault
+    part: "{{ dr_drill_part }}"
     state: "{{ __dr_drill_step.state }}"
   delegate_to: "{{ __dr_drill_step.host }}"
   become: "{{ __dr_drill_step.become }}"

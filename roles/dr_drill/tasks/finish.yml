@@ -63,7 +63,6 @@
 - name: Show the verdict of each drill part, and ping the heartbeat
   custodes.security_dr._call:
     on_controller: drill.job.conclude
-    settings: "{{ __dr_drill_settings }}"
     results:
       record: "{{ __dr_drill_record }}"
       signatures: "{{ __dr_drill_signed if dr_drill_signature else __dr_drill_signed_by_kit }}"

@@ -10,7 +10,6 @@
   loop_control:
     label: "{{ item.0 }} to {{ item.1.address }}:{{ item.1.port }}"
   vars:
-    __dr_drill_sites: "{{ groups['vault'] | default([]) + groups['vault_site_b'] | default([]) }}"
     __dr_drill_production: >-
       {{ __dr_drill_sites | map('extract', hostvars, 'vault_api_addr') | custodes.security_dr._call('drill.isolation.list_vault_ports') }}
     __dr_drill_targets: "{{ (dr_drill_vault_unreachable + __dr_drill_production) | custodes.security_dr._call('drill.isolation.resolve') }}"

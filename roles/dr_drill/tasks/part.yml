@@ -7,7 +7,6 @@
     - name: Start the drill part, unless the maintenance window has ended or a real alert is firing
       custodes.security_dr._call:
         on_controller: drill.parts.start
-        settings: "{{ __dr_drill_settings }}"
         part: "{{ dr_drill_part }}"
       run_once: true # noqa: run-once[task]
       register: __dr_drill_next
@@ -32,7 +31,6 @@
     - name: Decide how to clean up after the drill part
       custodes.security_dr._call:
         on_controller: drill.parts.plan_cleanup
-        settings: "{{ __dr_drill_settings }}"
         part: "{{ dr_drill_part }}"
       run_once: true # noqa: run-once[task]
       register: __dr_drill_next

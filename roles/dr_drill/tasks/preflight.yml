@@ -2,13 +2,11 @@
 - name: Find the parts of the drill, and write drill.yml in a rehearsal
   custodes.security_dr._call:
     on_controller: drill.survey.plan
-    settings: "{{ __dr_drill_settings }}"
   register: __dr_drill_surveyed
 
 - name: Check the drill settings
   custodes.security_dr._call:
     on_controller: drill.job.check
-    settings: "{{ __dr_drill_settings }}"
   register: __dr_drill_checked
 
 - name: Fail if dr_drill_finding_days or vault_rpo is not valid
@@ -44,7 +42,6 @@
 - name: Record the restore tests and the state of the log archive
   custodes.security_dr._call:
     on_controller: drill.backups.record
-    settings: "{{ __dr_drill_settings }}"
     vault_store: "{{ vault_store | default([], true) }}"
     store: "{{ vault_recovery_store | default({}) }}"
     other_stores: "{{ vault_recovery_other_stores | default([]) }}"

@@ -4,7 +4,7 @@
     on_host: vault.node.site_tasks.manage_site
   delegate_to: "{{ item }}"
   become: true
-  loop: "{{ __dr_drill_settings.production_hosts }}"
+  loop: "{{ __dr_drill_sites }}"
   run_once: true # noqa: run-once[task]
   register: __dr_drill_outcome
   ignore_unreachable: true

@@ -5,29 +5,24 @@
 
 from __future__ import annotations
 
-import re
 from pathlib import Path
 
-import yaml
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible_collections.custodes.security_dr.plugins.module_utils import loader
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.door import signature
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks.module_options import empty_options
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedure import Progress
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.running_part import RunningPart
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import PARTS, Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
 
 CONFIRMED = Consent({"dr_drill_confirm": "lab"}.get)
 ROLE = Path(__file__).parents[3] / "roles/dr_drill"
 NOW = 1800000000.0  # 2027-01-15T08:00:00Z
 PRODUCTION = "https://vault-1.example.com:443"
-_DEFAULTS = yaml.safe_load((ROLE / "defaults/main.yml").read_text())
-_NAMES = re.findall(r"(?m)^  '(\w+)':", yaml.safe_load((ROLE / "vars/main.yml").read_text())["__dr_drill_settings"])
+_WITH_FAULT = ("logs", "certificates", "host_detection", "monitoring")
 _VALID = {
-    **{name: _DEFAULTS.get(f"dr_drill_{name}", "") for name in _NAMES if name != "plan"},
-    "estate": {},
-    **{f"{part}_fault": {"host": part, "systemd_unit": "a.service"} for part in PARTS if f"{part}_fault" in _NAMES},
+    **{f"{part}_fault": {"host": part, "systemd_unit": "a.service"} for part in _WITH_FAULT},
     **dict.fromkeys(("operator", "environment"), "lab"),
     **dict.fromkeys(("receiver", "host_detection_receiver"), {"type": "webhook"}),  # noqa: RUF024
     "tags": ["all"],

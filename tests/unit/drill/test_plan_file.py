@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from datetime import datetime, timezone
 from pathlib import Path
 
@@ -13,7 +13,7 @@ import pytest
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.plan.file import format_plan, write_plan
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.plan.values import read_settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.plan.values import apply_plan
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.preflight import check
 from unit.drill.samples import CONFIRMED, NOW, settings
 from unit.drill.surveys import ALERTMANAGER, LOKI, answers
@@ -51,10 +51,9 @@ def load(text):
 
 
 def read(plan, hostvars=None, **changes):
-    """A lookup has made the searches from the plan, if that has the logs part."""
-    values = asdict(settings(**{**DEFAULTS, "certificates_renew": {"command": ["renew"]}, **changes}))
-    hosts = {**values.pop("hostvars"), "web-1": {}, "web-2": {}, **(hostvars or {})}
-    return read_settings({**values, "plan": plan}, hosts)
+    """The input layer has made the searches from the plan, if that has the logs part."""
+    own = settings(**{**DEFAULTS, "certificates_renew": {"command": ["renew"]}, **changes})
+    return apply_plan(replace(own, plan=plan, hostvars={**own.hostvars, "web-1": {}, "web-2": {}, **(hostvars or {})}))
 
 
 def read_found(answers, plan=None, **changes):

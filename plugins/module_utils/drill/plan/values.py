@@ -23,26 +23,20 @@ _PARTS: dict[str, Json] = {
     "host_detection": {"hosts": [str], "by_timer": bool, "fault": dict},
     "monitoring": {"labels": dict, "fault": dict},
 }
-_WITH_DEFAULTS = {
-    "abort_labels": {"severity": "critical"},
-    "alerting_labels": {"severity": "critical"},
-    "monitoring_labels": {"alertname": "PrometheusDown"},
-}
-"""The role's defaults that are not empty."""
+_WITH_DEFAULTS = ("abort_labels", "alerting_labels", "monitoring_labels")
+"""The planned settings whose defaults are not empty."""
 
 
-def read_settings(values: Mapping[str, Any], hostvars: Mapping[str, Mapping[str, Any]]) -> Settings:
+def apply_plan(own: Settings) -> Settings:
     """Return the settings with the plan's values for those that the operator has not set. Raises DrillError."""
-    given = dict(values)
-    plan = given.pop("plan", None)
-    own = Settings(**given, hostvars=hostvars)
+    plan = own.plan
     if not plan:
         return own
     _check(plan)
     parts = [part for part in _PARTS if plan.get(part) is not None]
     planned = {name: plan[name] for name in _SHARED if plan.get(name) is not None}
     planned.update({f"{part}_{name}": value for part in parts for name, value in plan[part].items()})
-    # The role's variables have turned the backends into searches.
+    # The input layer has turned the backends into searches.
     planned.pop("logs_backends", None)
     used = {name: value for name, value in planned.items() if value is not None and not _is_set(own, name)}
     if "alertmanager_options" in planned:
@@ -59,7 +53,7 @@ def read_settings(values: Mapping[str, Any], hostvars: Mapping[str, Mapping[str,
 def _is_set(own: Settings, name: str) -> bool:
     value = getattr(own, name)
     if name in _WITH_DEFAULTS:
-        return bool(value != _WITH_DEFAULTS[name] or own.of_host("localhost", f"dr_drill_{name}"))
+        return bool(value != getattr(Settings(), name) or own.of_host("localhost", f"dr_drill_{name}"))
     return bool(value)
 
 

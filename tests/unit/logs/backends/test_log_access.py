@@ -11,7 +11,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.access import Access
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.paths import operator_path
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.logs.backends import find_search
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.logs.searches import find_shared_search
 
 LOKI = {"type": "loki", "host": "loki", "port": 3100, "token_env": "TOKEN"}
 SEARCH = {"type": "opensearch", "host": "search", "port": "9200", "user": "shipper", "token_env": "TOKEN"}
@@ -106,8 +106,9 @@ def test_the_addresses_need_no_secret(access):
     assert [address["url"] for address in addresses] == ["https://loki:3100", "https://search:9200"]
 
 
-@pytest.mark.parametrize(("hosts", "url"), [("ab", "https://loki:3100"), ("ac", None), ("ad", None), ("", None)])
-def test_the_drill_gets_only_a_backend_that_all_its_hosts_share(hosts, url):
-    hostvars = {"a": VARIABLES, "b": VARIABLES, "c": {**VARIABLES, "fluent_bit_primary": SEARCH}}
-    result = find_search("primary", list(hosts), variables={"hostvars": hostvars})
-    assert result["value"].get("url") == url
+@pytest.mark.parametrize("hosts", ["ac", "ad", ""])
+def test_the_drill_gets_only_a_backend_that_all_its_hosts_share(hosts):
+    variables = {"hostvars": {"a": VARIABLES, "b": VARIABLES, "c": {**VARIABLES, "fluent_bit_primary": SEARCH}}}
+    assert find_shared_search("primary", ["a", "b"], {}, variables)["url"] == "https://loki:3100"
+    with pytest.raises(LogsError):
+        find_shared_search("primary", list(hosts), {}, variables)
