@@ -23,7 +23,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation 
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.family import parse, split_pems
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.run import Run
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.state import Host, HostSettings
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.settings import HostSettings
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.state import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.vault_cas import VaultCas
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users.found import Found
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent

@@ -17,6 +17,7 @@ import jinja2
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import settings as drill
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment import settings as monitoring
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation import settings as rotation
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.lock import RECOVERY_LOCK
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import settings as protection
@@ -38,6 +39,9 @@ _GROUPS = (
     RestoreOptions,
     QuorumOptions,
     drill.Settings,
+    rotation.Settings,
+    rotation.PreflightSettings,
+    rotation.HostSettings,
 )
 _FILES = ("defaults/main.yml", "vars/main.yml", "meta/argument_specs.yml")
 

@@ -42,8 +42,7 @@ def begin(task: Task) -> Result:
 @on_controller
 def search(task: Task) -> Result:
     """Find the files and the listeners of the task's host."""
-    given = RotationInput(task.templar, task.variables)
-    return _open_host(task).search(given.read_host(), given.read("directories")["directories"])
+    return _open_host(task).search(RotationInput(task.templar, task.variables).read_host())
 
 
 @on_controller

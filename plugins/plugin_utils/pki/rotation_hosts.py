@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from dataclasses import asdict
 from enum import Enum
 from typing import Any, NoReturn
@@ -14,7 +14,8 @@ from ...module_utils.base.errors import CaError
 from ...module_utils.pki.rotation import hosts
 from ...module_utils.pki.rotation.ca_files import CaFiles
 from ...module_utils.pki.rotation.scopes import build_scope
-from ...module_utils.pki.rotation.state import Host, HostSettings, Rotation
+from ...module_utils.pki.rotation.settings import HostSettings
+from ...module_utils.pki.rotation.state import Host, Rotation
 from ...module_utils.pki.users.found import Found
 from ...module_utils.report.model import Note
 from .. import run_state
@@ -56,11 +57,9 @@ class HostSteps:
     def __init__(self, rotation: Rotation, name: str, call: Callable[[str, Mapping[str, Any]], Result]) -> None:
         self._rotation, self._name, self._call = rotation, name, call
 
-    def search(self, settings: HostSettings, directories: Sequence[str]) -> Result:
+    def search(self, settings: HostSettings) -> Result:
         """Find the files and the listeners."""
-        answer = self._call(
-            "pki.users.tasks.search_host", hosts.build_search(self._rotation, self._name, settings, directories)
-        )
+        answer = self._call("pki.users.tasks.search_host", hosts.build_search(self._rotation, self._name, settings))
         try:
             found = Found.from_dict(answer["found"])
         except (ValueError, LookupError, TypeError) as error:

@@ -8,7 +8,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
-from dataclasses import fields
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -16,16 +16,18 @@ from ansible.errors import AnsibleError
 from ansible.template import Templar
 
 from ...filter.controller_path import controller_path
-from ...module_utils.base.durations import WHOLE_SECONDS
 from ...module_utils.base.errors import CaError
 from ...module_utils.net.tls import collect_certificates, find_system_trust_store
 from ...module_utils.pki.endpoints import ENDPOINT_SPEC
 from ...module_utils.pki.rotation.family import split_pems
 from ...module_utils.pki.rotation.roots import read_text, write_text
-from ...module_utils.pki.rotation.state import CONTROLLER, Host, HostSettings, Rotation, Settings
+from ...module_utils.pki.rotation.settings import TRUST_ROLE, HostSettings, PreflightSettings, Settings
+from ...module_utils.pki.rotation.state import CONTROLLER, Host, Rotation
 from ...module_utils.pki.rotation.vault_cas import VaultCas
 from ...module_utils.pki.users import files
 from ...module_utils.pki.users.found import Found
+from ...module_utils.settings.declaration import Basis, Group
+from ...module_utils.settings.parsers import to_bool
 from ...module_utils.vault.kit.directory import open_kit
 from ...module_utils.vault.kit.location import MARKER
 from ...module_utils.vault_api.client import VaultClient
@@ -33,24 +35,18 @@ from ...module_utils.vault_api.connection import Connection
 from ...module_utils.vault_api.login import auth
 from ...module_utils.vault_api.login.refusals import explaining_denials
 from ...module_utils.vault_api.mounts.consistency import avoid_standby_reads
-from ..ansible_core import evaluate, match_hosts
+from ..ansible_core import match_hosts
 from ..door.in_process import validate_options
 from ..inputs.admin_login import complete
 from ..inputs.paths import operator_path
+from ..inputs.variables import Reader
 from ..kit.locked_kit import choose_directory
-from ..values import read_set, read_task_variables
+from ..values import read_set
 
-_TRUST_ROLE = "custodes.security_dr.trust_store"
-_PATTERNS = {"type": "list", "elements": "str"}
-_TYPES: dict[str, dict[str, Any]] = {
-    "endpoints": {"type": "list", "elements": "dict", "options": ENDPOINT_SPEC},
-    "probes": {"type": "list", "elements": "dict"},
-    "wait": {"type": WHOLE_SECONDS},
-    "configmap_delay": {"type": WHOLE_SECONDS},
-    "replace_intermediates": {"type": "bool"},
-    **dict.fromkeys(("files", "restart", "leave_out", "retire_without", "directories", "reissue_services"), _PATTERNS),
-}
-_LOG_OUTPUTS = ("fluent_bit_primary", "fluent_bit_secondary", "fluent_bit_s3")
+_ENDPOINTS, _STEP_CA = "ca_rotation_endpoints", "ca_rotation_step_ca"
+_ENDPOINTS_SPEC = {_ENDPOINTS: {"type": "list", "elements": "dict", "options": ENDPOINT_SPEC}}
+_LOG_CA_FILES = [f"fluent_bit_{output}.ca_file" for output in ("primary", "secondary", "s3")]
+_OF_TRUST_ROLE = [f"trust_store_{name}" for name in ("bundles", "java_keystores", "roots", "system", "reload_services")]
 
 
 class RotationInput:
@@ -58,41 +54,40 @@ class RotationInput:
 
     def __init__(self, templar: Templar, task_vars: Mapping[str, Any]) -> None:
         self._templar, self._variables = templar, task_vars
+        self._reader = Reader("rotate_root_ca", templar, task_vars, [*_LOG_CA_FILES, *_OF_TRUST_ROLE])
 
-    def read(self, *names: str) -> dict[str, Any]:
-        """Return variables of the role by their names without the prefix, in their types."""
-        spec = {f"ca_rotation_{name}": _TYPES.get(name, {"type": "str"}) for name in names}
-        given = read_task_variables(self._templar, self._variables, spec)
-        options = validate_options("the rotation", spec, {name: one for name, one in given.items() if one != ""})
-        empty = {name: [] if _TYPES.get(name, {}).get("type") == "list" else "" for name in names}
-        return {name: empty[name] if (one := options[f"ca_rotation_{name}"]) is None else one for name in names}
-
-    def _get(self, expression: str) -> Any:
-        return evaluate(self._templar, expression)
+    def _read(self, group: type[Group]) -> Group:
+        # The role has the defaults. A variable without a value must not select all hosts, or another CA.
+        return group.read(Basis(self._reader.collect(group)), {"hosts": "", "mount": ""})
 
     def read_rotation(self, *, is_recovery: bool) -> Rotation:
         """Return a rotation that has only its settings and its hosts."""
-        values = self.read(*(field.name for field in fields(Settings)))
-        values.update({name: controller_path(values[name]) for name in ("old_file", "new_file", "directory")})
-        others = self.read("hosts", "reload_pods_tasks", "configmap_delay")
-        self._require_tasks("" if is_recovery else values["activate_tasks"], others["reload_pods_tasks"])
-        has_step_ca = {"url", "provisioner", "provisioner_password"} <= set(self._get("ca_rotation_step_ca | list"))
-        if not has_step_ca and not all(probe.get("role") for probe in values["probes"]):
+        settings, preflight = self._read(Settings), self._read(PreflightSettings)
+        settings = replace(
+            settings,
+            old_file=controller_path(settings.old_file),
+            new_file=controller_path(settings.new_file),
+            directory=controller_path(settings.directory),
+            endpoints=validate_options("the rotation", _ENDPOINTS_SPEC, {_ENDPOINTS: settings.endpoints})[_ENDPOINTS],
+        )
+        self._require_tasks("" if is_recovery else settings.activate_tasks, preflight.reload_pods_tasks)
+        needs_step_ca = not all(probe.get("role") for probe in settings.probes)
+        if needs_step_ca and {"url", "provisioner", "provisioner_password"} - set(self._reader.get(_STEP_CA) or {}):
             raise CaError(
                 "An entry of ca_rotation_probes has no role. No host was changed. Add the Vault role, or set url, "
-                "provisioner and provisioner_password in ca_rotation_step_ca."
+                f"provisioner and provisioner_password in {_STEP_CA}."
             )
-        is_for_pods = others["hosts"] == "none"
-        hosts = [] if is_for_pods else match_hosts(self._templar, others["hosts"])
-        if not hosts and not (is_for_pods and self._get("ca_rotation_configmaps | length")):
+        is_for_pods = preflight.hosts == "none"
+        hosts = [] if is_for_pods else match_hosts(self._templar, preflight.hosts)
+        if not hosts and not (is_for_pods and self._reader.is_set("ca_rotation_configmaps")):
             raise CaError(
-                f"No host in the inventory matches ca_rotation_hosts ({others['hosts']}). No host was changed. Correct "
+                f"No host in the inventory matches ca_rotation_hosts ({preflight.hosts}). No host was changed. Correct "
                 "the pattern. If only pods trust the root, set ca_rotation_hosts to none and set "
                 "ca_rotation_configmaps."
             )
-        if is_for_pods and not values["endpoints"]:
+        if is_for_pods and not settings.endpoints:
             raise CaError("Pods are not searched. Nothing was changed. List their servers in ca_rotation_endpoints.")
-        return Rotation(is_recovery, Settings(**values), hosts)
+        return Rotation(is_recovery, settings, hosts)
 
     def _require_tasks(self, *names: str) -> None:
         paths = [operator_path(name, "tasks", variables=self._variables) for name in names]
@@ -104,46 +99,43 @@ class RotationInput:
 
     def read_host(self) -> HostSettings:
         """Return the settings of the task's host."""
-        own = self.read("reissue_tasks", "reissue_services", "trust_role", "bundle", "files", "restart", "leave_out")
-        self._require_tasks(own["reissue_tasks"])
-        has_own_role = own["trust_role"] != _TRUST_ROLE
-        stores = self._get("trust_store_bundles | default([]) + trust_store_java_keystores | default([])")
-        managed_paths = [str(store["path"]) for store in stores if isinstance(store, dict) and store.get("path")]
-        roots = [root for root in self._get("trust_store_roots | default([])") if isinstance(root, dict)]
-        return HostSettings(
-            has_renewal=bool(own["reissue_tasks"] or own["reissue_services"]),
+        own = self._read(HostSettings)
+        self._require_tasks(own.reissue_tasks)
+        has_own_role = own.trust_role != TRUST_ROLE
+        stores = [*self._list_entries("trust_store_bundles"), *self._list_entries("trust_store_java_keystores")]
+        managed_paths = [str(store["path"]) for store in stores if store.get("path")]
+        roots = self._list_entries("trust_store_roots")
+        system = self._reader.get("trust_store_system")
+        return replace(
+            own,
+            has_renewal=bool(own.reissue_tasks or own.reissue_services),
             has_own_role=has_own_role,
-            manages_system=has_own_role or self._get("trust_store_system | default(true) | bool"),
-            bundle=own["bundle"],
-            managed_paths=[*managed_paths, own["bundle"]] if has_own_role else managed_paths,
-            reload_services=list(self._get("trust_store_reload_services | default([])")),
-            reissue_tasks=own["reissue_tasks"],
-            reissue_services=own["reissue_services"],
+            manages_system=has_own_role or system is None or to_bool(system),
+            managed_paths=[*managed_paths, own.bundle] if has_own_role else managed_paths,
             root_names={pem: str(root.get("name")) for root in roots for pem in split_pems(str(root.get("content")))},
             sources=list(self._iter_log_sources()),
-            files=own["files"],
-            restart=own["restart"],
-            leave_out=own["leave_out"],
         )
 
+    def _list_entries(self, name: str) -> list[dict[str, Any]]:
+        """The role trust_store reports an invalid entry."""
+        return [entry for entry in self._reader.get(name) or () if isinstance(entry, dict)]
+
     def _iter_log_sources(self) -> Iterator[str]:
-        for output in _LOG_OUTPUTS:
+        for name in _LOG_CA_FILES:
             # The output may refer to a secret that this run does not have.
             with suppress(AnsibleError):
-                if path := self._get(f"({output} | default({{}})).ca_file | default('')"):
+                if path := self._reader.get(name):
                     yield operator_path(str(Path(path).expanduser()), "files", variables=self._variables)
 
     def read_login(self) -> dict[str, Any]:
         """Return the connection to Vault: that of the variables, or else of the kit, or else of the environment."""
         controller = self._variables["hostvars"]["localhost"]
-
-        def read_own(name: str) -> Any:
-            return read_task_variables(self._templar, self._variables, [name]).get(name)
-
-        options = read_set(controller, ["ca_rotation_vault"]).get("ca_rotation_vault") or read_own("ca_rotation_vault")
+        options = read_set(controller, ["ca_rotation_vault"]).get("ca_rotation_vault") or self._reader.get(
+            "ca_rotation_vault"
+        )
         if not options and "vault_kit_url" in self._variables:
             # The kit's value refers to hostvars, which only the variables of a task have.
-            options = read_own("vault_secrets_vault")
+            options = self._reader.get("vault_secrets_vault")
         typed = (controller.get("__vault_token") or {}).get("user_input")
         return complete(
             auth.with_token(operator_path(options or {}, variables=self._variables), typed), "ca_rotation_vault"

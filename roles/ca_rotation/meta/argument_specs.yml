@@ -207,7 +207,7 @@ argument_specs:
         type: dict
         default: {}
       ca_rotation_retire:
-        description: Name of the old root, which confirms its retirement. If empty, it stays trusted.
+        description: Name of the old root, which confirms its retirement when no certificate from it is in use. If empty, it stays trusted.
         type: str
         default: ""
       ca_rotation_retire_without:
@@ -217,6 +217,6 @@ argument_specs:
         default: []
       ca_rotation_directory:
         description: >-
-          Directory on the controller for the roots, copies of the hosts' trust stores, and the reissuance state. Keep
-          it until the rotation is complete.
+          Directory on the controller for the roots, copies of the hosts' trust stores, and the reissuance state. It has no
+          secrets. Keep it until the rotation is complete.
         type: path

@@ -3,14 +3,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Build the state of a rotation with the defaults of its role."""
 
-from dataclasses import fields
-
-import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.family import split_pems
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.state import Rotation, Settings
-from tools.checkout import ROOT
-
-DEFAULTS = (ROOT / "roles/ca_rotation/defaults/main.yml").read_text()
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.settings import Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.state import Rotation
 
 
 def pem(pair):
@@ -18,9 +13,7 @@ def pem(pair):
 
 
 def make_rotation(old_root=None, new_root=None, *, is_recovery=False, **settings):
-    defaults = yaml.load(DEFAULTS, yaml.CSafeLoader)
-    values = {field.name: defaults[f"ca_rotation_{field.name}"] for field in fields(Settings)}
-    rotation = Rotation(is_recovery, Settings(**{**values, "new": "new", **settings}), ["web-1"])
+    rotation = Rotation(is_recovery, Settings(**{"new": "new", **settings}), ["web-1"])
     rotation.old_name = rotation.settings.old or "old"
     rotation.old_roots = [pem(old_root)] if old_root else []
     rotation.new_root = pem(new_root) if new_root else ""

@@ -11,7 +11,8 @@ copies of the trust stores and both.pem, which each run writes again, are left o
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation import hosts, roots
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.family import parse, split_pems
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.state import Host, HostSettings
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.settings import HostSettings
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.state import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users.found import Found
 from tools.checkout import ROOT
 from unit.pki.rotations import make_rotation

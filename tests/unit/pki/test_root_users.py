@@ -22,7 +22,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation 
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.ca_files import CaFiles
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.run import Run
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.state import Host, HostSettings
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.settings import HostSettings
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.state import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.users import (
     Handling,
     list_clients,
@@ -310,7 +311,7 @@ def test_the_retirement_command_repeats_a_renewal_that_all_hosts_share(start, na
     web, other = (host(file(SYSTEM, OLD, is_system=True)) for _number in range(2))
     other.name = "web-2"
     for one in (web, other) if is_shared else (web,):
-        setattr(one.settings, name, value)
+        one.settings = HostSettings(**{**vars(one.settings), name: value})
     run = start(web)
     run.hosts = [web, other]
     words = shlex.split(result.build_result(run, result.Evidence([], [])).next_steps[-1].command)

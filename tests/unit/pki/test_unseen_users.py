@@ -13,7 +13,8 @@ import threading
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.issued import Issued
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.state import Host, HostSettings
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.settings import HostSettings
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.state import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.users import Handling, list_users
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users import listeners, services, starttls
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users.found import Found, Listener, Service

@@ -17,19 +17,20 @@ from .ca_files import name_old_root
 from .family import is_expired, parse
 from .roots import read_text, write_text
 from .servers import bundle_of_host, list_broken
-from .state import Host, HostSettings, Rotation, select_port_patterns
+from .settings import HostSettings
+from .state import Host, Rotation, select_port_patterns
 from .users import Handling, Kind, list_host_users
 
 WATCH_SECONDS = 2.0
 
 
-def build_search(rotation: Rotation, name: str, settings: HostSettings, directories: Sequence[str]) -> dict[str, Any]:
+def build_search(rotation: Rotation, name: str, settings: HostSettings) -> dict[str, Any]:
     """Return the arguments of `users.tasks.search_host`."""
     subjects = [parse(root).subject.public_bytes() for root in (*rotation.old_roots, rotation.new_root) if root]
     patterns = [*rotation.settings.files, *settings.files]
     listed_paths = [pattern[pattern.index("/") :] for pattern in patterns if "/" in pattern]
     return {
-        "directories": list(directories),
+        "directories": settings.directories,
         "paths": list(filter(None, [settings.bundle, *settings.managed_paths, *listed_paths])),
         "subjects": [base64.b64encode(subject).decode() for subject in subjects],
         "left_out": select_port_patterns(name, [*rotation.settings.leave_out, *settings.leave_out]),

@@ -21,7 +21,8 @@ from ...vault_api.survey import Survey
 from ..users.found import File, Found
 from .ca_files import CaFiles, Keeper
 from .family import split_pems
-from .state import LOGIN, Host, HostSettings, Rotation
+from .settings import HostSettings
+from .state import LOGIN, Host, Rotation
 from .trial_certificates import Credential
 from .vault_cas import VaultCas
 

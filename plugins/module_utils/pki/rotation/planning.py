@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
+from dataclasses import replace
 from pathlib import Path
 
 from ...base.disk.service_paths import make_work_directory
@@ -19,7 +20,8 @@ from .ca_files import CaFiles, Keeper
 from .family import parse, split_pems
 from .forecast import Forecast
 from .run import Run
-from .state import Rotation, Settings
+from .settings import Settings
+from .state import Rotation
 from .user_report import build_plan, describe_users, name_users, to_pattern
 from .users import Handling, Kind, Remedy, User
 from .vault_cas import Ca, VaultCas
@@ -163,9 +165,15 @@ def _decide(run: Run, pending: list[User]) -> None:
     settings = run.rotation.settings
     offered = [user for user in pending if user.remedy in _OFFERS]
     if offered and not run.check_mode and confirm(run.consent.ask, f"This run can {_describe_offer(offered)}."):
-        settings.files += [to_pattern(user.subject) for user in offered if user.remedy is Remedy.FILES]
-        settings.restart += name_users(user for user in offered if user.remedy is Remedy.RESTART)
-        settings.replace_intermediates |= any(user.remedy is Remedy.INTERMEDIATES for user in offered)
+        files = [to_pattern(user.subject) for user in offered if user.remedy is Remedy.FILES]
+        restart = name_users(user for user in offered if user.remedy is Remedy.RESTART)
+        has_intermediates = any(user.remedy is Remedy.INTERMEDIATES for user in offered)
+        settings = run.rotation.settings = replace(
+            settings,
+            files=settings.files + files,
+            restart=settings.restart + restart,
+            replace_intermediates=settings.replace_intermediates or has_intermediates,
+        )
         pending = [user for user in pending if user not in offered]
     if not pending:
         return
@@ -174,7 +182,7 @@ def _decide(run: Run, pending: list[User]) -> None:
     if run.rotation.is_recovery:
         advice += " The rebuilt CA already signs, so pause automatic renewals."
     run.consent.require(Risk("open_users", text, Fix(advice)))
-    settings.leave_out += name_users(pending)
+    run.rotation.settings = replace(settings, leave_out=settings.leave_out + name_users(pending))
 
 
 def _describe_offer(offered: Sequence[User]) -> str:

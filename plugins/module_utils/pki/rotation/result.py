@@ -17,8 +17,9 @@ from . import verifiers
 from .ca_files import CaFiles, Keeper
 from .family import Family, list_shown
 from .run import Run
+from .settings import HostSettings, Settings
 from .signing import describe
-from .state import HostSettings, Settings, is_matched
+from .state import is_matched
 from .user_report import describe_users
 from .users import Handling, Kind, User
 

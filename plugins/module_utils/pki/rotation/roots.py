@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 
 from ...base.disk.files import explain, new_file, read_regular
@@ -63,7 +64,7 @@ def read_from_vault(rotation: Rotation, vault: VaultCas) -> None:
         # A list of the users needs no rebuilt CA.
         rotation.old_roots = [read_root_file(settings.old_file)]
         return
-    settings.mount = _choose_mount(vault, settings.mount)
+    settings = rotation.settings = replace(settings, mount=_choose_mount(vault, settings.mount))
     pki = VaultPki(vault.client.request, settings.mount)
     rows = pki.describe_issuers()
     names = ", ".join(row["name"] or row["id"] for row in rows) or "none"

@@ -20,7 +20,8 @@ from . import intermediates, logins
 from .ca_files import CaFiles, Keeper
 from .family import Family, is_root, list_shown
 from .issued import Issued, find_issued
-from .state import LOGIN, Host, HostSettings, Rotation
+from .settings import HostSettings
+from .state import LOGIN, Host, Rotation
 from .users import User, list_users
 from .vault_cas import Ca, VaultCas
 

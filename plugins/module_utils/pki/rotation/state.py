@@ -13,40 +13,10 @@ from typing import Any
 
 from ..endpoints import Endpoint
 from ..users.found import Found
+from .settings import HostSettings, Settings
 
 CONTROLLER, ISSUER, ROLE, ISSUED, LOGIN = "controller", "issuer", "role", "certificate", "login"
 """The places in the list of users that are not hosts."""
-
-
-@dataclass
-class Settings:
-    """The variables of the controller, without the prefix ``ca_rotation_``. Paths are absolute, and `wait` is in s."""
-
-    provider: str
-    mount: str
-    old: str
-    new: str
-    common_name: str
-    ttl: str
-    key_type: str
-    old_file: str
-    new_file: str
-    endpoints: list[dict[str, Any]]
-    wait: int
-    probes: list[dict[str, Any]]
-    activate_tasks: str
-    replace_intermediates: bool
-    files: list[str]
-    restart: list[str]
-    leave_out: list[str]
-    retire: str
-    retire_without: list[str]
-    directory: str
-
-    @property
-    def is_vault(self) -> bool:
-        """Whether Vault is the CA."""
-        return self.provider == "vault_pki"
 
 
 @dataclass
@@ -110,33 +80,6 @@ class Rotation:
     def from_dict(cls, values: Mapping[str, Any]) -> Rotation:
         """Return the rotation of `to_dict`."""
         return cls(**{**values, "settings": Settings(**values["settings"])})
-
-
-@dataclass
-class HostSettings:
-    """The variables of a host.
-
-    Attributes:
-        has_renewal: whether it has reissue tasks or services.
-        has_own_role: whether the operator's role changes its trust store.
-        managed_paths: the files that its trust role writes.
-        root_names: the name of each root in trust_store_roots.
-        sources: files on the controller from which a role copies CAs to it.
-    """
-
-    has_renewal: bool = False
-    has_own_role: bool = False
-    manages_system: bool = False
-    bundle: str = ""
-    managed_paths: list[str] = field(default_factory=list)
-    reload_services: list[str] = field(default_factory=list)
-    reissue_tasks: str = ""
-    reissue_services: list[str] = field(default_factory=list)
-    root_names: dict[str, str] = field(default_factory=dict)
-    sources: list[str] = field(default_factory=list)
-    files: list[str] = field(default_factory=list)
-    restart: list[str] = field(default_factory=list)
-    leave_out: list[str] = field(default_factory=list)
 
 
 @dataclass
