@@ -25,8 +25,9 @@ from ...module_utils.detection import keyed
 from ...module_utils.detection.fleet.installation import KEY_PATTERN
 from ...module_utils.report.model import Note
 from .. import run_state
-from ..ansible_core import evaluate, name_host
+from ..ansible_core import name_host
 from ..door.task import Task
+from ..inputs.variables import render_variable
 
 NAME = "digest.key"
 
@@ -59,7 +60,7 @@ def choose(task: Task, installed: str) -> str:
 def _share(task: Task, proposal: str) -> str:
     """Without a writable directory, the key lasts for this run. The rollout's summary reports that directory."""
     if _DIRECTORY in task.variables and not task.check_mode:
-        directory = Path(evaluate(task.templar, _DIRECTORY)).absolute()
+        directory = Path(render_variable(task.templar, _DIRECTORY)).absolute()
         with suppress(OSError, FileError):
             make_directory(directory)
             return _read_or_write(directory, proposal)

@@ -16,11 +16,11 @@ from dataclasses import dataclass
 from typing import Any
 
 from ...module_utils.base.untrusted import load_json
-from ..ansible_core import evaluate, to_plain
+from ..ansible_core import evaluate
 from ..door import code
 from ..door.functions import PLUGINS
 from ..door.task import Task
-from ..inputs.variables import list_role_variables
+from ..inputs.variables import list_role_variables, render
 
 _ROLE = "host_detection"
 _NAMES = (*list_role_variables(_ROLE), "custodes_docs_url")
@@ -39,8 +39,7 @@ class RoleSettings:
     def read(cls, task: Task, derived: Mapping[str, Any]) -> RoleSettings:
         """Return the settings of the task's host, given the result of `derive_checks`. Raises AnsibleError."""
         templar = task.templar.copy_with_new_env(available_variables={**task.variables, f"__{_ROLE}_derived": derived})
-        # Before 2.19, a template keeps its type only inside a list.
-        values = to_plain(templar.template([task.variables.get(name, "") for name in _NAMES]))
+        values = render(templar, [task.variables.get(name, "") for name in _NAMES])
         return cls(dict(zip(_NAMES, values, strict=True)))
 
     def get(self, name: str) -> Any:
@@ -56,7 +55,7 @@ class RoleSettings:
     def render_units(self, task: Task, names: Sequence[str]) -> dict[str, str]:
         """Return the role's templates of these names. Hosts with equal values share them. Raises AnsibleError."""
 
-        def render() -> bytes:
+        def render_all() -> bytes:
             variables = {name: value for name, value in task.variables.items() if not name.startswith(_OF_ALL_HOSTS)}
             # The operator's own templates may refer to the variables that are left out.
             templar = task.templar.copy_with_new_env(available_variables={**variables, **self.variables})
@@ -66,7 +65,7 @@ class RoleSettings:
         values = [value for value in self.variables.values() if not isinstance(value, (dict, list))]
         header = str(task.variables.get("ansible_managed"))
         key = json.dumps([names, values, header, task.host if "{" in header else ""])
-        return dict(zip(names, load_json(code.remember(key, render), surrogates=True), strict=True))
+        return dict(zip(names, load_json(code.remember(key, render_all), surrogates=True), strict=True))
 
 
 def _digest_files() -> bytes:

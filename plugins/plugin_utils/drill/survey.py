@@ -30,9 +30,10 @@ from ...module_utils.report.model import Fix, Note, OpenPoint
 from ...module_utils.vault.kit.location import find_kit, read_cluster_name
 from ...module_utils.vault_api.sites.record import GROUPS
 from .. import run_state
-from ..ansible_core import evaluate, is_controller, to_plain
+from ..ansible_core import is_controller, to_plain
 from ..door.task import Task
 from ..inputs.selection import check_role
+from ..inputs.variables import render_variable
 from ..logs.searches import explain_missing_search
 from ..monitoring.settings import choose_forecast_host, read_forecast
 from ..terminal.reports import list_inventories, show
@@ -120,7 +121,7 @@ class _Search:
         return choose_forecast_host(self._task.templar, self._variables)
 
     def _read_monitoring(self) -> Json:
-        is_drill = evaluate(self._task.templar, "dr_drill_mode") == "drill"
+        is_drill = render_variable(self._task.templar, "dr_drill_mode") == "drill"
         assesses = not _ASSESSING_TAGS.isdisjoint(self._variables["ansible_run_tags"])
         try:
             return {"forecast": read_forecast(self._task, predicts=not is_drill, assesses=assesses)}

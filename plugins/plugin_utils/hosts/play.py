@@ -12,6 +12,7 @@ from ...module_utils.base.door.marks import as_lookup, on_controller
 from ...module_utils.base.errors import ConfigError
 from .. import ansible_core
 from ..door.task import Task
+from ..inputs.variables import render
 
 
 @as_lookup
@@ -27,7 +28,7 @@ def require_linear_strategy(task: Task) -> None:
     # after all other hosts have failed it.
     hosts = task.variables["ansible_play_hosts_all"]
     # Ansible renders the strategy only in a copy of the play.
-    strategy = str(task.templar.template(task.definition.get_play().strategy))
+    strategy = str(render(task.templar, task.definition.get_play().strategy))
     # The debug and mitogen_linear strategies are also linear.
     if len(hosts) > 1 and not strategy.endswith(("linear", "debug")):
         raise ConfigError(

@@ -25,9 +25,10 @@ from ...module_utils.estate.inventory import Inventory
 from ...module_utils.monitoring.prometheus import rule_paths
 from ...module_utils.report.model import Fix, Note, OpenPoint
 from .. import run_state
-from ..ansible_core import Result, evaluate, name_host
+from ..ansible_core import Result, name_host
 from ..door.task import Task
 from .inventory import list_unset, open_inventory
+from .variables import render_optional, render_variable
 
 
 @on_controller
@@ -74,13 +75,13 @@ def derive_scraping(task: Task) -> Result:
     """Derive the targets and the Alertmanagers of a Prometheus that the role installs."""
 
     def decide(inventory: Inventory, unset: Unset) -> Derived:
-        if evaluate(task.templar, "monitoring_rules_state") != "present":
+        if render_variable(task.templar, "monitoring_rules_state") != "present":
             # The role still writes prometheus.yml, and the operator's own rules need the Alertmanagers.
             return scraping.derive_alertmanagers(inventory, unset)
-        rule_file = f"{evaluate(task.templar, 'monitoring_rules_directory')}/{rule_paths.MAIN_FILE}"
+        rule_file = f"{render_variable(task.templar, 'monitoring_rules_directory')}/{rule_paths.MAIN_FILE}"
         host = _require(task.call("estate.host.inspect", {"rule_file": rule_file}))
         installed = scraping.Installed(host["ca_files"], host["rules"])
-        targets = evaluate(task.templar, "monitoring_rules_targets")
+        targets = render_variable(task.templar, "monitoring_rules_targets")
         return scraping.derive_scraping(inventory, unset, targets, installed, time.time())
 
     return _derive(task, "monitoring_rules", decide)
@@ -104,7 +105,7 @@ def derive_checks(task: Task) -> Result:
     """Derive the checks of Vault and of the log backend for host detection."""
 
     def decide(inventory: Inventory, _unset: Unset) -> Derived:
-        if evaluate(task.templar, "host_detection_state") != "present":
+        if render_variable(task.templar, "host_detection_state") != "present":
             return Derived()
         try:
             proposal = derived.propose_checks(inventory, _get_host(task))
@@ -120,12 +121,12 @@ def derive_checks(task: Task) -> Result:
 
 
 def _set_up_checks(task: Task, proposal: Derived) -> Derived:
-    directory = evaluate(task.templar, "host_detection_log_directory")
-    inputs = evaluate(task.templar, "fluent_bit_inputs | default(none)")
+    directory = render_variable(task.templar, "host_detection_log_directory")
+    inputs = render_optional(task.templar, "fluent_bit_inputs")
     arguments = {
         "checks": proposal.settings["host_detection_infrastructure"],
         "certificates": proposal.certificates,
-        "pipeline_directory": evaluate(task.templar, "fluent_bit_config_directory | default('/etc/fluent-bit')"),
+        "pipeline_directory": render_optional(task.templar, "fluent_bit_config_directory") or "/etc/fluent-bit",
         "log_directory": directory,
         "will_ship_findings": inputs is None or directory in str(inputs),
     }

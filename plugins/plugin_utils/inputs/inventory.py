@@ -20,9 +20,9 @@ from ...module_utils.base.untrusted import MAX_BYTES
 from ...module_utils.estate.inventory import Inventory
 from ...module_utils.formats.pem import decode_certificates, select_certificates
 from ...module_utils.vault_api.environment import read_option
-from ..ansible_core import match_hosts, read_variable, to_plain
+from ..ansible_core import match_hosts, to_plain
 from .paths import operator_path
-from .variables import list_role_variables
+from .variables import get_variable, list_role_variables
 
 _DERIVED = "_derived.settings."
 """The default of a derived variable reads the result of the task, as in ``__watchdog_derived.settings.NAME``."""
@@ -64,8 +64,7 @@ def open_inventory(templar: Templar, task_vars: Mapping[str, Any]) -> Inventory:
     get_variables = cache(task_vars["hostvars"].__getitem__)
 
     def read(host: str, name: str) -> Any:
-        variables = get_variables(host)
-        return read_variable(variables, name) if name in variables else None
+        return get_variable(get_variables(host), name)
 
     shell_ca = read_option(os.environ, "ca_cert")
     return Inventory(

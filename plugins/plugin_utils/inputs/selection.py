@@ -30,7 +30,7 @@ from ..door import functions
 from ..door.task import Task
 from .conflicts import iter_conflicts, iter_unused
 from .hosts import LEFT_OUT
-from .variables import load_registry
+from .variables import load_registry, render_variable
 
 
 @on_controller
@@ -87,7 +87,7 @@ def check(
     try:
         cut_values = check_cut_values(variables, registry.list_read_by(playbook))
         # In a role's variables, Ansible would bury this error in the text of the template.
-        parse_pods(task.templar.template(variables.get(SHORT, "")), SHORT)
+        parse_pods(render_variable(task.templar, SHORT), SHORT)
     except ConfigError as error:
         return {"failed": True, "msg": f"{error} Nothing was changed."}
     of_hosts, of_controller = _collect_names(variables), variables["hostvars"]["localhost"]

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Read the declarations of the public variables, and the settings of a playbook."""
+"""Read Ansible's variables on the controller, and their declarations. No other file renders a variable."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from ansible.template import Templar
 from ...module_utils.settings.declaration import Basis, Group, Settings
 from ...module_utils.settings.registry import Playbook, Registry
 from ...module_utils.settings.synonyms import list_orders
-from ..ansible_core import evaluate, to_plain
+from ..ansible_core import evaluate, read_variable, to_plain
 
 START = "__custodes_start"
 """The result of a playbook's first task."""
@@ -44,12 +44,40 @@ def _list_options(file: Path) -> list[str]:
     return list(dict.fromkeys(name for entry_point in entry_points for name in entry_point["options"]))
 
 
+def get_variable(variables: Mapping[str, Any], name: str) -> Any:
+    """Return a variable of a host in ``hostvars``, or None. Raises AnsibleError."""
+    return read_variable(variables, name) if name in variables else None
+
+
+def render(templar: Templar, value: Any) -> Any:
+    """Return the value of a variable or of a keyword with its templates rendered. Raises AnsibleError."""
+    # Before 2.19, a template keeps its type only inside a list.
+    return to_plain(templar.template([value]))[0]
+
+
+def render_variable(templar: Templar, name: str) -> Any:
+    """Return a variable of the task, which may be one of the play or of the role, or None. Raises AnsibleError."""
+    return evaluate(templar, name) if name in templar.available_variables else None
+
+
+def render_optional(templar: Templar, name: str) -> Any:
+    """Return a variable of the task, or None if it is undefined or only a reference to an undefined one.
+
+    A lookup cannot use this, because Ansible then ignores the filter ``default``. Raises AnsibleError.
+    """
+    return evaluate(templar, f"{name} | default(none)")
+
+
+def read_environment(templar: Templar, keyword: object) -> dict[str, str]:
+    """Return the keyword ``environment`` of a task, as a module would get it. Raises AnsibleError."""
+    return {name: str(value) for level in render(templar, keyword or []) for name, value in level.items()}
+
+
 class Reader:
     """The variables of a task in a playbook. A variable is rendered only when it is read.
 
     Args:
-        optional: variables that count as unset if they are only a reference to an undefined one. A lookup
-            cannot use this, because Ansible then ignores the filter ``default``.
+        optional: the variables to read with `render_optional`.
 
     Attributes:
         seen: the values that were read, whose secrets a message must hide.
@@ -67,10 +95,9 @@ class Reader:
     def get(self, name: str) -> Any:
         """Return the variable with exactly this name, or None. Raises AnsibleError."""
         if name in self._optional:
-            self.seen[name] = evaluate(self._templar, f"{name} | default(none)")
+            self.seen[name] = render_optional(self._templar, name)
         else:
-            # Before 2.19, a template keeps its type only inside a list.
-            [self.seen[name]] = to_plain(self._templar.template([self._task_vars.get(name)]))
+            self.seen[name] = render(self._templar, self._task_vars.get(name))
         return self.seen[name]
 
     def is_set(self, name: str) -> bool:

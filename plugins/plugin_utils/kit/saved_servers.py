@@ -24,6 +24,7 @@ from .. import run_state
 from ..ansible_core import Result, to_plain
 from ..door.task import Task
 from ..inputs.ssh_hosts import allow_ssh
+from ..inputs.variables import render
 from ..protection.agent_results import Registered, collect_hosts
 from ..terminal.progress import showing_progress
 from ..values import hide, list_login_secrets
@@ -82,7 +83,7 @@ def write(task: Task, hosts: Sequence[str]) -> Result:
     """Write the kit with the servers of `hosts`. Return the ``record`` for the stores, or a ``problem``."""
     variables, check_mode = task.variables, task.check_mode
     allow_ssh(variables)
-    plan = to_plain(task.templar.template(variables["__save_servers_plan"]))
+    plan = render(task.templar, variables["__save_servers_plan"])
     results = {host: to_plain(variables["hostvars"][host].get(_SAVED, {})) for host in hosts}
     former = list(map(StoreSpec, plan.get("former_stores", ())))
     kit = CurrentKit(task.templar, variables, plan["kit_directory"])

@@ -16,8 +16,9 @@ from ...module_utils.base.errors import LogsError
 from ...module_utils.logs.backends.access import Access
 from ...module_utils.logs.backends.audit_sources import Node, Shipping, describe_shipping
 from ...module_utils.vault_api.sites.record import GROUPS
-from ..ansible_core import read_variable, to_plain
+from ..ansible_core import to_plain
 from ..inputs.paths import operator_path
+from ..inputs.variables import get_variable
 from ..protection.agent_results import Registered
 
 _OBSERVATION = "__vault_lost_window_node"
@@ -51,7 +52,7 @@ def _read_node(task_vars: Mapping[str, Any], name: str, audit_files: Sequence[st
 def _read(variables: Mapping[str, Any], name: str) -> Any:
     """Raises LogsError."""
     try:
-        return read_variable(variables, name) if name in variables else None
+        return get_variable(variables, name)
     except AnsibleError:
         # Ansible's message can quote the value.
         raise LogsError(f"Ansible cannot render {name}. Pass the file with the secrets that it refers to.") from None

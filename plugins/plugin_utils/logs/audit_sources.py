@@ -19,7 +19,7 @@ from ...module_utils.logs.backends.audit_sources import KIT_VARIABLE
 from ...module_utils.report.commands import format_playbooks
 from ...module_utils.report.model import Fix, Note
 from .. import run_state
-from ..ansible_core import evaluate
+from ..inputs.variables import render_variable
 from ..kit.files import read_public_variables
 from ..kit.locked_kit import choose_directory
 from ..terminal.reports import list_inventories
@@ -32,9 +32,9 @@ _SOURCES = "vault_lost_window_sources"
 def list_sources(variables: Mapping[str, Any], templar: Templar) -> list[Any]:
     """Return vault_lost_window_sources, or else the sources that the inventory and the kit imply."""
     if _SOURCES in variables:
-        given: list[Any] = evaluate(templar, _SOURCES)
+        given: list[Any] = render_variable(templar, _SOURCES)
         return given
-    shipping = _add_kit(read_shipping(variables)[0], variables, templar)
+    shipping = _add_kit(read_shipping(variables)[0], templar)
     backends = audit_sources.list_sources(shipping)
     return [*_list_copies(variables, has_backends=bool(backends)), *backends]
 
@@ -43,7 +43,7 @@ def list_sources(variables: Mapping[str, Any], templar: Templar) -> list[Any]:
 def summarize(variables: Mapping[str, Any], templar: Templar) -> list[str]:
     """Return a line for each of the default sources, and for each backend that cannot be one."""
     of_inventory, problems = read_shipping(variables)
-    shipping = _add_kit(of_inventory, variables, templar)
+    shipping = _add_kit(of_inventory, templar)
     backends = audit_sources.list_sources(shipping)
     copies = _list_copies(variables, has_backends=bool(backends))
     lines = [f"The source {one['name']} is {one['url']} ({one['type']})." for one in (*copies, *backends)]
@@ -87,8 +87,6 @@ def _list_copies(variables: Mapping[str, Any], *, has_backends: bool) -> list[di
     return [{"name": "nodes", "type": "audit_file", "url": directory}]
 
 
-def _add_kit(
-    shipping: audit_sources.Shipping, variables: Mapping[str, Any], templar: Templar
-) -> audit_sources.Shipping:
-    of_kit = evaluate(templar, KIT_VARIABLE) if KIT_VARIABLE in variables else None
+def _add_kit(shipping: audit_sources.Shipping, templar: Templar) -> audit_sources.Shipping:
+    of_kit = render_variable(templar, KIT_VARIABLE)
     return audit_sources.merge(shipping, of_kit)

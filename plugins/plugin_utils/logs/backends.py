@@ -18,8 +18,9 @@ from ...module_utils.base.door.marks import as_lookup
 from ...module_utils.base.errors import LogsError
 from ...module_utils.logs.backends.access import Access
 from ...module_utils.logs.host import ca_files
-from ..ansible_core import evaluate, is_controller
+from ..ansible_core import is_controller
 from ..inputs.paths import operator_path
+from ..inputs.variables import render_variable
 
 Json = dict[str, Any]
 Variables = Mapping[str, Any]
@@ -27,7 +28,7 @@ Variables = Mapping[str, Any]
 
 def open_access(variables: Variables, templar: Templar, *, from_controller: bool = True) -> Access:
     """Return the access to the backends that the variables of a task describe."""
-    read = partial(_read, variables, templar)
+    read = partial(render_variable, templar)
     return Access(read, partial(operator_path, variables=variables), from_controller=from_controller)
 
 
@@ -53,22 +54,18 @@ def list_addresses(variables: Variables, templar: Templar) -> Json:
 @as_lookup
 def read_certificates(variables: Variables, templar: Templar) -> Json:
     """Return the content of each output's CA file that the controller has."""
-    outputs = {alias: _read(variables, templar, f"fluent_bit_{alias}") for alias in ca_files.COPY_NAMES}
+    outputs = {alias: render_variable(templar, f"fluent_bit_{alias}") for alias in ca_files.COPY_NAMES}
     return _attempt(lambda: ca_files.read_certificates(outputs, partial(operator_path, variables=variables)))
 
 
 @as_lookup
 def choose_proof_tasks(query_host: str, variables: Variables, templar: Templar) -> str:
     """Return the name of the file in playbooks/tasks with which prove_log_pipeline continues."""
-    if _read(variables, templar, "fluent_bit_kubernetes"):
+    if render_variable(templar, "fluent_bit_kubernetes"):
         return "prove_logs_in_pods"
-    if _read(variables, templar, "log_pipeline_collect"):
+    if render_variable(templar, "log_pipeline_collect"):
         return "collect_logs"
     return "prove_logs_directly" if is_controller(variables, query_host) else "prove_logs_through_host"
-
-
-def _read(variables: Variables, templar: Templar, name: str) -> Any:
-    return evaluate(templar, name) if name in variables else None
 
 
 def _attempt(derive: Callable[[], object]) -> Json:

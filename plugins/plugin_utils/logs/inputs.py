@@ -15,7 +15,8 @@ from ...module_utils.logs.host import default_inputs
 from ...module_utils.logs.host.default_inputs import Observation
 from ...module_utils.vault_api.sites.record import GROUPS
 from .. import run_state
-from ..ansible_core import evaluate, to_plain
+from ..ansible_core import to_plain
+from ..inputs.variables import render_variable
 
 
 @as_lookup
@@ -31,7 +32,7 @@ def choose(
     """
     host = Observation(**to_plain(variables[result]["observation"]))
     cluster = _list_cluster(variables, result, host, other_nodes)
-    settings = {name: evaluate(templar, name) for name in default_inputs.VARIABLES if name in variables}
+    settings = {name: render_variable(templar, name) for name in default_inputs.VARIABLES if name in variables}
     choice = default_inputs.check_given(settings, host, cluster) if is_set else default_inputs.choose(settings, cluster)
     run_state.report(*choice.notes)
     return {"inputs": choice.inputs, "derived": choice.derived}

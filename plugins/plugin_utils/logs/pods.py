@@ -30,9 +30,9 @@ from ...module_utils.report.model import Fix, Note, OpenPoint
 from ...module_utils.report.risks import Risk, RiskError, confirm
 from ...module_utils.vault_api.pods.statefulset import pin_context
 from .. import run_state
-from ..ansible_core import evaluate
 from ..door.in_process import validate_options
 from ..door.task import Task
+from ..inputs.variables import render_variable
 from ..protection.manifest_file import parse_manifest, write_file
 from ..terminal.reports import conclude_without_report
 from ..values import hide, read_consent
@@ -54,7 +54,7 @@ def ensure_objects(
         apply: the value of fluent_bit_manifest_apply. If the operator has not set it, the task asks.
     """
     answer = read_consent(apply, "fluent_bit_manifest_apply", task.variables)
-    secrets = evaluate(task.templar, "fluent_bit_secrets")
+    secrets = render_variable(task.templar, "fluent_bit_secrets")
     try:
         kubectl = _open_kubectl(namespace)
         if state == "absent":
@@ -118,7 +118,7 @@ def _deploy(task: Task, kubectl: Kubectl, manifest: str, apply: bool | None, sec
 
 def _read_config_map(task: Task, manifest: str) -> list[dict[str, Any]]:
     """In check mode, the file may be outdated. Otherwise it is exact, while Ansible masks a module's result."""
-    rendered = evaluate(task.templar, "__fluent_bit_rendered")
+    rendered = render_variable(task.templar, "__fluent_bit_rendered")
     is_outdated = task.check_mode and rendered["changed"]
     return parse_manifest(rendered["config_map"] if is_outdated else Path(manifest).read_text(encoding="utf-8"))
 

@@ -14,9 +14,9 @@ from ansible.errors import AnsibleError
 from ...module_utils.base.errors import CustodesError, LogsError
 from ...module_utils.logs.backends import marker_search
 from ...module_utils.logs.backends.access import Access
-from ..ansible_core import read_variable
 from ..door.in_process import mask_result, validate_options
 from ..inputs.paths import operator_path
+from ..inputs.variables import get_variable
 
 Json = Mapping[str, Any]
 
@@ -37,8 +37,7 @@ def find_shared_search(alias: str, hosts: Sequence[str], plan: object, variables
     def read(host: str, name: str) -> Any:
         if name in installed:
             return installed[name]
-        is_set = host in hostvars and name in hostvars[host]
-        return read_variable(hostvars[host], name) if is_set else None
+        return get_variable(hostvars[host], name) if host in hostvars else None
 
     resolve = partial(operator_path, variables=variables)
     shippers = hosts or planned.get("hosts") or ()

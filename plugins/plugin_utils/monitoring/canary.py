@@ -22,11 +22,12 @@ from ...module_utils.vault_api.client import HVAC_IMPORT_ERROR, VaultClient
 from ...module_utils.vault_api.connection import Connection
 from ...module_utils.vault_api.login import auth
 from .. import run_state
-from ..ansible_core import Result, evaluate, name_host, to_plain
+from ..ansible_core import Result, name_host
 from ..door.task import Task
 from ..inputs import admin_login
 from ..inputs.inventory import open_inventory
 from ..inputs.ssh_hosts import allow_ssh
+from ..inputs.variables import read_environment, render_variable
 from ..values import hide, list_login_secrets
 
 _PLACEHOLDER = "new"
@@ -40,9 +41,9 @@ def ensure_login(task: Task) -> Result:
     if not task.definition.no_log:
         raise VaultConfigError("Cannot run this step: its result has secrets. Set no_log: true.")
     installed = _read_installed(task)
-    if evaluate(task.templar, "vault_canary_state") == "absent":
+    if render_variable(task.templar, "vault_canary_state") == "absent":
         return _revoke(task, installed) if installed else {}
-    return _grant(task, evaluate(task.templar, "vault_canary_vault"), installed)
+    return _grant(task, render_variable(task.templar, "vault_canary_vault"), installed)
 
 
 def _read_file(task: Task, path: str) -> str:
@@ -64,7 +65,7 @@ def _read_installed(task: Task) -> dict[str, Any]:
 def _grant(task: Task, vault: Mapping[str, Any], installed: Mapping[str, Any]) -> Result:
     if not vault.get("url"):
         return {"problem": "The inventory has no group vault. Add it, or set url in vault_canary_vault."}
-    paths = login.Paths(*(evaluate(task.templar, f"vault_canary_{step}_path") for step in login.Paths._fields))
+    paths = login.Paths(*(render_variable(task.templar, f"vault_canary_{step}_path") for step in login.Paths._fields))
     secret_id = installed.get("secret_id")
     try:
         with _log_in(task, vault) as client:
@@ -98,9 +99,8 @@ def _log_in(task: Task, vault: Mapping[str, Any]) -> Iterator[VaultClient]:
         raise VaultConfigError(missing_required_lib("hvac"))
     shared = {name: vault.get(name) for name in ("url", "namespace", "tls_server_name")}
     shared["ca_cert"] = open_inventory(task.templar, task.variables).vault_ca_file
-    environments = to_plain(task.templar.template(task.definition.environment or []))
     allow_ssh(task.variables)
-    with admin_login.using_environment({name: value for one in environments for name, value in one.items()}):
+    with admin_login.using_environment(read_environment(task.templar, task.definition.environment)):
         options = {name: value for name, value in shared.items() if value} | _read_admin(task)
         admin = admin_login.complete(options, "vault_canary_admin")
         with auth.session(Connection.from_options(admin), admin) as client:
@@ -113,7 +113,7 @@ def _hide(task: Task, error: CustodesError) -> str:
 
 
 def _read_admin(task: Task) -> dict[str, Any]:
-    return dict(evaluate(task.templar, "vault_canary_admin"))
+    return dict(render_variable(task.templar, "vault_canary_admin"))
 
 
 def _get_host(task: Task) -> str:

@@ -28,9 +28,10 @@ from ...module_utils.report.model import Fix, OpenPoint
 from ...module_utils.report.risks import Risk
 from ...module_utils.settings.parsers import to_bool
 from .. import run_state
-from ..ansible_core import Result, evaluate, is_controller, to_plain
+from ..ansible_core import Result, is_controller, to_plain
 from ..door.task import Task
 from ..inputs.inventory import open_inventory
+from ..inputs.variables import render_optional
 
 Kind = Literal["prometheus", "alertmanager"]
 
@@ -82,7 +83,7 @@ class _Estate:
         is_in_inventory = any(self._inventory.read(one, name) is not None for one in (host, own_host))
         if is_in_inventory and host != own_host:
             return self._inventory.read(host, name)
-        return evaluate(self._templar, f"{name} | default(none)")
+        return render_optional(self._templar, name)
 
     def is_installed(self, host: str, kind: str) -> bool:
         """Return whether a role installs this server. An earlier play leaves the result of `decide`."""

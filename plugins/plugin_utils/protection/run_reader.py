@@ -43,6 +43,7 @@ from ...module_utils.vault_api.sites.active import Sites
 from .. import run_state
 from ..ansible_core import as_template
 from ..inputs.paths import controller_connection
+from ..inputs.variables import render
 from ..kit.current_kit import CurrentKit
 from ..kit.files import read_kit_hosts
 from ..kit.locked_kit import read_agent_settings
@@ -119,7 +120,7 @@ class RunReader:
         }
         variables = {**self._variables, **of_host, **of_play, "__role_host": host}
         on_host = self._templar.copy_with_new_env(available_variables=variables)
-        values = {name: on_host.template(value) for name, value in of_play.items()}
+        values = {name: render(on_host, value) for name, value in of_play.items()}
         return self._read(host, names) | read_set(values, values)
 
     def _is_set_by_play(self, name: str) -> bool:
@@ -130,7 +131,7 @@ class RunReader:
             return True
         # The value may refer to a variable that only other hosts have.
         with suppress(AnsibleError):
-            return bool(to_plain(self._templar.template(self._variables[name])) != to_plain(inventory[name]))
+            return bool(render(self._templar, self._variables[name]) != to_plain(inventory[name]))
         return False
 
     def read_host(self, name: str) -> Host:

@@ -41,6 +41,7 @@ from .. import run_state
 from ..door.task import Task
 from ..inputs.paths import controller_connection
 from ..inputs.ssh_hosts import allow_ssh
+from ..inputs.variables import render
 from ..kit.current_kit import CurrentKit
 from ..kit.files import read_kit_hosts
 from ..kit.locked_kit import read_edition, read_former_records
@@ -59,7 +60,7 @@ def prepare(task: Task) -> dict[str, Any]:
     if task.check_mode:
         return {}
     allow_ssh(task.variables)
-    request = to_plain(task.templar.template(task.variables["__vault_takeover"]))
+    request = render(task.templar, task.variables["__vault_takeover"])
     request |= read_answers(task.variables.get("vault_recovery_result")).get(TAKEOVER_KEYS, {})
     try:
         return _take_over_pods(task, request) if request.get("kubernetes") else _plan_hosts(task, request)

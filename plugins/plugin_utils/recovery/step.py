@@ -33,6 +33,7 @@ from ..ansible_core import Result
 from ..door.task import Task
 from ..inputs.selection import check_role
 from ..inputs.ssh_hosts import allow_ssh
+from ..inputs.variables import read_environment
 from ..kit.files import read_kit_hosts
 from ..kit.locked_kit import find_edition, read_former_records
 from ..protection.manifest_file import parse_manifest
@@ -65,7 +66,8 @@ def advance(
     if previous and previous.get("ended"):
         return {**previous, "changed": False, "skipped": True}
     last_step = through or (previous or {}).get("through", 0)
-    _apply_environment(task)
+    # Each task has its own process.
+    os.environ.update(read_environment(task.templar, task.definition.environment))
     settings = Settings(directory="")
     try:
         if previous is None and "role_name" in task.variables:
@@ -127,12 +129,6 @@ def _open_kit(task: Task, directory: str = "") -> CurrentKit:
     from ..kit.current_kit import CurrentKit  # noqa: PLC0415
 
     return CurrentKit(task.templar, task.variables, directory)
-
-
-def _apply_environment(task: Task) -> None:
-    """Apply the keyword `environment`, as a module would get it. Each task has its own process."""
-    for variables in task.definition.environment or ():
-        os.environ.update({name: str(value) for name, value in task.templar.template(variables).items()})
 
 
 def _register_secrets(settings: Settings) -> None:

@@ -46,7 +46,7 @@ def test_a_failure_hides_the_secrets(tmp_path, monkeypatch):
     monkeypatch.setattr(pods, "apply_objects", mock.Mock(side_effect=OSError(f"{SECRETS['TOKEN']} is invalid.")))
     (tmp_path / "fluent-bit.yaml").touch()
     task_variables = {"__fluent_bit_rendered": {"changed": False}, "fluent_bit_secrets": SECRETS}
-    monkeypatch.setattr(pods, "evaluate", lambda _templar, name: task_variables[name])
+    monkeypatch.setattr(pods, "render_variable", lambda _templar, name: task_variables[name])
     message = ensure(tmp_path, "present", apply=True)["msg"]
     assert "is invalid. The files are ahead of the cluster." in message
     assert SECRETS["TOKEN"] not in message
@@ -63,7 +63,7 @@ def test_the_proof_needs_the_backends():
 def test_the_queues_of_the_installed_config_map_do_not_shrink_unasked(tmp_path, monkeypatch, limit, is_applied):
     (tmp_path / "fluent-bit.yaml").write_text(EARLIER.read_text().replace("5000000000", limit))
     task_variables = {"__fluent_bit_rendered": {"changed": False}, "fluent_bit_secrets": {}}
-    monkeypatch.setattr(pods, "evaluate", lambda _templar, name: task_variables[name])
+    monkeypatch.setattr(pods, "render_variable", lambda _templar, name: task_variables[name])
     monkeypatch.setattr(pods, "list_objects", lambda *_arguments: pods.parse_manifest(EARLIER.read_text()))
     monkeypatch.setattr(pods, "apply_objects", mock.Mock(return_value=True))
     monkeypatch.setattr(pods, "_restart", lambda *_arguments: {"changed": True})
