@@ -165,7 +165,7 @@ playbooks:
         Under auto-unseal without an escrow snapshot, it restores both snapshots with vault_secrets_node.
       vault_diff_intrusion: The period of an intrusion, such as 2026-11-23T12:00Z..2026-11-23T13:00Z. The playbook then lists what is still open.
       vault_diff_stolen_keys: Set to true if the intruder had key shares, or root on a node.
-      vault_diff_close: "Rows to close for good, separated by commas: PATH, PATH#FIELD or #FIELD. A * matches any text."
+      vault_diff_close: "Rows of the previous run to close, separated by commas: NAME, PATH, PATH#FIELD or #FIELD. In a path, a * matches any text."
       vault_diff_reason: The reason for vault_diff_close, for the record.
       vault_diff_json: Set to true to print all differences as JSON instead of the table.
   dr_drill:
@@ -337,7 +337,7 @@ playbooks:
       vault_lost_window_start: Time of the snapshot. With vault_lost_window_end, the playbook needs no record.
       vault_lost_window_end: Time of the recovery.
       vault_lost_window_until: Repeat only the withdrawals before this time, because later ones may be an intruder's. Set "end" if there was no intruder.
-      vault_lost_window_exclude_actors: Do not repeat the withdrawals of these display names, entity IDs, roles, addresses or networks.
+      vault_lost_window_exclude_actors: Do not repeat the withdrawals, or check the deletions and writes, of these display names, entity IDs, roles, addresses or networks.
       vault_lost_window_options: "Further options: protect, overlap, look_back_days, max_requests_per_second. See docs/guides/lost-window.md."
       vault_lost_window_directory: "Directory for the record and its page. Default: ./vault-lost-window."
       vault_lost_window_confirm: The number of planned objects and the name of the cluster, for a run without a terminal.

@@ -15,7 +15,7 @@ from contextlib import nullcontext
 from types import SimpleNamespace
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import SecretsError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, SecretsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import format_utc
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST, Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.intrusion import job
@@ -31,6 +31,7 @@ from integration.test_snapshot_reader import connect
 from lab.playbook import Playbook, make_origin, take_snapshot
 from lab.processes import wait_for
 from lab.restored import node_options
+from lab.seed import has_database
 from lab.stores import open_store
 
 pytestmark = pytest.mark.both_products
@@ -53,6 +54,14 @@ def world(lab, tmp_path_factory):
     victim = Victim(origin.cluster, directory / "audit.log")
     # OpenBao takes its audit devices only from its configuration.
     has_audit = bool(victim.send("POST", "sys/audit/trail", type="file", options={"file_path": str(victim.audit_file)}))
+    for name in ("retired", "renewed", "trimmed"):
+        victim.write(f"transit/keys/{name}")
+        victim.write(f"transit/keys/{name}/config", deletion_allowed=True)
+    if has_static_role := has_database(origin.cluster):
+        account = f"retired_{secrets.token_hex(4)}"
+        lab.postgres.query(f"CREATE ROLE {account} LOGIN; GRANT {account} TO {lab.postgres.user} WITH ADMIN OPTION")
+        victim.write("database/config/postgres", allowed_roles="*")
+        victim.write("database/static-roles/retired", db_name="postgres", username=account, rotation_period="100h")
     pass_second()
     take_snapshot(origin.cluster, directory / "store")
     start, intruder = pass_second(), Intruder(victim, random.Random(SEED))  # noqa: S311 - test data
@@ -79,6 +88,13 @@ def world(lab, tmp_path_factory):
     victim.write("secret/data/app/copy", data=victim.read("kv1/web"))
     victim.write("kv1/web", password=secrets.token_hex(8))
     victim.send("DELETE", "kv1/retired")
+    for name in ("retired", "renewed"):
+        victim.send("DELETE", f"transit/keys/{name}")
+    victim.write("transit/keys/renewed")
+    victim.write("transit/keys/trimmed/rotate")
+    victim.write("transit/keys/trimmed/config", min_decryption_version=2)
+    victim.send("DELETE", "database/static-roles/retired")
+    victim.write("secret/metadata/trap/afterward", delete_version_after="1h")
     victim.write("secret/data/app/old", data=victim.read("secret/data/app/old?version=1")["data"])
     take_snapshot(origin.cluster, directory / "store")
     store = {"type": "filesystem", "path": str(directory / "store")}
@@ -169,6 +185,8 @@ def test_the_playbook_fails_on_one_screen_and_shows_no_value(world):
         first = next(row for row in rows if row["list"] == "secrets")
         assert (first["path"], first["read_by"]) == ("kv1/old", ["token from 127.0.0.1"])
         assert f"trail disabled at {format_utc(world.period.start)[:13]}" in " ".join(screen.split())
+    (directory / "record.json").write_text('{"decisions": [{"list": "access", "reason": "Ours."}]}')
+    assert "decisions[0].pattern is missing" in playbook.run().flat_output
 
 
 def test_hidden_and_later_changes_are_named_and_a_read_is_no_change(world):
@@ -182,6 +200,16 @@ def test_hidden_and_later_changes_are_named_and_a_read_is_no_change(world):
     assert ("access", "auth/approle/role/open") not in rows
 
 
+def test_closing_the_logins_of_a_client_leaves_the_other_tokens_of_its_path_open(world):
+    rows = review(world, "closed")[1]
+    assert len({row["name"] for row in rows}) == len(rows)
+    first, *others = [row["name"] for row in rows if row["path"] == "auth/approle/login"]
+    assert others
+    with pytest.raises(ConfigError, match="several rows"):
+        review(world, "closed", close=["auth/approle/login"], reason="Our CI.")
+    assert review(world, "closed", close=[first], reason="Our CI.")[1] == [row for row in rows if row["name"] != first]
+
+
 def list_paths(rows, prefix):
     return {row["path"].removeprefix(prefix) for row in rows if row["path"].startswith(prefix)}
 
@@ -189,20 +217,22 @@ def list_paths(rows, prefix):
 def test_a_value_that_is_gone_stays_open_and_one_that_the_team_has_changed_is_named(world):
     replaced = list_paths(review(world, "replaced")[1], "replaced/")
     versioned = {f"secret/lost/{name}" for name in ("overwritten", "purged", "recreated")}
-    assert replaced == {*versioned, "kv1/purged", "kv1/retired", "transit/keys/purged", "transit/keys/recreated"}
+    keys = {f"transit/keys/{name}" for name in ("purged", "recreated", "retired", "renewed")}
+    roles = ["database/static-roles/retired"] if world.has_static_role else []
+    assert replaced == {*versioned, "kv1/purged", "kv1/retired", *keys, *roles}
     changed = (world.directory / "replaced/open.txt").read_text().partition("### Changed in Vault")[2]
     assert changed.splitlines()[1:] == ["# kv1/web", "# secret/app/old"]
 
 
 def test_kv_settings_that_could_end_a_new_value_are_open(world):
-    traps = {f"secret/trap/{name}" for name in ("max_versions", "cas_required", "delete_version_after")}
+    traps = {f"secret/trap/{name}" for name in ("max_versions", "cas_required", "delete_version_after", "afterward")}
     assert list_paths(review(world, "settings")[1], "settings/") == {"secret/config", *traps}
 
 
 def test_the_list_asks_for_a_rewrap_before_it_ends_the_versions_of_a_key(world):
     review(world, "rewrap")
     text = (world.directory / "rewrap/open.txt").read_text()
-    assert re.search(r"(?m)^# transit/keys/hidden: version.*REWRAP.*\n.*/rotate\n.*min_decryption_version", text)
+    assert re.search(r"(?m)^# \S+ transit/keys/hidden: version.*REWRAP.*\n.*/rotate\n.*min_decryption_version", text)
 
 
 @pytest.mark.openbao
@@ -237,6 +267,7 @@ def test_the_diff_of_objects_needs_no_server(world):
 def test_an_empty_list_means_that_nothing_of_the_intruder_works(world, lab):
     victim, intruder = world.victim, world.intruder
     assert len(intruder.list_working(lab.postgres)) > 15
+    review(world, "record")
     decision = {"close": ["#username"], "reason": "User names are public."}
     for _run in range(MAX_RUNS):
         report, rows = review(world, "record", **decision)
@@ -254,7 +285,7 @@ def test_an_empty_list_means_that_nothing_of_the_intruder_works(world, lab):
     assert visible == [], f"LAB_SEED={SEED}"
     assert "way-in" in [row["path"] for row in rows]
     victim.write("auth/token/revoke-accessor", accessor=victim.administrator["accessor"])
-    report, rows = review(world, "record", close=[row["path"] for row in rows], reason="Done.")
+    report, rows = review(world, "record", close=[row["name"] for row in rows], reason="Done.")
     assert (rows, list(report.remarks)) == ([], [])
     assert intruder.list_working(lab.postgres) == [], f"LAB_SEED={SEED}"
     assert all(victim.use())

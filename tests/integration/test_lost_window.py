@@ -19,7 +19,7 @@ from typing import Any, NamedTuple
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AuditError
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window import access, job
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window import access, job, kinds
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from cryptography import x509
 from lab import Lab
@@ -91,7 +91,7 @@ class Incident(NamedTuple):
             **{certificate["serial_number"]: name for name, certificate in one.certificates.items()},
             **{key: name for name, key in one.entities.items()},
         }
-        rows = (row for row in record["withdrawals"] if row["status"] == status)
+        rows = (row for row in record["withdrawals"] if row["status"] == status and row["type"] not in kinds.ADVICE)
         return {f"{row['type']} {fates.get(row['name'], row['path'])}": row["reason"] for row in rows}
 
 
@@ -190,7 +190,7 @@ def test_with_half_of_the_log_the_rest_is_not_covered(incident: Incident) -> Non
     deleted = next(group for group in record["changes"] if group["kind"] == "policy deleted")["paths"]
     assert [(one["notes"], one["command"]) for one in deleted] == [(["outcome unknown"], "")]
     assert record["limits"][0].startswith("NOT COVERED")
-    assert not record["withdrawals"]
+    assert [(one["name"], one["command"]) for one in record["withdrawals"]] == [("sys/policies/acl/old", "")]
 
 
 @pytest.mark.both_products
@@ -347,7 +347,7 @@ def test_the_repair_withdraws_access_and_changes_nothing_else(
     playbook = Playbook(variables, incident.directory / "run", None, "playbooks/review_lost_window.yml")
     run = playbook.run("-vvv")
     # The operator must still repeat the deletions, and judge the withdrawals of the intruder.
-    assert (run.rc, "2 open points" in run.flat_output) == (2, True), run.output[-6000:]
+    assert (run.rc, "11 open points" in run.flat_output) == (2, True), run.output[-6000:]
     assert valid - afternoon.list_valid() == incident.withdrawn
     assert incident.list_changes("repair") == Counter(afternoon.journal)
     crl = x509.load_pem_x509_crl(afternoon.send("pki/issuer/default/crl", "GET")["crl"].encode())

@@ -71,6 +71,7 @@ class Access:
                     f"{mount.type} enabled or moved here; the command DELETES ITS DATA",
                     (format_command("delete", mount.key),),
                     power=power,
+                    state=mount.uuid,
                 )
                 continue
             old = before[mount.uuid]
@@ -78,7 +79,10 @@ class Access:
                 command = format_command("write", "sys/remount", fields={"from": mount.path, "to": old.path})
                 yield Row(Part.ACCESS, mount.key, f"moved from {old.path}", (command,), power=power)
             if leaves := _list_open(old.tuning, end[mount.uuid].tuning, mount.tuning):
-                yield Row(Part.ACCESS, mount.key, f"tuned: {_join(leaves)}", (_format_tuning(mount, old, leaves),))
+                command = _format_tuning(mount, old, leaves)
+                yield Row(
+                    Part.ACCESS, mount.key, f"tuned: {_join(leaves)}", (command,), state=_format_state(mount.tuning)
+                )
 
     def _judge(self, one: Changed) -> Optional[Row]:
         if one.path.startswith(f"{AUDIT}/"):
@@ -161,7 +165,7 @@ class Access:
         is_policy = one.path.startswith("sys/policies/acl/")
         policies = (one.path.removeprefix("sys/policies/acl/"),) if is_policy else list_policies(now)
         power = self._power.rate(policies) or int(one.place.kind is Kind.KEY or one.path.startswith("auth/"))
-        return Row(Part.ACCESS, one.path, text, commands, policies=policies, power=power)
+        return Row(Part.ACCESS, one.path, text, commands, policies=policies, power=power, state=_format_state(now))
 
 
 def list_policies(fields: Mapping[str, Any]) -> tuple[str, ...]:
@@ -186,7 +190,7 @@ def _judge_audit_device(one: Changed) -> Optional[Row]:
         path = one.path.removeprefix(f"{AUDIT}/")
         commands.append(format_command("audit enable", one.before["type"], flags={"path": path}, fields=options))
     text = "audit device " + ("added" if one.before is None else "removed" if one.now is None else "replaced")
-    return Row(Part.ACCESS, one.path, text, tuple(commands), power=ROOT)
+    return Row(Part.ACCESS, one.path, text, tuple(commands), power=ROOT, state=(one.now or {}).get("uuid", ""))
 
 
 def _list_open(before: Mapping[str, Any], end: Mapping[str, Any], now: Mapping[str, Any]) -> list[Leaf]:
@@ -207,6 +211,13 @@ def _list_open(before: Mapping[str, Any], end: Mapping[str, Any], now: Mapping[s
         return not (is_own or _SET_BY_SERVER.fullmatch(leaf[0]))
 
     return sorted(leaf for leaf in {*old, *planted} if is_judged(leaf) and is_open(leaf))
+
+
+def _format_state(fields: Mapping[str, Any]) -> str:
+    """Return an object without its secrets, and without what the server changes itself."""
+    values = dict(iter_leaves(fields))
+    leaves = (leaf for leaf in _list_open({}, fields, fields) if leaf[0] != "keys")
+    return repr([(leaf, normalize(values[leaf])) for leaf in leaves if not is_named_as_secret(leaf, values[leaf])])
 
 
 def _join(leaves: list[Leaf]) -> str:

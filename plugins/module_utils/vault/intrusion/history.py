@@ -15,7 +15,7 @@ from ..snapshot.reader.changes import Change, Entry, OpenState, compare_states
 from ..snapshot.reader.mounts import Mount, list_kv_mounts
 from ..snapshot.reader.objects import Fields, parse_objects
 from ..snapshot.reader.places import Kind, Place, locate
-from .values import Values, get_path
+from .values import FIRST_VERSION, Values, get_path
 
 _ISSUED = (Kind.TOKEN, Kind.SECRET_ID, Kind.LEASE, Kind.CERTIFICATE)
 _TRACES_OF_BACKUP = ("backup_info", "restore_info")
@@ -64,7 +64,7 @@ class History:
         current: the objects of the newest state, by their paths. Of the identities, it has only those of OIDC.
         replaced: the paths whose readable value was overwritten in the period, or deleted at any time since its start.
         rotated: the KV secrets that have got a new value after the period.
-        retuned: the KV mounts and secrets whose settings have changed in the period.
+        retuned: the KV mounts and secrets whose settings have changed since its start, each with the `Row.state`.
         revoked: the paths of the certificates that were revoked in the period or later.
     """
 
@@ -78,7 +78,7 @@ class History:
         self.current: dict[str, tuple[Place, Fields]] = {}
         self.replaced: set[str] = set()
         self.rotated: set[str] = set()
-        self.retuned: set[str] = set()
+        self.retuned: dict[str, str] = {}
         self.revoked: set[str] = set()
         self._written_later: set[str] = set()
         # A command needs the path that a mount has now.
@@ -95,11 +95,11 @@ class History:
     def _add_change_in_period(self, change: Change) -> None:
         place, old, new = change
         self._add_old_values(change)
-        self._add_former_object(change)
+        self._add_former_object(change, is_later=False)
         if place.kind is Kind.KV:
             self._add_former_secret(change, is_later=False)
             if path := kv.compare_settings(change):
-                self.retuned.add(path)
+                self.retuned[path] = ""
         elif place.kind in _ISSUED:
             if new and not old:
                 self.issued[new.name] = Issued(place, new)
@@ -113,10 +113,13 @@ class History:
         place, old, new = change
         name = _get_name(change)
         self._add_old_values(change)
+        self._add_former_object(change, is_later=True)
         if new and (place.kind not in _ISSUED or not old):
             self._written_later.add(name)
         if place.kind is Kind.KV:
             self._add_former_secret(change, is_later=True)
+            if new and (path := kv.compare_settings(change)):
+                self.retuned[path] = new.ciphertext.hex()
         elif place.kind in _ISSUED:
             if new and not old:
                 self.later.append(Issued(place, new))
@@ -144,10 +147,13 @@ class History:
         if before and path != CANARY:
             (self.rotated if is_later and after else self.replaced).add(path)
 
-    def _add_former_object(self, change: Change) -> None:
+    def _add_former_object(self, change: Change, *, is_later: bool) -> None:
         place, old, new = change
         if old and self.values.covers(place):
             before, end = (parse_objects(place, entry and entry.read()).get(place.path) for entry in (old, new))
+            if is_later and before and end and FIRST_VERSION in end:
+                # The commands of the key's own row end its old versions in this way.
+                before = {**before, FIRST_VERSION: max(before[FIRST_VERSION], end[FIRST_VERSION])}
             if before and self.values.has_lost_secret(place, before, end):
                 self.replaced.add(get_path(place))
 

@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from itertools import groupby
 
 from ...base.text import join_names
 from .history import History
@@ -22,18 +21,16 @@ def iter_rows(history: History, rewritten: Sequence[str], later: Sequence[Row]) 
     """
     for name, text in _iter_steps(history):
         yield Row(Part.INVISIBLE, name, text)
+    if roles := _list_unstored_roles(history):
+        yield Row(Part.INVISIBLE, "no-store", f"Replace the issuer of {join_names(roles, 1)}.", state=repr(roles))
     for path in sorted(history.replaced):
         yield Row(Part.INVISIBLE, f"replaced/{path}", "Overwritten or deleted. End the old value where it is used.")
-    for path in sorted(history.retuned):
+    for path, state in sorted(history.retuned.items()):
         text = "Check max_versions, cas_required and delete_version_after before you write."
-        yield Row(Part.INVISIBLE, f"settings/{path}", text)
-    for path, group in groupby(sorted(later, key=lambda row: row.path), lambda row: row.path):
-        texts = join_names([row.text.partition(";")[0] for row in group])
-        yield Row(
-            Part.INVISIBLE,
-            f"later/{path}",
-            f"{texts} after the period. If your team has not done that, extend the period.",
-        )
+        yield Row(Part.INVISIBLE, f"settings/{path}", text, state=state)
+    for row in sorted(later, key=lambda row: row.path):
+        text = f"{row.text.partition(';')[0]} after the period. If your team has not done that, extend the period."
+        yield Row(Part.INVISIBLE, f"later/{row.path}", text, policies=row.policies, state=row.mark(""))
     for path in rewritten:
         yield Row(Part.INVISIBLE, f"rewritten/{path}", "Check what it has issued, and what it has failed to revoke.")
 
@@ -44,8 +41,6 @@ def _iter_steps(history: History) -> Iterator[tuple[str, str]]:
     yield "batch-tokens", "Give powerful policies new names, or wait for the longest TTL."
     if "ssh" in types:
         yield "ssh-certificates", "Replace the SSH CA, and remove the old one from the hosts."
-    if roles := _list_unstored_roles(history):
-        yield "no-store", f"Replace the issuer of {join_names(roles, 1)}."
     yield "undone-changes", "If an undone change could have issued a credential, replace its key."
     yield "old-values", "End each old KV version that still works, and each secret that came and went in the period."
     yield "damage", "Find what was deleted or broken with vault_diff_depth=objects, and restore it."

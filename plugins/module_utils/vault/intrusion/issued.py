@@ -1,13 +1,12 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The tokens, secret IDs, leases and certificates of the period that still work, in groups."""
+"""The tokens, secret IDs, leases and certificates of the period that still work."""
 
 from __future__ import annotations
 
 import hmac
 import time
-from collections import defaultdict
 from collections.abc import Sequence
 from functools import cached_property
 from typing import Any, Optional
@@ -46,30 +45,27 @@ class Credentials:
 
     def list_rows(self) -> list[Row]:
         """Return the rows of the period."""
-        return self._group(self._rows)
+        return self._set_apart(self._rows)
 
     def list_later_tokens(self, until: float) -> list[Row]:
         """Return the tokens from after the period. Any login may have used a planted or a stolen credential."""
-        rows = (self._describe_token(_load(one)) for one in self._history.later if one.place.kind is Kind.TOKEN)
-        return self._group([row._replace(text=f"later {row.text}") for row in rows if row and row.time <= until])
+        rows = (self._describe(one) for one in self._history.later if one.place.kind is Kind.TOKEN)
+        return self._set_apart([row._replace(text=f"later {row.text}") for row in rows if row and row.time <= until])
 
     def list_later_others(self) -> list[Row]:
         """Return the secret IDs and the certificates from after the period."""
         issued = (one for one in self._history.later if one.place.kind in (Kind.SECRET_ID, Kind.CERTIFICATE))
-        return _group(list(filter(None, map(self._describe, issued))))
+        return list(filter(None, map(self._describe, issued)))
 
-    def _group(self, rows: Sequence[Row]) -> list[Row]:
-        return _group(
-            [
-                row._replace(part=Part.AGENTS) if self._is_own_intact and row.path.startswith(_OWN) else row
-                for row in rows
-            ]
-        )
+    def _set_apart(self, rows: Sequence[Row]) -> list[Row]:
+        return [
+            row._replace(part=Part.AGENTS) if self._is_own_intact and row.path.startswith(_OWN) else row for row in rows
+        ]
 
     def _describe(self, one: Issued) -> Optional[Row]:
         if one.place.kind is Kind.CERTIFICATE:
             return self._describe_certificate(one)
-        fields = _load(one)
+        fields = parse_fields(one.entry.read())
         if one.place.kind is Kind.TOKEN:
             row = self._describe_token(fields)
         elif one.place.kind is Kind.SECRET_ID:
@@ -78,7 +74,9 @@ class Credentials:
             row = _describe_lease(one, fields)
         is_stolen = self._history.has_keys and one.place.kind is Kind.TOKEN
         # The state before the period can be much older than its start.
-        return row if row and (is_stolen or row.time >= int(self._period.start)) else None
+        if not row or not (is_stolen or row.time >= int(self._period.start)):
+            return None
+        return row._replace(state=fields.get("accessor") or fields.get("secret_id_accessor") or fields["lease_id"])
 
     def _describe_token(self, token: dict[str, Any]) -> Optional[Row]:
         if token.get("num_uses", 0) < 0:
@@ -137,7 +135,9 @@ class Credentials:
         command = format_command("write", f"{mount}revoke", fields={"serial_number": serial})
         text = f"{'CA ' * is_ca}certificate {certificate.subject.rfc4514_string()}"
         start = certificate.not_valid_before_utc.timestamp()
-        return Row(Part.ACCESS, f"{mount}cert", text, (command,), start, power=ADMINISTRATOR if is_ca else 0)
+        return Row(
+            Part.ACCESS, f"{mount}cert", text, (command,), start, power=ADMINISTRATOR if is_ca else 0, state=serial
+        )
 
 
 def _describe_lease(one: Issued, lease: dict[str, Any]) -> Optional[Row]:
@@ -146,22 +146,3 @@ def _describe_lease(one: Issued, lease: dict[str, Any]) -> Optional[Row]:
         return None
     command = format_command("write", "sys/leases/revoke", fields={"lease_id": lease["lease_id"]})
     return Row(Part.ACCESS, one.place.path, "lease", (command,), parse_time(lease["issue_time"]))
-
-
-def _load(one: Issued) -> dict[str, Any]:
-    return parse_fields(one.entry.read())
-
-
-def _group(rows: Sequence[Row]) -> list[Row]:
-    """Join the rows of one path with the same policies, so that ordinary logins take one line."""
-    groups = defaultdict(list)
-    for row in rows:
-        groups[row._replace(commands=(), time=0)].append(row)
-    return [
-        key._replace(
-            text=f"{key.text} ({len(group)})" if len(group) > 1 else key.text,
-            commands=tuple(command for row in group for command in row.commands),
-            time=min(row.time for row in group),
-        )
-        for key, group in groups.items()
-    ]

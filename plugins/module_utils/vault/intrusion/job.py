@@ -16,7 +16,7 @@ from ...base.disk.paths import make_directory
 from ...base.errors import SecretsError
 from ...base.times import format_now, format_utc
 from ...report.commands import format_playbooks
-from ...report.model import Note, Remark, Report
+from ...report.model import Remark, Report
 from ...vault_api.cli import is_exact_name
 from ..catalog.fetch import FetchResult
 from ..catalog.inventory import take_inventory
@@ -34,7 +34,7 @@ from .issued import Credentials
 from .power import Power
 from .reads import Reads
 from .record import Decisions, Record
-from .rows import Part, Period, Row
+from .rows import Part, Period, Row, group_rows
 
 _NOT_LITERAL = re.compile(r"[*,{]")
 """In vault_secrets_paths, these are a wildcard, a separator, and the start of a template that Ansible would run."""
@@ -81,7 +81,7 @@ def run(review: Review, holders: KeyHolders, work: Path, *, check_mode: bool) ->
     changed, rotated = history.values.count_changed(), sorted(history.rotated)
     result = report.Result(review.period, snapshots, rows, changed, rotated, reads, product, holders.namespace)
     remarks: list[Remark] = [remark for one in snapshots for remark in one.list_remarks()]
-    remarks += [Note(f"{pattern} matches no open row, and was not recorded.") for pattern in decisions.record()]
+    remarks += decisions.record()
     if not check_mode:
         record.runs.append({"time": format_now(), "states": [one.title for one in snapshots], **result.count_rows()})
         make_directory(review.directory)
@@ -124,7 +124,7 @@ def _rank(row: Row) -> tuple[bool, int, int, str]:
 
 
 def _keep_open(decisions: Decisions, rows: Iterable[Row]) -> list[Row]:
-    return list(filter(None, map(decisions.apply, rows)))
+    return group_rows(filter(None, map(decisions.apply, rows)))
 
 
 def _list_stopped_devices(history: History) -> list[str]:

@@ -75,7 +75,7 @@ def build(
     counts = result.count_rows()
     total = sum(counts[part.value] for part in _OPEN)
     before, end, now = (format_utc(one.moment.timestamp()) for one in result.snapshots)
-    agents = sum(len(row.commands) for row in result.select(Part.AGENTS))
+    agents = sum(row.size for row in result.select(Part.AGENTS))
     facts = [
         Fact("States", f"{before}, {end}, and for now {now}"),
         Fact(
@@ -88,7 +88,7 @@ def build(
         facts.append(Fact("Rows", f"{directory / TEXT} has all rows and commands."))
     advice = (
         "End them, take a snapshot, and repeat this. To close some with a reason, add "
-        "-e vault_diff_close=PATH,#FIELD and vault_diff_reason."
+        "-e vault_diff_close=NAME,#FIELD and vault_diff_reason."
     )
     points = [OpenPoint(f"{count(total, 'row')} may still serve the intruder.", Fix(advice))] if total else []
     return Report(
@@ -122,7 +122,7 @@ def _build_section(result: Result, part: Part, total: int) -> Section:
 
 def _describe(row: Row) -> str:
     parts = [
-        f"{row.path}: {', '.join(row.fields) or row.text}",
+        f"{row.name} {row.path}: {', '.join(row.fields) or row.title}",
         row.fields and row.text,
         "" in row.commands and f"NO COMMAND can name it exactly, so use the HTTP API. As a URL: {quote(row.path)}",
         row.policies and f"policies {', '.join(row.policies)}",
@@ -142,7 +142,8 @@ def write_lists(result: Result, directory: Path) -> None:
                 commands = result.list_commands(row) if row.commands and part is not Part.AGENTS else []
                 text.write("\n".join([f"# {escape_line(_describe(row))}", *map(escape_line, commands), ""]).encode())
                 if part is not Part.AGENTS:
-                    fields = {"list": part.value, "path": row.path, "text": row.text, "fields": row.fields}
+                    fields: dict[str, object] = {"name": row.name, "list": part.value, "path": row.path}
+                    fields |= {"text": row.title, "fields": row.fields}
                     fields |= {"policies": row.policies, "time": row.time and format_utc(row.time)}
                     lines.write(json.dumps({**fields, "read_by": row.readers, "commands": commands}).encode() + b"\n")
         text.write(b"\n### Changed in Vault after the period. The old values must no longer work anywhere\n")

@@ -5,6 +5,9 @@
 
 from __future__ import annotations
 
+import hashlib
+from collections import defaultdict
+from collections.abc import Iterable
 from enum import Enum
 from typing import NamedTuple
 
@@ -26,12 +29,14 @@ class Row(NamedTuple):
     """Something that an intruder may still use. It has no secret value.
 
     Attributes:
-        path: the name by which an operator closes the row.
-        commands: they end it.
+        path: where it is. Several rows can have one path.
+        commands: they end it. An empty one stands for a command that cannot name its object.
         time: the Unix time of its creation, or 0 if Vault does not record it.
         fields: the fields of a secret that still have their value.
         power: orders the rows, the highest first.
         readers: the clients that the audit log shows reading it in the period.
+        state: tells it from what else can have its name, such as the accessor of a token or the text of a policy.
+        size: the number of the things that `group_rows` has joined.
     """
 
     part: Part
@@ -43,6 +48,43 @@ class Row(NamedTuple):
     fields: tuple[str, ...] = ()
     power: int = 0
     readers: tuple[str, ...] = ()
+    state: str = ""
+    size: int = 1
+
+    @property
+    def name(self) -> str:
+        """The name by which an operator closes the row. It stays the same from run to run."""
+        return f"row-{_digest(self.part.value, self.path, self.text, self.policies)[:10]}"
+
+    @property
+    def title(self) -> str:
+        """The text, with the size of a group."""
+        return f"{self.text} ({self.size})" if self.size > 1 and self.text else self.text
+
+    def mark(self, field: str) -> str:
+        """Return what a decision stores about this row in this state, or about one of its fields."""
+        return _digest(self.part.value, self.path, self.text, self.policies, self.state, field)[:24]
+
+
+def _digest(*parts: object) -> str:
+    return hashlib.sha256(ascii(parts).encode()).hexdigest()
+
+
+def group_rows(rows: Iterable[Row]) -> list[Row]:
+    """Join the rows with one name, so that the logins of a client take one line."""
+    groups = defaultdict(list)
+    for row in rows:
+        groups[row.part, row.path, row.text, row.policies].append(row)
+    return [_join(group) if len(group) > 1 else group[0] for group in groups.values()]
+
+
+def _join(group: list[Row]) -> Row:
+    return group[0]._replace(
+        commands=tuple(command for row in group for command in row.commands),
+        time=min(row.time for row in group),
+        fields=tuple(dict.fromkeys(field for row in group for field in row.fields)),
+        size=len(group),
+    )
 
 
 class Period(NamedTuple):

@@ -27,7 +27,7 @@ _IN_URL = r"://[^:/@\s]{0,200}:([^\s/]{1,500})@"
 _ASSIGNED = r"""(?:pass(?:word)?|pwd|secret|token|key) ?[=:] ?["']?([^\s;&"']+)"""
 _EMBEDDED = re.compile(f"(?i){_IN_URL}|{_ASSIGNED}")
 _KEY_PARTS = ("key", "ec_d", "rsa_key", "hmac_key")
-_FIRST_VERSION = "min_decryption_version"
+FIRST_VERSION = "min_decryption_version"
 _REWRAP = "REWRAP its ciphertexts after the first command, because the second one makes the old ones unreadable"
 
 
@@ -75,13 +75,15 @@ class Values:
             self._add_current(get_path(place), [one[:2] for one in hashes], _list_commands(place, fields))
 
     def has_lost_secret(self, place: Place, before: Fields, end: Fields | None) -> bool:
-        """Return whether the period has taken a secret that could be read from an entry that `covers` accepts."""
+        """Return whether a change has taken a secret that could be read from an entry that `covers` accepts."""
         old = list(_iter_values(place, before))
         if "latest_version" in before:
             # An administrator can make any transit key exportable first.
             return not {one.value for one in old} <= {one.value for one in _iter_values(place, end or {})}
-        # A changed password has its row as access, unless Vault has rotated it.
-        return end is None and any(one.is_readable or self._has_keys for one in old)
+        # A changed password has its row as access, unless Vault has rotated it. It rotates only its current account.
+        accounts = [(fields.get("static_account") or {}).get("username") for fields in (before, end or {})]
+        is_gone = end is None or accounts[0] != accounts[1]
+        return is_gone and any(one.is_readable or self._has_keys for one in old)
 
     def _add_current(self, path: str, hashes: list[tuple[str, int]], commands: tuple[str, ...]) -> None:
         names, values = zip(*hashes)
@@ -96,7 +98,7 @@ class Values:
         """Yield a row for each current secret with a value of the period."""
         for path, names, hashes, commands in self._current:
             if fields := tuple(dict.fromkeys(name for name, one in zip(names, hashes) if one in self._stolen)):
-                text = _REWRAP if any(_FIRST_VERSION in command for command in commands) else ""
+                text = _REWRAP if any(FIRST_VERSION in command for command in commands) else ""
                 yield Row(Part.SECRETS, path, text, commands, fields=self._names.setdefault(fields, fields))
 
 
@@ -128,7 +130,7 @@ def _iter_values(place: Place, fields: Fields) -> Iterator[_Value]:
     if mount_type == "transit" and place.kind is Kind.KEY:
         is_exportable = bool(fields.get("exportable") or fields.get("allow_plaintext_backup"))
         for number, key in (fields.get("keys") or {}).items():
-            if int(number) >= fields.get("min_decryption_version", 0):
+            if int(number) >= fields.get(FIRST_VERSION, 0):
                 yield _Value(f"version {number}", repr([key.get(part) for part in _KEY_PARTS]), is_exportable)
     elif mount_type == "identity":
         if fields.get("client_secret"):
@@ -155,7 +157,7 @@ def _list_commands(place: Place, fields: Fields) -> tuple[str, ...]:
     if "static_account" in fields:
         return (format_command("write -f", f"{mount.path}rotate-role/{name}"),)
     if "latest_version" in fields:
-        first_new = {_FIRST_VERSION: str(fields["latest_version"] + 1)}
+        first_new = {FIRST_VERSION: str(fields["latest_version"] + 1)}
         rotation = format_command("write -f", f"{place.path}/rotate")
         return rotation, format_command("write", f"{place.path}/config", fields=first_new)
     if "signing_key" in fields:

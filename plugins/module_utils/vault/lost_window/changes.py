@@ -51,15 +51,20 @@ class Trust:
         self.until, self.excluded = until, excluded
         self.matched: set[str] = set()
 
-    def find_objection(self, event: Event) -> str:
-        """Return why an event must not be repeated, or ""."""
+    def is_excluded(self, event: Event) -> bool:
+        """Return whether the operator has excluded the event's actor."""
         matches = [text for text in self.excluded if _matches(event, text)]
         self.matched.update(matches)
+        return bool(matches)
+
+    def find_objection(self, event: Event) -> str:
+        """Return why an event must not be repeated, or ""."""
+        is_excluded = self.is_excluded(event)
         if not event.is_response:
             return "the log has the request, but not its outcome"
         if self.until is not None and event.time > self.until:
             return f"it is later than {format_exact_time(self.until)}, so it may be an intruder's action"
-        return "its actor is excluded" if matches else ""
+        return "its actor is excluded" if is_excluded else ""
 
 
 def _matches(event: Event, text: str) -> bool:
@@ -243,12 +248,12 @@ def _list_rows(scan: Scan, timeline: Timeline, trust: Trust) -> Iterator[tuple[s
 def build_command(product: Optional[str], event: Event) -> str:
     """Return the command that repeats a request without a body, or ""."""
     path = event.mount + event.path
-    if event.kind in ("mount disabled", "namespace deleted", kinds.PREFIX_REVOKED):
+    if event.kind in (kinds.MOUNT_DISABLED, kinds.NAMESPACE_DELETED, kinds.PREFIX_REVOKED):
         # The server adds this slash itself.
         path = path.removesuffix("/")
     if event.kind == kinds.SECRET_ID_DESTROYED or not is_unaltered(path):
         return ""
     if event.operation == "delete":
         return format_command("delete", path, product=product)
-    is_repeatable = event.kind in (kinds.PREFIX_REVOKED, "static credential rotated", "encryption key rotated")
+    is_repeatable = event.kind in (kinds.PREFIX_REVOKED, "static credential rotated", kinds.KEYRING_ROTATED)
     return format_command("write -force", path, product=product) if is_repeatable else ""

@@ -5,19 +5,22 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Mapping
+from itertools import islice
 from typing import Any, NamedTuple, Optional
 
 from ...vault_api.mounts.audit import CANARY
 from . import kinds
 from .cluster import RestoredCluster
-from .entries import Entry, get_digest, get_object, get_text
+from .entries import HMAC, Entry, clean_text, digest, get_digest, get_object, get_text
 
 BY_VALUE, ORPHANING, RENAMED, BY_NAME, LIKE_CANARY = "by value", "orphaning", "renamed", "by name", "like canary"
 """Values of `Event.mode`."""
 
 _MAY_CHANGE = re.compile(r"creds/|snapshot$|callback$")
+_MAX_FIELDS, _MAX_ITEMS = 100, 1000
 
 
 class Event(NamedTuple):
@@ -33,6 +36,7 @@ class Event(NamedTuple):
             BY_NAME if it is the digest of an existing entity's name, which the client can spell in any case.
             LIKE_CANARY if a write has the path and the fields of the canary's. The subject is then the client's token.
         version: the version of a KV secret or a transit key, or 0.
+        values: if the request can withdraw access, a JSON object with the digests of the items of each sent field.
     """
 
     id: str
@@ -52,6 +56,7 @@ class Event(NamedTuple):
     subject: str
     mode: str
     version: int
+    values: str = ""
 
 
 def to_event(entry: Entry, cluster: RestoredCluster) -> Optional[Event]:
@@ -66,7 +71,8 @@ def to_event(entry: Entry, cluster: RestoredCluster) -> Optional[Event]:
     known = cluster.mounts.get(mount)
     is_same = known and accessor in ("", known.accessor)
     mount_type = (known.type if known and is_same else get_text(request, "mount_type")).removeprefix("ns_")
-    kind = kinds.classify(mount_type, operation, path, is_auth=mount.startswith(f"{namespace}auth/"))
+    is_auth = mount.startswith(f"{namespace}auth/")
+    kind = kinds.classify(mount_type, operation, path, is_auth=is_auth)
     if lease and kind in (None, "other write") and mount_type not in ("kv", "kv1", "system"):
         kind = kinds.LEASE_CREATED
     if kind is None:
@@ -80,13 +86,16 @@ def to_event(entry: Entry, cluster: RestoredCluster) -> Optional[Event]:
         subject, mode = get_digest(request, "client_token"), LIKE_CANARY
     version = _read_version(data) if mount_type in ("kv", "transit") else 0
     no_change = entry.has_failed or (entry.is_response and _had_no_effect(kind, response))
+    # Only a new entity or group returns its ID. It withdraws nothing.
+    is_new = path in ("entity", "group", "entity-alias", "group-alias") and "id" in data and "id" not in sent
+    values = _digest_values(sent) if kinds.can_withdraw(kind, path, is_auth=is_auth) and not is_new else ""
     auth = issued if kind == kinds.LOGIN and issued else entry.auth
     metadata = get_object(auth, "metadata")
     role = get_text(metadata, "role_name") or get_text(metadata, "role") or get_text(metadata, "username")
     return Event(
         entry.id, entry.time, entry.is_response, no_change, kind, operation, namespace, mount, path, accessor,
         get_text(auth, "display_name"), get_text(auth, "entity_id"), role, get_text(request, "remote_address"),
-        subject, mode, version,
+        subject, mode, version, values,
     )  # fmt: skip
 
 
@@ -98,6 +107,20 @@ def to_canary_read(entry: Entry, cluster: RestoredCluster) -> Event:
         namespace=namespace, mount=mount, path=path, mount_accessor="", actor="", entity="", role="", address="",
         subject=get_digest(entry.request, "client_token"), mode="", version=0,
     )  # fmt: skip
+
+
+def list_texts(value: object) -> list[str]:
+    """Return the items of a field as texts, in the same way for a request and for a live object."""
+    items = value.values() if isinstance(value, dict) else value if isinstance(value, list) else [value]
+    return [one if isinstance(one, str) else json.dumps(one) for one in items if one is not None]
+
+
+def _digest_values(sent: Mapping[str, Any]) -> str:
+    values = {
+        clean_text(name): [text if HMAC.fullmatch(text) else digest(text) for text in list_texts(value)[:_MAX_ITEMS]]
+        for name, value in islice(sent.items(), _MAX_FIELDS)
+    }
+    return json.dumps(values, sort_keys=True)
 
 
 def _split_path(request: Mapping[str, Any], cluster: RestoredCluster) -> tuple[str, str, str]:

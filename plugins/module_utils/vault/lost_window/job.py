@@ -33,6 +33,7 @@ from . import access, summary
 from .changes import Timeline, Trust, write_changes
 from .cluster import REFUSED, RestoredCluster
 from .record import ReviewRecord, Withdrawal
+from .revivals import Revivals
 from .scan import Scan, Window, describe_coverage
 from .sources import DAY, build_sources
 from .spool import Spool
@@ -40,7 +41,7 @@ from .withdrawals import OPEN, PLANNED, Withdrawals
 
 RECORD, CHANGES, PROGRESS, REPAIRS = "lost-window.json", "changes.jsonl", "progress.txt", "repairs.jsonl"
 WITHDRAWN, FAILED = "withdrawn again", "failed"
-FORMAT = 1
+FORMAT = 2
 MAX_DAYS = 400
 JOB_SPEC: dict[str, dict[str, Any]] = {
     "directory": {"type": "path", "required": True},
@@ -154,6 +155,8 @@ def review(client: VaultClient, options: Mapping[str, Any]) -> dict[str, Any]:
             timeline = Timeline(scan)
             changes = write_changes(scan, timeline, trust, file)
             withdrawals = Withdrawals(scan, timeline, trust, protected).find(options["look_back_days"])
+            report("Comparing the deleted and written objects.")
+            withdrawals["withdrawals"] += Revivals(scan, timeline, trust).find()
     except (sqlite3.Error, OSError) as error:
         raise AuditError(
             f"Cannot store the changes: {error}. Nothing was changed. Check the free space in {directory} and "

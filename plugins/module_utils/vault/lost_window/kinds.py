@@ -17,6 +17,9 @@ ENTITY_DISABLED, ENTITY_ENABLED, ENTITY_SWITCHED = "entity disabled", "entity en
 ENTITY_WRITTEN, ENTITY_DELETED = "entity written", "entity deleted"
 MOUNT_ENABLED, MOUNT_MOVED, AUDIT_CHANGED = "mount enabled", "mount moved", "audit device changed"
 PREFIX_REVOKED, SNAPSHOT = "leases revoked by prefix", "snapshot taken"
+MOUNT_DISABLED, NAMESPACE_DELETED = "mount disabled", "namespace deleted"
+LEASE_REVOKED, KEYRING_ROTATED = "lease revoked", "encryption key rotated"
+LATER = "access written after the recovery"
 METADATA_WRITTEN, CANARY_READ = "secret metadata written", "read by the canary"
 
 _UNDECRYPTABLE = (
@@ -34,13 +37,13 @@ ADVICE = {
     "root credential rotated": "Vault has the wrong password. Set a new one in the external system and in Vault.",
     "static credential rotated": "Vault returns the wrong password. Rotate the role again.",
     "CA changed": "A key that was generated in the window is lost. Repeat the change, and reissue its certificates.",
-    "encryption key rotated": "Rotate the key again.",
+    KEYRING_ROTATED: "Rotate the key again.",
     **dict.fromkeys((TOKEN_REVOKED, SECRET_ID_DESTROYED, ENTITY_DISABLED, CERTIFICATE_REVOKED), _WITHDRAWN),
     **dict.fromkeys((ENTITY_SWITCHED, TOKEN_UNWRAPPED), _WITHDRAWN),
     PREFIX_REVOKED: "The tokens and leases below this prefix are valid again. The command also revokes newer ones.",
-    "lease revoked": "The lease exists again. If it belongs to a token, that token is valid again.",
+    LEASE_REVOKED: "The lease exists again. If it belongs to a token, that token is valid again.",
     **dict.fromkeys((ENTITY_DELETED, "policy deleted", "auth role deleted", "identity deleted"), _IS_BACK),
-    **dict.fromkeys(("mount disabled", "namespace deleted", "secret deleted", "other deletion"), _IS_BACK),
+    **dict.fromkeys((MOUNT_DISABLED, NAMESPACE_DELETED, "secret deleted", "other deletion"), _IS_BACK),
     "secret destroyed": "The secret can be read again. Destroy it again if it had leaked.",
     **dict.fromkeys(("policy written", "auth role written"), f"Withdrawn access may be granted again. {_REPEAT}"),
     **dict.fromkeys((AUDIT_CHANGED, MOUNT_ENABLED, "mount tuned", MOUNT_MOVED, "namespace written"), _REPEAT),
@@ -56,12 +59,22 @@ ADVICE = {
 }
 """The operator's task for each kind. The most urgent kind is first."""
 
-REMOVALS = frozenset(
-    {PREFIX_REVOKED, "identity deleted", "mount disabled", "policy deleted", "auth role deleted", "namespace deleted"}
+WITHDRAWING = (
+    *("policy written", "policy deleted", "auth role written", "auth role deleted", "identity written"),
+    *("identity deleted", ENTITY_WRITTEN, ENTITY_DELETED, MOUNT_DISABLED, NAMESPACE_DELETED),
+    *(PREFIX_REVOKED, LEASE_REVOKED, KEY_ROTATED, KEYRING_ROTATED),
 )
-"""Kinds that have removed access, which the restore has brought back."""
-MANUAL = REMOVALS | {"lease revoked", ENTITY_DELETED, "identity written", "policy written", "auth role written"}
 """Kinds that can withdraw access, and that only an operator repeats."""
+SOMETIMES_WITHDRAWING = (
+    "other write",
+    "other deletion",
+    "CA changed",
+    ENTITY_DISABLED,
+    ENTITY_ENABLED,
+    ENTITY_SWITCHED,
+)
+"""The same for an auth method, or for a path that matches _GRANTING."""
+_GRANTING = re.compile(r"entity.*|(static-)?roles?/.+|keys?/[^/]+(/config)?|issuer/[^/]+(/revoke)?|root|config/ca")
 
 _WRITE, _DELETE, _ANY = "(create|update|patch) ", "delete ", "(create|update|patch|delete) "
 _ENTITY = "entity(/(id|name)/.+)?"
@@ -85,15 +98,15 @@ _RULES: dict[str, list[tuple[str, Optional[str]]]] = {
         (_DELETE + "(policy|policies/[^/]+)/.+", "policy deleted"),
         (_WRITE + "(mounts|auth)/.+/tune", "mount tuned"),
         (_WRITE + "(mounts|auth)/.+", MOUNT_ENABLED),
-        (_DELETE + "(mounts|auth)/.+", "mount disabled"),
+        (_DELETE + "(mounts|auth)/.+", MOUNT_DISABLED),
         (_WRITE + "remount", MOUNT_MOVED),
         (_WRITE + "audit/test", None),
         (_ANY + "audit/.+", AUDIT_CHANGED),
         (_WRITE + "namespaces/.+", "namespace written"),
-        (_DELETE + "namespaces/.+", "namespace deleted"),
+        (_DELETE + "namespaces/.+", NAMESPACE_DELETED),
         (_WRITE + "(leases/)?revoke-(prefix|force)/.+", PREFIX_REVOKED),
-        (_WRITE + "(leases/)?revoke(/.+)?", "lease revoked"),
-        (_WRITE + "rotate(/keyring|/root)?", "encryption key rotated"),
+        (_WRITE + "(leases/)?revoke(/.+)?", LEASE_REVOKED),
+        (_WRITE + "rotate(/keyring|/root)?", KEYRING_ROTATED),
         (_WRITE + "wrapping/(un|re)wrap", TOKEN_UNWRAPPED),
         (_WRITE + "mfa/validate", LOGIN),
         (_WRITE + "(audit-hash|capabilities|tools/|wrapping/|(leases/)?renew|leases/lookup|step-down).*", None),
@@ -158,3 +171,9 @@ def classify(mount_type: str, operation: str, path: str, *, is_auth: bool) -> Op
         if mount_type in ("kv", "kv1"):
             break
     return None
+
+
+def can_withdraw(kind: str, path: str, *, is_auth: bool) -> bool:
+    """Return whether a change can end access in a way that only an operator repeats. `path` is below the mount."""
+    is_granting = not path.startswith("tidy") if is_auth else bool(_GRANTING.fullmatch(path))
+    return kind in WITHDRAWING or (kind in SOMETIMES_WITHDRAWING and is_granting)

@@ -18,7 +18,10 @@ class Period(TypedDict):
 
 
 class Withdrawal(TypedDict):
-    """Access that was withdrawn in the window. ``name`` is empty if the object is unknown."""
+    """Access that was withdrawn in the window. ``name`` is empty if the object is unknown.
+
+    If no repair can repeat it, ``type`` is the kind of the change, and ``name`` is a path. Format 1 lacks these.
+    """
 
     type: str
     scope: str

@@ -169,6 +169,8 @@ class Scan:
         # A backend has the time at which the shipper read a line, which is later after an outage.
         records = source.read(start - self.window.overlap, end + DAY, coverage.note)
         for entry, witnesses in self._parse(len(self.coverage) - 1, records):
+            if entry.time > end and (later := to_event(entry, self.cluster)) and later.values:
+                self.spool.add_event(later._replace(kind=kinds.LATER), witnesses)
             if not start <= entry.time <= end:
                 continue
             self.spool.add_entry(hash((entry.id, entry.time, entry.is_response)))

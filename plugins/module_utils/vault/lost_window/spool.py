@@ -18,7 +18,7 @@ from .events import Event
 NODE_FILE = 1 << 40
 """In a set of witnesses, which has one bit for each source, this bit marks a line from a node's own audit file."""
 
-_COLUMNS = ", ".join(Event._fields)
+_COLUMNS = ", ".join(f'"{name}"' for name in Event._fields)
 _BATCH = 5000
 _MAX_COPIES = 50
 _TOLERANCE = 0.1
@@ -60,7 +60,8 @@ def _group_copies(found: Mapping[Event, int]) -> Iterator[Change]:
     for event in sorted((one for one in responses or found if not one.no_change), key=lambda one: one.time):
         for copies in groups:
             first = copies[0][0]
-            if event.time - first.time < _TOLERANCE and event._replace(time=first.time, subject=first.subject) == first:
+            with_same_hmacs = event._replace(time=first.time, subject=first.subject, values=first.values)
+            if event.time - first.time < _TOLERANCE and with_same_hmacs == first:
                 copies.append((event, found[event]))
                 break
         else:

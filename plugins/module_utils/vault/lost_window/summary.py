@@ -34,6 +34,8 @@ from .scan import UNKNOWN_DEVICE
 
 _MAX_GAPS = 10
 _SCREEN_WITHDRAWALS = 50
+_MAX_POINTS = 10
+_REPEAT = "Repeat each change that was intended, and review again with the audit log since the recovery."
 _STILL_VALID = "THE PLANNED ACCESS IS STILL VALID."
 _WITHDRAW = Fix(
     "To withdraw it, run this again with -e vault_lost_window_until=end. After an intrusion, replace end with a time "
@@ -45,7 +47,7 @@ _HIDDEN = {
     kinds.LEASE_CREATED: "The names of the accounts are HMACed. audit_non_hmac_response_keys=username would show them.",
     kinds.CERTIFICATE_ISSUED: "Serial numbers are HMACed. audit_non_hmac_response_keys=serial_number would show them.",
     "policy written": "The texts of policies are HMACed. audit_non_hmac_request_keys=policy on sys/ would show them.",
-    "lease revoked": "Revoked lease IDs are HMACed. audit_non_hmac_request_keys=lease_id on sys/ would show them.",
+    kinds.LEASE_REVOKED: "Revoked lease IDs are HMACed. audit_non_hmac_request_keys=lease_id on sys/ would show them.",
 }
 
 
@@ -64,6 +66,8 @@ def list_limits(record: ReviewRecord) -> Iterator[Remark]:
             f"{', '.join(coverage['not_covered'][:_MAX_GAPS])}{more}. Either Vault or the canary was down, or changes "
             "are missing from this review."
         )
+    if record["format"] < 2 and any(one["kind"] in kinds.WITHDRAWING for one in record["changes"]):
+        yield OpenPoint("An earlier release made this review, and did not check the lost deletions and writes.")
     for source in record["sources"]:
         yield from _list_source_limits(source)
     for name, state in record["devices"].items():
@@ -128,7 +132,12 @@ def count_withdrawals(record: ReviewRecord) -> dict[str, int]:
 def format_totals(record: ReviewRecord) -> str:
     """Return the line with the number of withdrawals by status."""
     totals = ", ".join(f"{count} {status}" for status, count in count_withdrawals(record).items() if count)
-    return f"WITHDRAWN ACCESS: {totals or ('none found' if record['has_entries'] else 'unknown')}"
+    if totals or not record["has_entries"]:
+        return f"WITHDRAWN ACCESS: {totals or 'unknown'}"
+    has_unread = record["coverage"]["gap_count"] or any(one["cut_lines"] for one in record["sources"])
+    if has_unread or any(isinstance(one, OpenPoint) for one in list_limits(record)):
+        return "WITHDRAWN ACCESS: unknown. The part that could be checked has none"
+    return "WITHDRAWN ACCESS: none found"
 
 
 def list_lines(result: Mapping[str, Any]) -> list[str]:
@@ -169,15 +178,15 @@ def _list_remaining_work(record: ReviewRecord, rebuilt_crls: list[str]) -> Itera
     if count_withdrawals(record)["planned"]:
         # With a time in `until`, the review is the plan of the repair that follows it.
         yield Note(_STILL_VALID) if record["until"] else OpenPoint(_STILL_VALID, _WITHDRAW)
+    rows = [row for row in record["withdrawals"] if row["status"] == "open"]
     # A client that logs out, as the backup agent does, has not lost its access.
-    logouts = [row for row in record["withdrawals"] if row["status"] == "open" and row["path"].endswith("/revoke-self")]
-    if (unrepeated := count_withdrawals(record)["open"] - len(logouts)) > 0:
-        text = f"Withdrawals that the repair cannot repeat, so that their access may be valid: {unrepeated}."
+    logouts = [row for row in rows if row["path"].endswith("/revoke-self")]
+    shown = [row for row in rows if not row["path"].endswith("/revoke-self")][:_MAX_POINTS]
+    for row in shown:
+        yield OpenPoint(f"WITHDRAWN ACCESS MAY WORK AGAIN: {row['name'] or row['path']} ({row['type']}).")
+    if (more := count_withdrawals(record)["open"] - len(logouts) - len(shown)) > 0:
+        text = f"More withdrawals that the repair cannot repeat, so that their access may be valid: {more}."
         yield OpenPoint(text, Fix("The page has the reason for each, and its command if the object is known."))
-    if manual := [one for one in record["changes"] if one["kind"] in kinds.MANUAL]:
-        listed = ", ".join(f"{one['kind']} ({one['count']})" for one in manual)
-        kind = OpenPoint if any(one["kind"] in kinds.REMOVALS for one in manual) else Note
-        yield kind(f"THE REPAIR DOES NOT REPEAT these changes, which may have withdrawn access too: {listed}.")
     if mounts := ", ".join(rebuilt_crls):
         yield Note(f"The CRL numbers of {mounts} may be lower than before.", Fix("Clear the CRL caches."))
 
@@ -196,6 +205,8 @@ def _tabulate_sources(record: ReviewRecord) -> Table:
 def _describe_status(record: ReviewRecord, status: str, count: int) -> Section:
     rows = [_describe_withdrawal(one) for one in record["withdrawals"] if one["status"] == status]
     notices = [Notice(f"{count - len(rows)} more are too many for the record.")] if count > len(rows) else []
+    if rows and status == "open":
+        notices.append(Notice(_REPEAT))
     table = Table(("Object", "Withdrawn", "Reason and command"), rows, _SCREEN_WITHDRAWALS, len(rows))
     return Section(f"Withdrawn access: {count} {status}", notices=notices, table=table)
 

@@ -39,6 +39,7 @@ def make_result(**fields):
     source |= {"problems": [], "cut_lines": 0, "devices": ["file/"], "log_raw": False}
     sources = [{**source, "gap_count": 1, "not_covered": ["2026-12-29T10:02Z to 2026-12-29T10:03Z"]}]
     known = {
+        "format": 2,
         "has_entries": True,
         "sources": sources,
         "coverage": sources[0] | {"not_covered": ["one minute"]},
@@ -62,7 +63,7 @@ def test_a_review_has_its_remarks_and_commands():
     changes = [make_group(kinds.KEY_ROTATED, "transit/keys/k"), make_group("policy deleted", "sys/x", delete, 300)]
     result = make_result(withdrawals=rows, changes=changes, until=None)
     result["record"]["withdrawal_counts"]["unresolved"] = 7
-    sentences = ["NOT COVERED", "STILL VALID", "vault_lost_window_until=end", "DOES NOT REPEAT", "Do not rotate"]
+    sentences = ["NOT COVERED", "STILL VALID", "vault_lost_window_until=end", "MAY WORK AGAIN", "Do not rotate"]
     sentences += ["it is protected", "7 more are too many", "changes.jsonl has all 300", "10:02Z to"]
     check(result, "yellow", sentences, [*(row["command"] for row in rows), delete])
     assert list_lines(result)[0] == "WITHDRAWN ACCESS: 1 planned, 8 open"
@@ -101,13 +102,24 @@ def test_the_confirmation_does_not_accept_a_mistyped_actor():
 
 
 @pytest.mark.parametrize(
-    ("withdrawal", "kind", "is_success"),
+    ("withdrawal", "version", "is_success"),
     [
-        ({}, "secret deleted", False),
-        ({"path": "auth/token/revoke-self"}, "policy written", True),
-        ({"status": "withdrawn again"}, "auth role deleted", False),
+        ({}, 2, False),
+        ({"path": "auth/token/revoke-self"}, 2, True),
+        ({"status": "withdrawn again"}, 2, True),
+        ({"status": "withdrawn again"}, 1, False),
     ],
 )
-def test_a_repair_fails_while_withdrawn_access_may_be_valid(withdrawal, kind, is_success):
+def test_a_repair_fails_while_withdrawn_access_may_be_valid(withdrawal, version, is_success):
     rows = [make_withdrawal("a", "open", "it is protected") | withdrawal]
-    assert judge(build_report(make_result(withdrawals=rows, changes=[make_group(kind, "x")]))).is_success is is_success
+    result = make_result(withdrawals=rows, changes=[make_group("policy written", "x")], format=version)
+    assert judge(build_report(result)).is_success is is_success
+
+
+def test_none_found_needs_a_window_that_was_read_whole():
+    result = make_result()
+    assert "unknown" in list_lines(result)[0]
+    result["record"]["coverage"]["gap_count"] = 0
+    assert "none found" in list_lines(result)[0]
+    result["record"]["sources"][0]["problems"] = ["It is not responding."]
+    assert "unknown" in list_lines(result)[0]

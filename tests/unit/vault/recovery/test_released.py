@@ -417,6 +417,6 @@ def test_record_of_the_lost_window(tmp_path):
         SimpleNamespace(identity=record["cluster"]),
     )
     assert lost_window._load_plan(path, options, cluster) == (record, [])
-    copy(source, path, format=2)
-    with pytest.raises(NewerFormatError, match="format 2"):
+    copy(source, path, format=3)
+    with pytest.raises(NewerFormatError, match="format 3"):
         lost_window._load_plan(path, options, cluster)
