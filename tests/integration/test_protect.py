@@ -316,6 +316,7 @@ def test_each_login_does_its_job_and_nothing_else(user, tmp_path):
     recovery = user.log_in(user.kit["vault_recovery_auth"])
     assert check_secret(recovery, CANARY).readable
     assert recovery.request("GET", "app/metadata/db")["data"]["current_version"]
+    assert all(recovery.request("GET", path) for path in ("sys/policies/acl/default", "auth/custodes/role/snapshot"))
     assert check_cluster(recovery, [], {}, "", databases=True)["unchecked"] == []
     with pytest.raises(VaultAuthError):
         user.log_in(user.kit["vault_protect_test_auth"])

@@ -98,8 +98,11 @@ _REVIEW: dict[str, Rules] = {
     "transit": {"keys/+": "read"},
     "pki": {"certs": "list"},
     "database": {"config/": "list"},
-    "kubernetes": {"config": "read"},
-    "approle": {"role/+/secret-id": "list", "role/+/secret-id-accessor/lookup": "update"},
+    "system": {"policies/acl/*": "read"},
+    "identity": dict.fromkeys(("group/*", "entity/name/*"), "list read"),
+    "userpass": {"users/+": "read"},
+    "kubernetes": {"config": "read", "role/+": "read"},
+    "approle": {"role/+": "read", "role/+/secret-id": "list", "role/+/secret-id-accessor/lookup": "update"},
 }
 """By type of mount. A wildcard for the mount would also match the secrets of KV version 1."""
 _COUNT: dict[str, Rules] = {"kv2": {"metadata/*": "list"}, "kv1": {"*": "list"}}
