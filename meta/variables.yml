@@ -268,7 +268,8 @@ playbooks:
       vault_store: Snapshot store, for a run without a kit.
   rebuild_vault:
     roles: [vault_server, vault_recovery]
-    also: [vault_store, vault_store_credentials, vault_escrow_stores, vault_rpo, vault_key_shares, vault_api_addr, vault_product]
+    also: [vault_store, vault_store_credentials, vault_escrow_stores, vault_rpo, vault_key_shares, vault_api_addr, vault_product, vault_binary,
+           vault_kit_password, vault_protect_vault]
     variables:
       configuration_snapshot: >-
         Name of the configuration snapshot. Default: latest. After an intrusion, choose an earlier one, because the newest can contain the intruder's

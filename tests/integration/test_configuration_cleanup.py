@@ -9,6 +9,8 @@ import re
 import tarfile
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.servers import configuration_snapshots
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import StoreSpec
+from lab.pki import Authority
 from lab.playbook import Playbook
 from pyrage import x25519
 
@@ -53,34 +55,64 @@ def test_the_backup_authenticates_its_snapshot(tmp_path):
     run = Playbook(variables, tmp_path / "run", inventory, "playbooks/back_up_configuration.yml").run()
 
     assert (run.rc, KEY in run.output) == (0, False), run.output
-    fetched = configuration_snapshots.fetch([{**store, "age_identity": str(IDENTITY)}], "latest", tmp_path / "out")
+    fetched = configuration_snapshots.fetch(
+        [StoreSpec({**store, "age_identity": str(IDENTITY)})], "latest", tmp_path / "out"
+    )
     assert fetched["authentic"]
 
 
-def test_a_rebuild_stops_at_a_forged_snapshot_and_leaves_no_decrypted_file(tmp_path):
-    (inventory := tmp_path / "hosts").write_text("[vault]\na vault_api_addr=https://127.0.0.1:1\n")
-    options = {"package": "evil", "product": "openbao", "seal_type": "shamir", "data_path": str(tmp_path / "data")}
-    options |= {"config_directory": "/etc/vault.d", "tls_cert_file": "/cert", "tls_key_file": "/cert"}
+def save_node(tmp_path, files, log_key=None, **options):
+    """Store a snapshot of the node `a`. Return a function that runs rebuild_vault with an inventory."""
+    options |= {"product": "openbao", "seal_type": "shamir", "config_directory": "/etc/vault.d"}
+    options |= {"tls_cert_file": "/cert", "tls_key_file": "/key"}
     saved = {f"vault_server_{name}": value for name, value in options.items()}
-    files = {configuration_snapshots.VARIABLES: json.dumps(saved), "/cert": "", "/etc/vault.d/ca.pem": "CA"}
+    files = {configuration_snapshots.VARIABLES: json.dumps(saved), **files}
     members = {"index.json": json.dumps({"files": files}), **{f"files{path}": text for path, text in files.items()}}
     with tarfile.open(tmp_path / "a.tar.gz", "w:gz") as archive:
         for name, text in members.items():
             (member := tarfile.TarInfo(name)).size = len(text)
             archive.addfile(member, io.BytesIO(text.encode()))
     store = {"type": "filesystem", "path": str(tmp_path)}
-    forger = [{**store, "age_recipients": [str(IDENTITY.to_public())]}]
-    configuration_snapshots.save(forger, tmp_path, print, check_mode=False)
+    writer = [StoreSpec({**store, "age_recipients": [str(IDENTITY.to_public())], "log_key": log_key})]
+    configuration_snapshots.save(writer, tmp_path, print, check_mode=False)
     variables = {**LOCAL, "vault_store": {**store, "log_key": KEY}, "vault_recovery_age_identity": str(IDENTITY)}
     variables["vault_recovery_directory"] = str(tmp_path / "recovery")
 
-    def rebuild(*arguments, **more):
+    def rebuild(hosts, *arguments, **more):
+        (inventory := tmp_path / "hosts").write_text(f"[vault]\n{hosts}\n")
         return Playbook(variables | more, tmp_path / "run", inventory, "playbooks/rebuild_vault.yml").run(*arguments)
 
-    refused = rebuild()
+    return rebuild
+
+
+def test_a_rebuild_stops_at_a_forged_snapshot_and_leaves_no_decrypted_file(tmp_path):
+    rebuild = save_node(tmp_path, {"/etc/vault.d/ca.pem": "CA"}, package="evil")
+
+    refused = rebuild("a")
     assert (refused.rc, "vault_server_package is evil" in refused.output) == (2, True), refused.output
-    assert "Check whether the host has Raft data" not in refused.output
+    assert "Show what the operator must bring" not in refused.output
     risk = re.search(r"unauthentic_configuration:\w+", refused.output)[0]
-    accepted = rebuild("--check", custodes_accept_risks=risk)
+    accepted = rebuild("a", "--check", custodes_accept_risks=risk)
     assert accepted.rc == 0, accepted.output
     assert {path.name: path.read_text() for path in (tmp_path / "recovery").iterdir()} == {"saved-ca.pem": "CA"}
+
+
+def test_a_saved_certificate_serves_only_the_hosts_that_it_names(tmp_path):
+    authority = Authority(tmp_path / "ca")
+    paths = dict(zip(("/cert", "/key"), authority.issue("a", ["a"]), strict=True))
+    paths["/etc/vault.d/ca.pem"] = authority.ca_file
+    rebuild = save_node(tmp_path, {name: path.read_text() for name, path in paths.items()}, KEY)
+
+    finished = rebuild("a\nnew", "--check")
+
+    assert finished.rc == 0, finished.output
+    lists = dict(re.findall(r"(?s)ok: \[(a|new)\] =>(.*?)old node", finished.output))
+    assert {host: "temporary CA" in text for host, text in lists.items()} == {"a": False, "new": True}
+
+
+def test_a_host_cannot_choose_a_file_of_the_controller_as_its_program(tmp_path):
+    rebuild = save_node(tmp_path, {}, KEY, install_method="binary", binary="/bin/true")
+
+    refused = rebuild("new", "--check")
+    assert (refused.rc, "Set vault_binary" in refused.output) == (2, True), refused.output
+    assert rebuild("new", "--check", vault_binary="/bin/true").rc == 0

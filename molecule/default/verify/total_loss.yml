@@ -70,22 +70,21 @@
           vault_key_shares: "{{ (lookup('ansible.builtin.file', lab_directory ~ '/init.json') | from_json).recovery_keys_b64 }}"
           vault_recovery_canaries: [secret/dr/canary]
 
-    - name: Verify that the playbook names the missing keys first
+    - name: Verify that check mode names the missing keys
       ansible.builtin.command:
-        argv: "{{ command }}"
+        argv: "{{ command + ['--check'] }}"
       changed_when: false
-      register: refused
-      failed_when: refused.rc == 0 or 'vault_server_tls_key' not in refused.stdout or 'No host was changed' not in refused.stdout + refused.stderr
+      register: listed
+      failed_when: listed.rc != 0 or 'vault_server_tls_key' not in listed.stdout or 'AWS_SECRET_ACCESS_KEY' not in listed.stdout
 
     - name: Run the playbook with the keys
       ansible.builtin.command:
         argv: "{{ command + ['--extra-vars', keys] }}"
       changed_when: true
 
-    - name: Verify that no decrypted file and no download remains
+    - name: Verify that no download remains
       ansible.builtin.assert:
         that:
-          - (lab_directory ~ '/recovery/unpacked') is not exists
           - (lab_directory ~ '/recovery/downloads') is not exists
 
 - name: Verify the plugin

@@ -16,6 +16,7 @@ from ...module_utils.base.errors import CustodesError, RecoveryError
 from ...module_utils.pki.chain import get_alt_names
 from ...module_utils.pki.node_certificates import read_leaf
 from ...module_utils.vault.node.server_jobs import InstallJob, StartJob, SurveyJob
+from ...module_utils.vault.recovery.rebuild.conversion import read_converted
 from ...module_utils.vault.recovery.rebuild.questions import SECRETS, read_typed_secrets
 from ...module_utils.vault.recovery.rebuild.rewrite import HostPlan
 from ...module_utils.vault.recovery.rebuild.rewrite_secrets import fill_secrets
@@ -86,7 +87,9 @@ class RebuildHost:
         given = read_set(self._variables, [SECRETS]).get(SECRETS, {})
         if not isinstance(given, dict) or not all(isinstance(value, str | None) for value in given.values()):
             raise RecoveryError(f"{SECRETS} must be a dictionary of strings. Put its values in quotes.")
-        return {name: value or "" for name, value in given.items()}
+        converted = read_converted(self.task.variables["hostvars"], self.task.host)
+        known = converted.secrets if converted else {}
+        return {**known, **{name: value or "" for name, value in given.items()}}
 
     def _read_secrets(self, plan: HostPlan) -> dict[str, str]:
         typed = read_answers(self.task.variables.get("vault_recovery_result"))

@@ -1,57 +1,232 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The controller's steps of rebuild_vault around the unpacked configuration snapshot."""
+"""The controller's steps of rebuild_vault before and after the recovery."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import os
+import re
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
+from urllib.parse import urlsplit
+
+from ansible import constants
+from ansible.errors import AnsibleError
 
 from ...filter.controller_path import controller_path
-from ...module_utils.base.disk.files import explain, new_file, read_regular
-from ...module_utils.base.disk.paths import make_directory, remove_tree
-from ...module_utils.base.door.marks import on_controller
+from ...module_utils.base.disk.files import new_file, read_regular
+from ...module_utils.base.disk.paths import make_directory
+from ...module_utils.base.door.marks import Private, on_controller
+from ...module_utils.base.errors import ConfigurationError, CustodesError, TlsError
 from ...module_utils.base.untrusted import MAX_BYTES
-from ...module_utils.report.model import OpenPoint
+from ...module_utils.report.model import Note
 from ...module_utils.vault.backup.servers.configuration_risks import find_risks
+from ...module_utils.vault.backup.servers.configuration_snapshots import Fetched, SavedHost
+from ...module_utils.vault.node.server.program import read_binary
+from ...module_utils.vault.recovery.rebuild import conversion
+from ...module_utils.vault.recovery.rebuild.certificate_steps import CA_FILE
+from ...module_utils.vault.recovery.rebuild.rewrite import match_sources
+from ...module_utils.vault_api.login.auth import find_token
 from .. import run_state
-from ..ansible_core import to_plain
+from ..ansible_core import Result, to_plain
 from ..door.task import Task
-from ..inputs.stores import find_key
+from ..inputs.stores import find_key, stores, with_key
+from ..inputs.variables import Reader
+from ..terminal.prompts import ask
+from ..values import read_set
+from .node_certificates import read_operator_certificate
 
-_FETCHED = "__rebuild_saved"
-"""The variable with the result of configuration_snapshot_fetch. It can contain a secret, so it is no argument."""
+_WORK_DIRECTORY = Path(constants.DEFAULT_LOCAL_TMP, "custodes-rebuild")
+"""The decrypted files can contain secrets. Ansible removes this directory, however the run ends."""
+_CERTIFICATE, _KEY, _CA = (f"vault_server_{name}" for name in ("tls_cert", "tls_key", "ca_cert"))
+_OF_CLUSTER = [f"vault_server_{name}" for name in ("product", "cluster_name", "seal_type")]
+_ENVIRONMENT = "vault_server_environment"
+
+
+@dataclass(frozen=True, repr=False)
+class Choice:
+    """What a configuration snapshot gives to one new host.
+
+    Attributes:
+        variables: the saved options of vault_server that the operator has not set.
+        missing: the options that name a file of the controller, each with a description. The program needs them.
+        bring: a line for each thing that the operator must bring.
+    """
+
+    source: conversion.Source
+    variables: dict[str, Any]
+    missing: list[str]
+    bring: list[str]
+
+
+@dataclass(frozen=True, repr=False)
+class Plan:
+    """The chosen configuration snapshot.
+
+    Attributes:
+        variables: those of the recovery that the operator has not set.
+        summary: sentences without a secret.
+        problem: why the rebuild cannot begin, or "".
+    """
+
+    hosts: dict[str, Choice] = field(default_factory=dict)
+    variables: dict[str, str] = field(default_factory=dict)
+    summary: list[str] = field(default_factory=list)
+    problem: str = ""
 
 
 @on_controller
-def prepare(task: Task, directory: str) -> dict[str, Any]:
-    """Create the recovery's private directory. Return the ``dest`` of the files and the ``key``. Use no_log."""
-    make_directory(controller_path(directory))
-    return {"dest": str(Path(controller_path(directory), "unpacked")), "key": find_key(task.templar)}
-
-
-@on_controller
-def confirm(task: Task, hosts: Sequence[str]) -> dict[str, str]:
-    """Stop at the risks of the snapshot. Return the path of its ``ca_cert``, or ""."""
-    fetched = to_plain(task.variables[_FETCHED])
-    task.consent.require(*find_risks(fetched, hosts))
-    saved = fetched["hosts"][hosts[0]]["variables"].get("vault_server_ca_cert")
-    if not saved:
-        return {"ca_cert": ""}
-    # The commands in the record of the recovery name this file, so it must outlast the unpacked ones.
-    kept = Path(fetched["path"]).parent.with_name("saved-ca.pem")
-    with new_file(kept) as file:
-        file.write(read_regular(saved, MAX_BYTES))
-    return {"ca_cert": str(kept)}
-
-
-@on_controller
-def clean(task: Task) -> None:
-    """Remove the decrypted files, also those of earlier runs. Each run unpacks its own."""
-    unpacked = Path(task.variables[_FETCHED]["path"]).parent
+def choose(task: Task) -> Plan:
+    """Fetch the snapshot, stop at its risks, and give each host an old node. The task needs no_log."""
     try:
-        remove_tree(unpacked)
-    except OSError as error:
-        run_state.report(OpenPoint(f"Cannot remove {unpacked}: {explain(error)}. It can contain secrets. Remove it."))
+        return _choose(task, Reader("rebuild_vault", task.templar, task.variables))
+    except (CustodesError, AnsibleError, OSError) as error:
+        return Plan(problem=str(error))
+
+
+def _choose(task: Task, reader: Reader) -> Plan:
+    groups = task.variables["groups"]
+    if groups.get("vault_site_b") or reader.get("vault_recovery_nodes"):
+        raise _refuse(
+            "a recovery builds no servers with vault_site_b or vault_recovery_nodes. Use only the group vault"
+        )
+    fetched, identity = _fetch(task, reader)
+    nodes = {name: host for name, host in fetched["hosts"].items() if host["variables"]}
+    clusters = {str([node["variables"].get(name) for name in _OF_CLUSTER]) for node in nodes.values()}
+    if not nodes:
+        raise _refuse(f"{fetched['name']} has no node of the role vault_server. Set configuration_snapshot to another")
+    if len(clusters) > 1 and not set(groups["vault"]) <= nodes.keys():
+        raise _refuse(f"the nodes {', '.join(nodes)} are of several clusters. Give each host the name of its node")
+    sources = match_sources(nodes, groups["vault"])
+    task.consent.require(*find_risks(fetched, list(dict.fromkeys(sources.values()))))
+
+    hosts = {}
+    for host, name in sources.items():
+        hosts[host] = _choose_for_host(task, host, nodes[name], f"{fetched['path']}/{name}")
+    first = nodes[sources[groups["vault"][0]]]["variables"]
+    variables = {"vault_recovery_age_identity": identity, "vault_product": first["vault_product"]}
+    if _CA in first:
+        # The commands in the record of the recovery name this file, so it must outlast the unpacked ones.
+        kept = _locate_directory(reader) / "saved-ca.pem"
+        make_directory(kept.parent)
+        with new_file(kept) as file:
+            file.write(read_regular(first[_CA], MAX_BYTES))
+        variables["vault_recovery_ca_cert"] = str(kept)
+    others = f"To use another one, set configuration_snapshot: {', '.join(fetched['names'])}"
+    unset = {name: value for name, value in variables.items() if not reader.get(name)}
+    return Plan(hosts, unset, [f"{fetched['name']} from {fetched['store']}", *fetched["problems"], others])
+
+
+def _refuse(problem: str) -> ConfigurationError:
+    return ConfigurationError(f"Cannot rebuild the cluster: {problem}. No host was changed.")
+
+
+def _locate_directory(reader: Reader) -> Path:
+    return Path(controller_path(reader.get("vault_recovery_directory") or "vault-recovery"))
+
+
+def _fetch(task: Task, reader: Reader) -> tuple[Fetched, str]:
+    """Return the unpacked snapshot, and the private age key."""
+
+    def read(name: str) -> list[dict[str, Any]]:
+        return stores(reader.get(name) or [], name, controller=True)
+
+    first = read("vault_recovery_store") or read("vault_store")
+    if not first:
+        raise _refuse("set vault_store")
+    question = "Enter the private age key that decrypts the configuration, or paste its file"
+    identity = reader.get("vault_recovery_age_identity") or first[0].get("age_identity") or ask(question, True) or ""
+    if not re.search("AGE-SECRET-KEY-1[0-9A-Z]{58}", identity):
+        raise _refuse("it needs a complete key that starts with AGE-SECRET-KEY-1. Set vault_recovery_age_identity")
+    opened = [{**store, "age_identity": identity} for store in first + read("vault_recovery_other_stores")]
+    options = {
+        "stores": with_key(opened, [find_key(task.templar)]),
+        "name": reader.get("configuration_snapshot") or "latest",
+        "dest": str(_WORK_DIRECTORY),
+    }
+    result = task.run_module("custodes.security_dr.configuration_snapshot_fetch", options)
+    if result.get("failed"):
+        raise ConfigurationError(result["msg"])
+    return cast(Fetched, to_plain(result)), identity
+
+
+def _choose_for_host(task: Task, host: str, node: SavedHost, directory: str) -> Choice:
+    of_host, old = task.variables["hostvars"][host], node["variables"]
+    # hostvars lacks the variables of an import_playbook.
+    given = {*of_host, *task.variables}
+    saved = dict(old)
+    # The recovery names each node after its host.
+    saved.pop("vault_server_node_id", None)
+    binary = read_set(of_host, ["vault_binary"]).get("vault_binary")
+    if binary and "vault_server_install_method" not in given:
+        program = read_binary(controller_path(binary))
+        saved.update(vault_server_install_method="binary", vault_server_binary_on_host=False)
+        saved.update(vault_server_binary=program["path"], vault_server_checksum=f"sha256:{program['sha256']}")
+        given.add("vault_server_archive")
+    if given.isdisjoint((_CERTIFICATE, _KEY)) and not _has_usable_certificate(task, host, saved):
+        saved = {name: value for name, value in saved.items() if name not in (_CERTIFICATE, _KEY)}
+
+    lacking = {name: f"{name}: {text}" for name, text in node["bring"].items() if name not in {*given, *saved}}
+    missing = [line for name, line in lacking.items() if name not in (_CERTIFICATE, _KEY, _ENVIRONMENT)]
+    source = conversion.Source(
+        name=Path(directory).name,
+        directory=f"{directory}/files",
+        plugins=[plugin["dest"] for plugin in node["plugins"]],
+        seal_key_files=list(filter(os.path.isabs, node["seal_key_files"])),
+        needs_environment=_ENVIRONMENT in lacking,
+    )
+    bring = [line for name, line in lacking.items() if name not in (_CERTIFICATE, _KEY)]
+    bring += [f"the seal key {path}" for path in source.seal_key_files]
+    is_shamir = old.get("vault_server_seal_type") == "shamir"
+    bring.append("key shares" if is_shamir else "the KMS, and a login or key shares")
+    if _KEY not in {*given, *saved}:
+        bring.append(f"{_KEY}, with {_CERTIFICATE} if the address is new. Without them, a temporary CA signs a new key")
+    return Choice(source, {name: value for name, value in saved.items() if name not in given}, missing, bring)
+
+
+def _has_usable_certificate(task: Task, host: str, saved: Mapping[str, Any]) -> bool:
+    """Return whether the snapshot has the key of a certificate that is still valid, and valid for the new host."""
+    of_host = read_set(
+        task.variables["hostvars"][host],
+        ["vault_api_addr", "ansible_host", "vault_recovery_tls_server_name", "vault_recovery_ca_cert", _CA],
+    )
+    names = [urlsplit(of_host.get("vault_api_addr", "")).hostname, host, of_host.get("ansible_host")]
+    names.append(of_host.get("vault_recovery_tls_server_name"))
+    try:
+        loader = task.definition.get_loader()
+        return bool(read_operator_certificate(loader, {**saved, **of_host}, [str(name) for name in names if name]))
+    except TlsError:
+        return False
+
+
+@on_controller
+def convert(task: Task, source: conversion.Source, deployment: Private[conversion.Deployment]) -> Result:
+    """Return the ``path`` of the host's `Converted`. The role has installed the program."""
+    result = task.call("vault.node.server_tasks.describe_program", {"path": deployment.program})
+    if result.get("failed"):
+        return result
+    path = _WORK_DIRECTORY / f"{task.host}.json"
+    conversion.convert(source, deployment, result["program"]).write(path)
+    return {"path": str(path)}
+
+
+@on_controller
+def plan_backups(task: Task, urls: Sequence[str]) -> Result:
+    """Return the ``variables`` with which protect_vault reaches the recovered nodes, or none. Use no_log."""
+    reader = Reader("rebuild_vault", task.templar, task.variables)
+    login = reader.get("vault_protect_vault") or {}
+    if not (reader.get("vault_kit_password") and (login or find_token({}, os.environ))):
+        question = "Token of an administrator, from before the snapshot, to start the backups. Leave it empty to skip"
+        login = {"token": (ask(question, True) or "").strip()}
+        if not login["token"]:
+            run_state.report(Note("THE NEW HOSTS HAVE NO BACKUP. Run protect_vault."))
+            return {"variables": {}}
+    # VAULT_ADDR and VAULT_CACERT may still be those of the lost cluster.
+    variables: dict[str, Any] = {"vault_protect_vault": {**login, "url": urls[0]}}
+    ca_file = _locate_directory(reader) / CA_FILE
+    if ca_file.is_file() and ca_file.stat().st_size:
+        variables["vault_recovery_ca_cert"] = variables["vault_protect_vault"]["ca_cert"] = str(ca_file)
+    return {"variables": variables}

@@ -27,9 +27,7 @@
       - name: ca.pem
         path: "{{ __vault_server_ca_file }}"
         mode: "0644"
-        content: >-
-          {{ lookup('ansible.builtin.file', vault_server_ca_cert | custodes.security_dr._call('inputs.paths.operator_path', 'files'), rstrip=false)
-          | custodes.security_dr.file_text if vault_server_ca_cert else '' }}
+        content: "{{ __vault_server_ca }}"
       - name: server.pem
         path: "{{ vault_server_tls_cert_file }}"
         content: >-

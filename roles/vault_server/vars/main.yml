@@ -35,6 +35,9 @@ __vault_server_config_file: "{{ vault_server_config_directory }}/{{ vault_server
 __vault_server_environment_file: /etc/vault-environment/{{ vault_server_service }}.env
 __vault_server_former_environment_file: "{{ vault_server_config_directory }}/{{ vault_server_product }}.env"
 __vault_server_ca_file: "{{ vault_server_config_directory }}/ca.pem"
+__vault_server_ca: >-
+  {{ lookup('ansible.builtin.file', vault_server_ca_cert | custodes.security_dr._call('inputs.paths.operator_path', 'files'), rstrip=false)
+  | custodes.security_dr.file_text if vault_server_ca_cert else '' }}
 __vault_server_unit_file: /etc/systemd/system/{{ vault_server_service }}.service
 __vault_server_certificate_files: ["{{ __vault_server_ca_file }}", "{{ vault_server_tls_cert_file }}", "{{ vault_server_tls_key_file }}"]
 __vault_server_program: "{{ '/usr/bin' if vault_server_install_method == 'package' else '/usr/local/bin' }}/{{ __vault_server_traits.command }}"

@@ -8,20 +8,22 @@ A recovery must not wait for the code that it does not need before Vault serves,
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any, cast
 
-from ...base.door.marks import EMPTY, Private, on_host
+from ...base.door.marks import Private, on_host
 from ...base.door.tasks import HostTask
-from ...base.errors import CustodesError
+from ...base.errors import CustodesError, RecoveryError
 from ...net.deadline import start_in_thread
+from ...vault_api.products import parse_version_output
 from .agent.environment import SYSTEM_PYTHON, describe_python
 from .lock import lock_node
 from .new_host import blank_host
 from .origin_query import query_nodes
 from .server.install import Installer
-from .server.saved import Account, Entry
+from .server.saved import Account, Entry, InstalledProgram
+from .server.tree import Tree
 from .server_jobs import InstallJob, StartJob, SurveyJob
 from .tls import files as tls_files
 
@@ -49,6 +51,18 @@ def upload(task: HostTask, files: dict[str, str], reads_back: bool, agent_name: 
     result = upload_files(task.run_program, agent_name, files, reads_back=reads_back, check_mode=task.check_mode)
     task.report(*result.pop("remarks"))
     return result
+
+
+@on_host
+def describe_program(task: HostTask, path: str) -> Result:
+    """Return the ``program`` that the role vault_server has installed, which belongs to root."""
+    found = parse_version_output(task.run_program([path, "version"]).stdout)
+    if not found:
+        raise RecoveryError(f"Cannot use {path}: it prints no version of Vault or OpenBao. Set vault_binary.")
+    tree = Tree(Account(name="root", groups=["root"], home="", shell=""), {})
+    entry = tree.add_large(path)
+    program = InstalledProgram(product=found[0], version=found[1], path=entry["path"], entries=[*tree.entries.values()])
+    return {"program": program}
 
 
 @on_host
@@ -110,19 +124,14 @@ def apply(
     task: HostTask,
     account: dict[str, Any] | None = None,
     entries: Private[Sequence[dict[str, Any]]] = (),
-    uploads: Mapping[str, str] = EMPTY,
 ) -> Result:
-    """Create an account, directories and files on any host. server/saved.py has their formats.
-
-    Args:
-        uploads: the path of a copy of each large file, by checksum.
-    """
+    """Create an account, directories and files on any host. server/saved.py has their formats."""
     # Masking each path would garble the result.
     task.mask_only(())
     installer = Installer(task.run_program, check_mode=task.check_mode)
     if account:
         installer.add_account(cast(Account, account), corrects=True)
-    installer.add_entries(cast(Sequence[Entry], entries), uploads)
+    installer.add_entries(cast(Sequence[Entry], entries), {})
     return {"changed": bool(installer.changes), "changes": installer.changes}
 
 

@@ -16,13 +16,14 @@ from ...base.errors import CustodesError, RecoveryError
 from ...vault_api.sites.record import GROUPS
 from ..kit.location import MARKER, find_kit
 from ..kit.namespace import read_namespace
-from ..kit.servers import read_servers
+from ..kit.servers import read_servers, recall_servers
 from .engine import discovery, opening
 from .engine.context import Context
 from .engine.procedure_options import ReplaceOptions
 from .engine.run import Operation
 from .engine.step import BaseStep, OnHosts, Work, skip_passed
 from .rebuild import namespace_steps, old_machines, survey
+from .rebuild.conversion import read_converted
 from .rebuild.progress import KitRun, NamespaceRun, RebuildRun
 from .replace import survey as replace_survey
 from .replace.progress import ReplaceRun
@@ -58,9 +59,15 @@ def _check_inventory(context: Context) -> None:
 
 
 def _read_servers(context: Context) -> RebuildRun:
-    if context.inventory.kit is None:
+    kit, hostvars = context.inventory.kit, context.inventory.hostvars
+    converted = {host.name: one for host in context.settings.hosts if (one := read_converted(hostvars, host.name))}
+    if converted:
+        servers = {host: one.server for host, one in converted.items()}
+        plugins = {sha256: path for one in converted.values() for sha256, path in one.files.items()}
+        return RebuildRun(servers, own_pki=recall_servers(kit).own_pki if kit else None, files=plugins)
+    if kit is None:
         return RebuildRun()
-    saved = read_servers(context.inventory.kit)
+    saved = read_servers(kit)
     return RebuildRun(saved.servers, saved.stored, saved.own_pki)
 
 

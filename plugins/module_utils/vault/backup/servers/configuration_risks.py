@@ -8,15 +8,15 @@ from __future__ import annotations
 import hashlib
 import re
 import shlex
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from pathlib import Path
-from typing import Any
 
 from ....base.hiding.redaction import hide_in_file
 from ....base.text import shorten_output
 from ....report.commands import format_variable
 from ....report.model import Fix, RepeatedFix
 from ....report.risks import Risk
+from .configuration_snapshots import Fetched, SavedHost
 
 MAX_LINES, MAX_LINE_LENGTH = 60, 240
 
@@ -27,15 +27,17 @@ _MAX_UNIT_BYTES = 2**16
 _COMMAND = re.compile(r"^[ \t]*(Exec\w+[ \t]*=.*)", re.MULTILINE)
 
 
-def find_risks(fetched: Mapping[str, Any], hosts: Sequence[str]) -> list[Risk]:
-    """Return the risks of a rebuild of these hosts from a result of `configuration_snapshots.fetch`. Raises OSError."""
+def find_risks(fetched: Fetched, hosts: Sequence[str]) -> list[Risk]:
+    """Return the risks of a rebuild of these hosts. Raises OSError."""
     name, skipped = fetched["name"], fetched["newer"]
     if not fetched["authentic"]:
         text = (
             f"No log_key of this run authenticates the configuration snapshot {name}. A writer of the store can have "
             "forged it, and this run installs it as root."
         )
-        advice = f"If you have the kit, run this there. Otherwise, check the files in {fetched['path']}, such as these:"
+        advice = (
+            "If you have the kit, run this there. Otherwise, check what configuration_snapshot_fetch unpacks, such as:"
+        )
         # The store could replace a snapshot after the operator has checked it, so its name must not accept the risk.
         risk = f"unauthentic_configuration:{fetched['sha256']}"
         return [Risk(risk, text, RepeatedFix(advice, object_commands=_list_programs(fetched, hosts)))]
@@ -49,7 +51,7 @@ def find_risks(fetched: Mapping[str, Any], hosts: Sequence[str]) -> list[Risk]:
     return []
 
 
-def _list_programs(fetched: Mapping[str, Any], hosts: Sequence[str]) -> tuple[str, ...]:
+def _list_programs(fetched: Fetched, hosts: Sequence[str]) -> tuple[str, ...]:
     """Return each line once, with its hosts. What the rebuild installs comes first, and the saved units last."""
     found: dict[str, list[str]] = {}
     for describe in (_describe_options, _describe_plugins, _describe_units):
@@ -66,13 +68,13 @@ def _list_programs(fetched: Mapping[str, Any], hosts: Sequence[str]) -> tuple[st
     return tuple(lines)
 
 
-def _describe_options(saved: Mapping[str, Any], _files: Path) -> Iterator[str]:
+def _describe_options(saved: SavedHost, _files: Path) -> Iterator[str]:
     for name in (f"vault_server_{option}" for option in _PROGRAM_OPTIONS):
         if value := saved["variables"].get(name):
             yield f"{name} is {value}"
 
 
-def _describe_plugins(saved: Mapping[str, Any], _files: Path) -> Iterator[str]:
+def _describe_plugins(saved: SavedHost, _files: Path) -> Iterator[str]:
     for plugin in saved["plugins"]:
         digest = hashlib.sha256()
         with open(plugin["src"], "rb") as file:
@@ -81,7 +83,7 @@ def _describe_plugins(saved: Mapping[str, Any], _files: Path) -> Iterator[str]:
         yield f"program {plugin['dest']} has the SHA-256 {digest.hexdigest()}"
 
 
-def _describe_units(_saved: Mapping[str, Any], files: Path) -> Iterator[str]:
+def _describe_units(_saved: SavedHost, files: Path) -> Iterator[str]:
     for path in filter(Path.is_file, sorted((files / _UNITS).rglob("*"))):
         unit = f"unit {path.relative_to(files / _UNITS)}"
         if path.stat().st_size > _MAX_UNIT_BYTES:

@@ -21,7 +21,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime, timedelta, timezone
 from pathlib import Path
-from typing import IO, Any
+from typing import IO, Any, TypedDict
 
 from ....base.disk.files import new_file, read_json
 from ....base.disk.paths import make_directory, make_temporary_directory
@@ -47,6 +47,36 @@ _SAVED_OPTION = re.compile(
     r"vault_server_(?!(tls_cert|tls_key|ca_cert|auth|group|environment|"
     r"unseal_keys|protect_data|upgrade_\w+)$)\w+"
 )
+
+
+class SavedHost(TypedDict):
+    """A host of an unpacked snapshot.
+
+    Attributes:
+        variables: the saved options of vault_server. Empty unless the role has deployed the host.
+        bring: a description of each option that the operator must set, by its name.
+        plugins: the path of each on the controller (``src``) and on the host (``dest``).
+        seal_key_files: the paths of its static seal keys, which no snapshot has.
+    """
+
+    variables: dict[str, Any]
+    bring: dict[str, str]
+    plugins: list[dict[str, str]]
+    seal_key_files: list[str]
+
+
+class Fetched(TypedDict):
+    """An unpacked snapshot. The module configuration_snapshot_fetch returns it, and documents each field."""
+
+    name: str
+    store: str
+    path: str
+    hosts: dict[str, SavedHost]
+    sha256: str
+    authentic: bool
+    newer: list[str]
+    names: list[str]
+    problems: list[str]
 
 
 def _open(options: StoreSpec, key: str) -> Store:
@@ -146,7 +176,7 @@ def save(
     return {"changed": changed, "copies": copies}
 
 
-def fetch(stores: Sequence[StoreSpec], name: str, directory: Path) -> dict[str, Any]:
+def fetch(stores: Sequence[StoreSpec], name: str, directory: Path) -> Fetched:
     """Verify and unpack a snapshot into a new subdirectory. Raises ConfigurationError and FileError.
 
     Args:
@@ -197,9 +227,17 @@ def fetch(stores: Sequence[StoreSpec], name: str, directory: Path) -> dict[str, 
             except (CustodesError, OSError, TypeError, AttributeError) as error:
                 broken[host] = str(error)
         problems += [f"The files of {host} are invalid: {reason}" for host, reason in broken.items()]
-        facts = {"name": copy.entry.name, "store": copy.store.label, "path": str(target), "hosts": hosts}
-        trust = {"sha256": digest.hexdigest(), "authentic": _is_authentic(copy, manifest, keyring), "newer": skipped}
-        return {"changed": False, **facts, **trust, "names": names, "problems": problems}
+        return Fetched(
+            name=copy.entry.name,
+            store=copy.store.label,
+            path=str(target),
+            hosts=hosts,
+            sha256=digest.hexdigest(),
+            authentic=_is_authentic(copy, manifest, keyring),
+            newer=skipped,
+            names=names,
+            problems=problems,
+        )
     raise ConfigurationError(
         f"Cannot fetch the configuration snapshot {name}. {' '.join(problems)} No host was changed. The newest "
         f"configuration snapshots are: {', '.join(names) or 'none'}. The playbook back_up_configuration takes them."
@@ -232,7 +270,7 @@ def _list_controller_sources(variables: Mapping[str, Any]) -> list[str]:
     return [*names, *(["vault_server_binary"] if variables.get("vault_server_binary") and not is_on_host else [])]
 
 
-def _describe_host(directory: Path) -> dict[str, Any]:
+def _describe_host(directory: Path) -> SavedHost:
     """Return the options of vault_server for a host, its plugins, and what the operator must bring."""
     index, files = read_json(directory / INDEX), f"{directory}/files"
     # A compromised host wrote its own index and options. They must not name other files on the controller.

@@ -119,6 +119,15 @@ class SavedServer(_LaterFields):
     rotated_logs: list[str]
 
 
+class InstalledProgram(TypedDict):
+    """A server's program on a host. `entries` has its parents, its link, and the large file with the path `path`."""
+
+    product: str
+    version: str
+    path: str
+    entries: list[Entry]
+
+
 class Footprint(TypedDict):
     """The things that saved servers occupy on a host.
 

@@ -29,7 +29,7 @@ def finish(context: Context) -> None:
     require_canary_step(context.journal)
     remove_leftovers(context)
     result = end_run(context, RECOVERED)
-    context.outcome["record"] = result["record"]
+    context.outcome.update(record=result["record"], is_takeover=bool(context.takes_over))
     report = build_report(context.clean(result["record"]))
     if context.terminal.is_verbose:
         context.show(render_lines(report))

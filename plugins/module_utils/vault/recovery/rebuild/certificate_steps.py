@@ -23,7 +23,7 @@ from .certificates import issue_temporary
 from .progress import RebuildRun
 from .questions import get_pki_token
 
-_CA_FILE = "nodes-ca.pem"
+CA_FILE = "nodes-ca.pem"
 _DNS_NAME = re.compile(r"(?:\*\.)?[A-Za-z0-9-]+(?:\.[A-Za-z0-9-]+)*")
 _OWN_FILES = (
     "-e 'vault_server_tls_cert=DIR/{{inventory_hostname}}.pem vault_server_tls_key=DIR/{{inventory_hostname}}.key'"
@@ -37,6 +37,8 @@ def describe_key(context: Context, host: str) -> dict[str, Any]:
         return {}
     plan = progress.plans[host]
     old = [server["tls"][0]["old_certificate"] for server in progress.servers.values() if server["tls"]]
+    # A configuration snapshot lacks a certificate whose file has its key too.
+    old = list(filter(None, old))
     # Clients may verify the name of a load balancer.
     optional = [host, *list_shared_names(old, plan["old_names"]), progress.reports[host]["survey"]["ip"]]
     return {
@@ -75,9 +77,9 @@ def _get_known_cas(context: Context) -> str:
 def trust(context: Context, roots: str) -> None:
     """Verify the nodes with the known CAs and these roots from now on. Without any, use the system's CAs."""
     certificates = dict.fromkeys(split_certificates(_get_known_cas(context) + roots))
-    with new_file(context.directory / _CA_FILE) as file:
+    with new_file(context.directory / CA_FILE) as file:
         file.write("".join(certificates).encode())
-    context.state["rebuild"]["ca_file"] = _CA_FILE if certificates else ""
+    context.state["rebuild"]["ca_file"] = CA_FILE if certificates else ""
     context.use_facts()
 
 
@@ -130,7 +132,7 @@ def _require_action(context: Context, problem: str) -> None:
     has_own_pki = bool(context.journal.get(RebuildRun).own_pki)
     files = "" if has_own_pki else f" {_OWN_FILES}"
     sentences = [
-        f"Clients reject the nodes, whose certificates are from the temporary CA in {context.directory / _CA_FILE}.",
+        f"Clients reject the nodes, whose certificates are from the temporary CA in {context.directory / CA_FILE}.",
         context.hide(problem),
         "To install real ones with a token or with key shares, run in the kit:"
         if has_own_pki

@@ -124,6 +124,9 @@ def _checks_kit(context: Context) -> bool:
 
 
 def _moves_backups(context: Context) -> bool:
+    if context.inventory.kit is None and questions.is_converted(context):
+        # Only a kit has a login for new agents, so rebuild_vault ends with protect_vault.
+        return False
     has_agents = context.run.hosts or context.journal.get(NamespaceRun).kit
     return bool(context.takes_over and has_agents)
 

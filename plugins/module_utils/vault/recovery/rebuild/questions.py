@@ -17,6 +17,7 @@ from ...snapshot.passport import get_passport
 from ..engine.context import Context
 from ..engine.run import Question
 from ..engine.settings import PKI_TOKEN
+from .conversion import read_converted
 from .progress import RebuildRun
 from .rewrite import has_seal
 
@@ -134,9 +135,17 @@ def get_binary(context: Context) -> str:
 
 
 def is_takeover(context: Context) -> bool | None:
-    """Return whether the operator has typed that the nodes replace production. Existing pods may leave that open."""
+    """Return whether the operator has typed that the nodes replace production.
+
+    Without an answer, existing pods and rebuild_vault keep the checks of production, but start no backups.
+    """
     answer = context.settings.typed.get(_TAKEOVER)
-    return None if answer is None and context.run.kubernetes else answer == _TAKEOVER
+    return None if answer is None and (context.run.kubernetes or is_converted(context)) else answer == _TAKEOVER
+
+
+def is_converted(context: Context) -> bool:
+    """Return whether the servers are from a configuration snapshot."""
+    return any(read_converted(context.inventory.hostvars, host) for host in context.run.hosts.values())
 
 
 def has_typed_purpose(context: Context) -> bool:

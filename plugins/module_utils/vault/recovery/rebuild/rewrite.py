@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import posixpath
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from copy import deepcopy
 from itertools import cycle
 from typing import NamedTuple, TypedDict
@@ -67,20 +67,21 @@ class HostPlan(TypedDict):
 def plan_hosts(
     saved: Mapping[str, SavedServer], hosts: Sequence[NewHost], *, is_seal_lost: bool
 ) -> dict[str, HostPlan]:
-    """Return the plan of each host. The first is the one that will be initialized. Raises VaultConfigError.
-
-    A host gets the saved server with its name, or else the next one. `saved` must not be empty.
-    """
-    names = [host.name for host in hosts]
-    others = cycle(sorted(saved, key=lambda name: name in names))
-    sources = [name if name in saved else next(others) for name in names]
-    nodes = [_Node(host, source, saved[source]) for host, source in zip(hosts, sources)]
+    """Return the plan of each host. The first is the one that will be initialized. Raises VaultConfigError."""
+    sources = match_sources(saved, [host.name for host in hosts])
+    nodes = [_Node(host, sources[host.name], saved[sources[host.name]]) for host in hosts]
     old_names = sorted({*saved, *(name for server in saved.values() for name in server["names"])})
     shared_name = find_shared_name(saved)
     plans = {node.host.name: node.plan(nodes, old_names, shared_name, is_seal_lost=is_seal_lost) for node in nodes}
     for plan in plans.values():
         plan["todo"] += iter_todo(saved, plan["source"], is_seal_lost=is_seal_lost)
     return plans
+
+
+def match_sources(saved: Collection[str], hosts: Sequence[str]) -> dict[str, str]:
+    """Return the saved server of each host: that with its name, or else the next one. `saved` must not be empty."""
+    others = cycle(sorted(saved, key=lambda name: name in hosts))
+    return {name: name if name in saved else next(others) for name in hosts}
 
 
 def list_todo(plans: Iterable[HostPlan]) -> list[str]:

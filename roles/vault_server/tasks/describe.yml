@@ -1,0 +1,50 @@
+---
+# For rebuild_vault: installs only the program, which no configuration snapshot contains. The recovery installs the rest.
+# __vault_server_old_node is a Source of plugins/module_utils/vault/recovery/rebuild/conversion.py.
+- name: Check whether the host already has a server with data
+  ansible.builtin.stat:
+    path: "{{ vault_server_data_path }}/vault.db"
+    get_checksum: false
+  register: __vault_server_data
+
+# The configuration needs the checksum of the plugin. Its file has a name of its own, so no running server notices it.
+- name: Install the KMS plugin for the rebuild
+  ansible.builtin.include_tasks: install_plugin.yml
+  when: vault_server_kms_plugin | length > 0
+
+- name: Install the program for the rebuild
+  ansible.builtin.include_tasks: "install_{{ vault_server_install_method }}.yml"
+  when: not __vault_server_has_data
+
+- name: Set up the rotation of the audit log for the rebuild
+  custodes.security_dr._call:
+    on_host: vault.node.role_tasks.rotate_audit_file
+    path: "{{ vault_server_audit_file }}"
+    user: "{{ vault_server_user }}"
+    service: "{{ vault_server_service }}"
+  when: vault_server_audit_file is match('/(?!dev/)') and not __vault_server_has_data
+
+- name: Describe the server for the recovery
+  custodes.security_dr._call:
+    on_controller: server.configuration.convert
+    source: "{{ __vault_server_old_node }}"
+    deployment:
+      program: "{{ __vault_server_program }}"
+      user: "{{ vault_server_user }}"
+      service: "{{ vault_server_service }}"
+      port: "{{ vault_server_listen_address | regex_search('[0-9]+$') }}"
+      config_directory: "{{ vault_server_config_directory }}"
+      data_path: "{{ vault_server_data_path }}"
+      log_directory: "{{ vault_server_log_directory }}"
+      config_file: "{{ __vault_server_config_file }}"
+      config: "{{ lookup('ansible.builtin.template', 'vault.hcl.j2') }}"
+      unit_file: "{{ __vault_server_unit_file }}"
+      unit: "{{ lookup('ansible.builtin.template', 'vault.service.j2') }}"
+      environment_file: "{{ __vault_server_environment_file }}"
+      environment: "{{ lookup('ansible.builtin.template', 'vault.env.j2') }}"
+      ca_file: "{{ __vault_server_ca_file }}"
+      ca: "{{ __vault_server_ca }}"
+      certificate_file: "{{ vault_server_tls_cert_file }}"
+      key_file: "{{ vault_server_tls_key_file }}"
+      options: "{{ __vault_server_saved }}"
+  register: __rebuild_converted # noqa: var-naming[no-role-prefix]

@@ -1,0 +1,96 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A node of a configuration snapshot becomes a saved server that the recovery can plan for any host."""
+
+import json
+import shutil
+from pathlib import Path
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.servers import collect_servers
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.saved import make_root_entry
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild import conversion, rewrite
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild.rewrite_secrets import (
+    fill_secrets,
+)
+
+RELEASED_OPTIONS = Path(__file__).parents[3] / "released/7d3df535/vault-server.json"
+SEAL_KEY, PLUGIN = "/etc/seal/key", "/opt/plugins/one"
+CONFIG = f"""
+api_addr = "https://new-1:8200"
+storage "raft" {{ path = "/opt/openbao/data" }}
+listener "tcp" {{ address = "0.0.0.0:8200" }}
+seal "static" {{ current_key = "file://{SEAL_KEY}" }}
+telemetry {{ circonus_api_token = "in-the-configuration" }}
+"""
+PROGRAM = {**make_root_entry("large", "/usr/bin/bao", "0755"), "sha256": "0" * 64, "size": 1, "machine": ""}
+
+
+@pytest.fixture
+def convert(tmp_path):
+    files = {
+        "etc/custodes/vault-server.json": "",
+        "etc/openbao/openbao.hcl": 'api_addr      = "https://old.example.com:8200"\n',
+        "etc/systemd/system/openbao.service.d/local.conf": "",
+        PLUGIN[1:]: "plugin",
+    }
+    for name, text in files.items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(text)
+    shutil.copy(RELEASED_OPTIONS, tmp_path / "etc/custodes")
+
+    def convert(environment):
+        source = conversion.Source("vault-1", str(tmp_path), [PLUGIN], [SEAL_KEY], needs_environment=not environment)
+        deployment = conversion.Deployment(
+            program="/usr/bin/bao",
+            user="openbao",
+            service="openbao",
+            port=8200,
+            config_directory="/etc/openbao",
+            data_path="/opt/openbao/data",
+            log_directory="/var/log/openbao",
+            config_file="/etc/openbao/openbao.hcl",
+            config=CONFIG,
+            unit_file="/etc/systemd/system/openbao.service",
+            unit="[Service]\nExecStart=/usr/bin/bao server\n",
+            environment_file="/etc/vault-environment/openbao.env",
+            environment=environment,
+            ca_file="/etc/openbao/ca.pem",
+            ca="",
+            certificate_file="/etc/openbao/tls/server.pem",
+            key_file="/etc/openbao/tls/server.key",
+            options={"vault_server_archive": "https://user:in-the-url@example.com"},
+        )
+        program = {"product": "OpenBao", "version": "2.6.2", "path": "/usr/bin/bao", "entries": [PROGRAM]}
+        return conversion.convert(source, deployment, program)
+
+    return convert
+
+
+def test_the_secrets_stay_out_of_the_server_and_reach_the_host(convert):
+    converted = convert('AWS_SECRET_ACCESS_KEY="in-the-environment"\nAWS_REGION="eu-west-1"\n')
+    assert "in-the-" not in json.dumps(converted.server)
+
+    plan = rewrite.plan_hosts({"new-1": converted.server}, [rewrite.NewHost("new-1", "192.0.2.1")], is_seal_lost=False)
+    installed = str(fill_secrets(plan["new-1"], converted.secrets, [SEAL_KEY])["entries"])
+
+    for text in ("in-the-configuration", "in-the-environment", "eu-west-1", "https://192.0.2.1:8200"):
+        assert text in installed
+
+
+def test_the_recovery_asks_for_what_a_released_snapshot_lacks(convert):
+    converted = convert("")
+    asked = {need["name"] for need in converted.server["needs"]} - converted.secrets.keys()
+    assert asked == {"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", SEAL_KEY}
+    assert ["local.conf" in gap["text"] for gap in converted.server["gaps"]] == [True]
+
+
+def test_the_server_is_valid_and_names_the_old_node(convert):
+    converted = convert("")
+    assert collect_servers({"new-1": {"server": converted.server}}).unsaved == {}
+    assert rewrite.list_old_urls({"new-1": converted.server}) == [
+        "https://old.example.com:8200",
+        "https://vault-1:8200",
+    ]
+    assert [Path(path).read_text() for path in converted.files.values()] == ["plugin"]
