@@ -110,8 +110,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.module import
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.servers.configuration_snapshots import (
     fetch,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import STORES_SPEC
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import StoreSpec
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import STORES_SPEC, StoreSpec
 
 
 def main() -> None:

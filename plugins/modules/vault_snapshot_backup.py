@@ -184,7 +184,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.module import
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import defaults
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.job import run_job
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import STORES_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import STORES_SPEC
 
 OPTIONS = {
     "state_directory": {"type": "path", "default": defaults.STATE_DIRECTORY},

@@ -231,8 +231,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.module import
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.download import prepare_dest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import LATEST, Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.retrieval import fetch_state
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import STORES_SPEC, open_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import StoreSpec
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import STORES_SPEC, StoreSpec
 
 
 def main() -> None:

@@ -120,8 +120,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
     describe_missing,
     summarize_stores,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import STORES_SPEC, open_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import StoreSpec
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import STORES_SPEC, StoreSpec
 
 
 def main() -> None:

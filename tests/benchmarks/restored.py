@@ -24,7 +24,6 @@ from ssl import create_default_context
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.escrows import locate_escrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.secrets_compare import THREADS
 from benchmarks._measure import BenchmarkError, Row, Run, main, note, ratio, run
 from lab import Lab
@@ -35,6 +34,7 @@ from lab.playbook import Playbook, make_origin, take_snapshot
 from lab.processes import free_port
 from lab.restored import create_login, node_options
 from lab.seed import fill
+from lab.stores import locate_escrow
 from lab.vault import VaultCluster
 
 RUNS = 3

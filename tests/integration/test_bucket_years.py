@@ -19,7 +19,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.facts import Snapshot
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.stores import observe_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.servers import server_files
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.escrows import MARKS, locate_escrow
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.escrows import MARKS
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.kit_record import (
     describe_kit,
     write_kit_record,
@@ -31,7 +31,7 @@ from integration.test_s3_policies import read_documented_policies
 from lab import archives
 from lab.bucket_judge import list_unreadable, read_checksum
 from lab.sealed import list_escrow_entries, list_kms_entries
-from lab.stores import open_store, spec
+from lab.stores import locate_escrow, open_store, spec
 from pyrage import x25519
 from unit.vault.assessment.test_assessment import CLUSTER
 from unit.vault.backup.test_forecast import DEFAULT, RECOMMENDED, draw_rule, expire, move

@@ -18,7 +18,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.
     server_files,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.settings import Settings
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.escrows import locate_escrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.retrieval import fetch_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import exposure
@@ -33,7 +32,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.
 from integration.test_protect import User
 from lab.cloud import steal
 from lab.disasters import start_worlds, store_escrow
-from lab.stores import open_store, spec
+from lab.stores import locate_escrow, open_store, spec
 from pyrage import x25519
 from unit.vault.catalog.test_fetch import make_snapshot
 from unit.vault.raft_log import test_log_archive as log
@@ -287,6 +286,6 @@ def test_a_recovery_with_a_key_that_only_reads_needs_the_locks_of_the_nodes(lab,
     bucket = Bucket(lab.seaweedfs, locked=True)
     results = [{"item": "a", "locked": are_nodes_locked}]
     result = lock_cluster(
-        {"id": "1"}, ["a"], results, bucket.place | bucket.create_key(only_reads=True), "", writes=True
+        {"id": "1"}, ["a"], results, spec(bucket.place | bucket.create_key(only_reads=True)), "", writes=True
     )
     assert (result["store"], "problem" in result) == (False, not are_nodes_locked)

@@ -17,11 +17,9 @@ from types import SimpleNamespace
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.door import signature
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import sandbox_operations
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.escrows import locate_escrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST, Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.rescue_state import Opener
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import bench
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox import node_options as options_module
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox import place as places
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox import pod_loan
@@ -33,7 +31,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from lab.disasters import start_worlds
 from lab.playbook import take_snapshot
+from lab.recovery_settings import make_settings
 from lab.restored import node_options
+from lab.stores import locate_escrow, spec
 
 JOBS = "vault.sandbox_operations"
 CANARY = "secret/dr/canary"
@@ -110,7 +110,7 @@ def compare_two_states(world, _at, call, _directory):
 
 
 def prove(world, at, call, _directory):
-    request = bench.Request(Settings(directory="", store=world.store), NodeOptions(**at.node), world.mixed)
+    request = bench.Request(make_settings(directory="", store=world.store), NodeOptions(**at.node), world.mixed)
     checks = {one["id"]: one for one in call("prove_recovery", request=asdict(request))["record"]["checks"]}
     opened = ["restore", "secret", *["escrow"] * world.cluster.auto_unseal]
     assert [checks[name]["result"] for name in opened] == ["proven"] * len(opened), checks
@@ -134,10 +134,10 @@ def test_a_job_in_a_sandbox(job, world, at, call, tmp_path):
 
 @pytest.mark.parametrize("is_new", [False, True], ids=["before", "after"])
 def test_the_jobs_without_a_server(world, is_new, tmp_path):
-    request, escrows = NEWEST if is_new else Request.named(world.before), [locate_escrow(world.store)]
+    request, escrows = NEWEST if is_new else Request.named(world.before), [spec(locate_escrow(world.store))]
     downloads = Downloads([open_store(world.store)], tmp_path / "state")
     with ExitStack() as stack:
-        opener = Opener(stack, downloads, [world.store], escrows, request, ["secret/"], False, pytest.fail)
+        opener = Opener(stack, downloads, [spec(world.store)], escrows, request, ["secret/"], False, pytest.fail)
         source = opener.open(NodeOptions(world.mixed), {}, os.environ)
         state = KeyHolders(escrows, world.mixed, pytest.fail).open(stack, opener.wanted)
         assert "secret/" in [mount.path for mount in state.mounts]

@@ -9,10 +9,10 @@ import shutil
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.bench import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.run import prove
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
 from lab.binaries import VAULT_2_0, binary
 from lab.debian import install_programs
+from lab.recovery_settings import make_settings
 from unit.vault.kit.test_released_kit import RELEASED, open_real_kit
 
 SHARES = ["Kmepumxoxuxj3b7OSz/hauhUfFMDtBx53lTWf5+aorLg", "aqNqPKjKSrJFbQXhL4/fQkux/lxcmajRpNoYukp3PMB5"]
@@ -23,7 +23,7 @@ def test_its_escrow_opens_a_later_snapshot_and_its_kit_logs_in(tmp_path):
     install_programs({"bwrap": "bubblewrap"}, "Restored nodes")
     kit = open_real_kit(tmp_path / "kit")
     store = shutil.copytree(RELEASED / "e9f57ceb/snapshot_store", tmp_path / "store")
-    recovery = Settings(
+    recovery = make_settings(
         directory="",
         store={"type": "filesystem", "path": str(store)},
         auth=kit["vault_recovery_auth"],

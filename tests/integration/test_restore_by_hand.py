@@ -8,7 +8,6 @@ import shutil
 from types import SimpleNamespace
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.escrows import locate_escrow
 from integration.manual_shell import AWS_CLI, Shell
 from integration.run_ansible import task
 from lab.binaries import binary, vault_binary
@@ -16,6 +15,7 @@ from lab.debian import debian_program
 from lab.documented import ROOT, commands
 from lab.processes import wait_for
 from lab.seed import seed
+from lab.stores import locate_escrow
 from pyrage import x25519
 
 pytestmark = pytest.mark.both_products

@@ -8,11 +8,11 @@ from __future__ import annotations
 import json
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.escrows import locate_escrow
 from lab.disasters import start_worlds
 from lab.playbook import take_snapshot
 from lab.sandbox_host import play_without_sandbox
 from lab.share_watch import unpack
+from lab.stores import locate_escrow
 
 
 @pytest.fixture(scope="module")

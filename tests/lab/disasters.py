@@ -21,7 +21,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.facts import Regions
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.job import assess
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.job import run_job
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.escrows import locate_escrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import escrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import access
@@ -40,7 +39,7 @@ from .processes import LabError, wait_for
 from .quorum import QuorumRecovery
 from .recovery import Recovery
 from .restored import node_options
-from .stores import open_store, specs
+from .stores import locate_escrow, open_store, specs
 
 ROLE = own_objects.get_role_path(own_objects.RECOVERY)
 ANY_AGE = 10**9

@@ -16,12 +16,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.se
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.public_config import make_public
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.bench import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.run import prove
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
 
 from .binaries import binary
 from .disasters import World
 from .processes import wait_for
+from .recovery_settings import make_settings
 from .restored import node_options
 
 ENGINES = ("transit", "pki", "ssh", "totp", "database", "aws", "ldap")
@@ -93,6 +93,6 @@ def run_proof(lab, cluster, store, directory, *, has_kms=True, login=None, recov
     options["read_only_paths"] = [str(cluster.ca_file)]
     if not has_kms:
         options["seal_credentials"] = {"access_key": "no-access", "secret_key": "no-access"}
-    settings = Settings(**{"directory": "", "store": store, "auth": login or {}, **(recovery or {})})
+    settings = make_settings(**{"directory": "", "store": store, "auth": login or {}, **(recovery or {})})
     record = prove(Request(settings, NodeOptions(**options), **request), os.environ)
     return record, {check["id"]: check for check in record["checks"]}

@@ -7,8 +7,11 @@ from dataclasses import replace
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.context import Terminal
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery.options import read_settings
 from unit.door.controller import build_task
+
+from .stores import spec, specs
 
 _OTHER_NAMES = {
     "key_shares": "vault_key_shares",
@@ -31,11 +34,21 @@ def read_recovery(inventory=None, **options):
     return read_settings(build_task({"groups": {}, **(inventory or {}), **name_variables(options)}))
 
 
+def make_settings(*arguments, **options):
+    """Return the settings without a procedure's step. A store may have any form."""
+    return Settings(*arguments, **_convert_stores(options))
+
+
+def _convert_stores(options):
+    lists = {name: specs(value) for name, value in options.items() if name.endswith("_stores")}
+    return options | lists | ({"store": spec(options["store"])} if "store" in options else {})
+
+
 def change_settings(settings, **options):
     """Return new settings. An option that `Settings` does not have belongs to its procedure."""
     shared = {name: value for name, value in options.items() if name in vars(settings)}
     own = {name: value for name, value in options.items() if name not in shared}
-    settings = replace(settings, **shared)
+    settings = replace(settings, **_convert_stores(shared))
     return replace(settings, procedure=replace(settings.procedure, **own))
 
 

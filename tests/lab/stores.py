@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog import escrows
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.options import parse_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import StoreSpec
 
@@ -16,6 +17,11 @@ def spec(value):
 
 def specs(values):
     return [spec(value) for value in values]
+
+
+def locate_escrow(value):
+    """Return the options of the folder, which a variable of Ansible can hold."""
+    return dict(escrows.locate_escrow(spec(value)))
 
 
 def open_store(value, log_days=0):

@@ -17,9 +17,9 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import Redactor
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.places import PLACES
 from ansible_collections.custodes.security_dr.plugins.module_utils.services.config import SECRET_OPTIONS
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import STORES_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.base import TYPES
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.credentials import CREDENTIALS
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import STORES_SPEC
 
 SECRETS = sorted(name for name, option in STORES_SPEC["stores"]["options"].items() if option.get("no_log"))
 
@@ -94,7 +94,7 @@ class TestNewStore:
             load("vault.stores").open_store(read(load, store))
 
     def test_is_an_option_of_the_modules(self, load: Load) -> None:
-        options = load("vault.stores").STORES_SPEC["stores"]["options"]
+        options = load("vault.stores.spec").STORES_SPEC["stores"]["options"]
         assert "box" in options["type"]["choices"]
         assert options["box_password"]["no_log"]
 

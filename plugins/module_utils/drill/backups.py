@@ -5,9 +5,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from datetime import datetime, timezone
-from typing import Any
 
 from ..base.errors import CustodesError
 from ..vault.assessment.facts import Log
@@ -20,10 +19,11 @@ from ..vault.catalog.trials.tallies import merge_counts, sum_by_quarter
 from ..vault.raft_log.archive import open_archive
 from ..vault.stores import open_store
 from ..vault.stores.base import Store
+from ..vault.stores.spec import StoreSpec
 from .history.fields import Backups
 
 
-def observe_backups(stores: Sequence[Mapping[str, Any]], rpo: float | None, read_index: Callable[[], int]) -> Backups:
+def observe_backups(stores: Sequence[StoreSpec], rpo: float | None, read_index: Callable[[], int]) -> Backups:
     """Return the facts. An unreadable store is one of them, and does not stop the drill.
 
     Args:

@@ -122,8 +122,3 @@ class Settings:
         defaults.update(presets or {})
         values = {one.name: one.select(basis.variables, defaults[one.name]) for one in cls.list_settings()}
         return cls(**values)
-
-    @classmethod
-    def from_dict(cls: type[Group], values: Mapping[str, Any]) -> Group:
-        """Return the settings that Ansible has carried between tasks."""
-        return cls(**{setting.name: setting.read(values[setting.name]) for setting in cls.list_settings()})

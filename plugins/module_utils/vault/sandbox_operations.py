@@ -39,7 +39,7 @@ from .sandbox.node_options import NODE_SPEC, NodeOptions
 from .sandbox.place import HERE, Place
 from .sandbox.workspace import get_default_directory, workspace
 from .stores import open_store
-from .stores.spec import Stores
+from .stores.spec import Stores, StoreSpec
 
 SECRETS_DIRECTORY = "/var/lib/custodes/secrets-recovery"
 """A host that runs the sandbox for the controller keeps the comparison and the record here."""
@@ -190,7 +190,9 @@ def create_escrow(task: HostTask, job: Flat[Escrow], place: Place | None = None)
 def prove_recovery(task: HostTask, request: dict[str, Any], place: Place) -> dict[str, Record]:
     """Return the record of a proof. `request` has the fields of a `bench.Request`, whose secrets the caller masks."""
     task.require_library("cryptography", CRYPTOGRAPHY_IMPORT_ERROR)
-    recovery = Settings(**{**request["recovery"], "procedure": RestoreOptions()})
+    given = request["recovery"]
+    stores = {name: [*map(StoreSpec, given[name])] for name in ("other_stores", "escrow_stores")}
+    recovery = Settings(**{**given, **stores, "store": StoreSpec(given["store"]), "procedure": RestoreOptions()})
     node, servers = NodeOptions(**request["node"]), SavedServers(**request["servers"])
     loaded = bench.Request(**{**request, "recovery": recovery, "node": node, "servers": servers})
     return {"record": prove(loaded, os.environ, place, stores_result=not task.check_mode)}
@@ -198,7 +200,7 @@ def prove_recovery(task: HostTask, request: dict[str, Any], place: Place) -> dic
 
 @contextmanager
 def _open_job(task: LoginTask, place: Place, live: Live | None) -> Iterator[Job]:
-    options = {**task.params, "stores": place.adapt_stores(task.params["stores"])}
+    options = {**task.params, "stores": place.adapt_stores([*map(StoreSpec, task.params["stores"])])}
     if live:
         options.update(directory=SECRETS_DIRECTORY, namespace=live.namespace)
     log_in = partial(nullcontext, _join(live, place)) if live else task.session

@@ -20,7 +20,7 @@ from ...module_utils.drill.settings import Settings
 from ...module_utils.report.model import OpenPoint
 from .. import run_state
 from ..door.task import Task
-from ..inputs.stores import stores as read_stores
+from ..inputs.stores import read_given
 from ..recovery.options import parse_settings
 from ..recovery.stores import add_stores
 from ..values import hide
@@ -41,7 +41,7 @@ class Stores:
 def record(task: Task, stores: Flat[Stores], rpo: str = "") -> None:
     """Record the recovery point objective, the lag of the log archive and the numbers of restore tests."""
     try:
-        first = stores.store or read_stores(stores.vault_store, "vault_store", controller=True)
+        first = stores.store or read_given(stores.vault_store, "vault_store")
         recovery = parse_settings({"vault_recovery_age_identity": stores.age_identity})
         options = add_stores(recovery, first, stores.other_stores).stores
         objective = parse_duration(rpo) if rpo else None

@@ -15,8 +15,8 @@ from ...filter.controller_path import controller_path
 from ...module_utils.base.durations import parse_duration
 from ...module_utils.base.errors import CustodesError
 from ...module_utils.settings import synonyms
-from ...module_utils.vault.stores.identity import Identity, identify
-from ...module_utils.vault.stores.options import parse_stores
+from ...module_utils.vault.stores.identity import Identity
+from ...module_utils.vault.stores.spec import read_stores
 from ...module_utils.vault_api.login.key_shares import find_key_shares
 from ..ansible_core import read_variable
 
@@ -80,7 +80,7 @@ def _read(value: str, name: str, variables: Variables) -> set[Any]:
     with suppress(AnsibleError, CustodesError, TypeError, ValueError):
         given = read_variable(variables, name) if name in variables else None
         if given and value == synonyms.STORE:
-            return set(map(identify, parse_stores(given, name, controller_path)))
+            return {store.identity for store in read_stores(given, name, controller_path)}
         if given and value == synonyms.OBJECTIVE:
             return {parse_duration(given)}
         if given and value == synonyms.KEY_SHARES:

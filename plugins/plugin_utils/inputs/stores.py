@@ -19,16 +19,16 @@ from ...module_utils.base.errors import CustodesError
 from ...module_utils.report.model import Note
 from ...module_utils.vault.catalog.sources import find_source
 from ...module_utils.vault.snapshot.authentication import KEY_OPTION
-from ...module_utils.vault.stores.options import lend_key, parse_stores
+from ...module_utils.vault.stores.options import lend_key
 from ...module_utils.vault.stores.prefixes import describe_stray_character
+from ...module_utils.vault.stores.spec import StoreSpec, read_stores
 from .. import run_state
 from ..ansible_core import evaluate
 
 
-@as_filter
-def stores(value: object, name: str = "stores", controller: bool = False) -> list[dict[str, Any]]:
-    """Return the options of each store. With `controller`, a directory becomes an absolute path there."""
-    found = parse_stores(value, name, (lambda path: controller_path(os.path.expandvars(path))) if controller else None)
+def read_given(value: object, name: str, *, controller: bool = True) -> list[StoreSpec]:
+    """Return the stores of a variable. With `controller`, a directory becomes an absolute path there."""
+    found = read_stores(value, name, (lambda path: controller_path(os.path.expandvars(path))) if controller else None)
     for store in found:
         if problem := describe_stray_character(store, name):
             run_state.report(Note(problem))
@@ -36,9 +36,15 @@ def stores(value: object, name: str = "stores", controller: bool = False) -> lis
 
 
 @as_filter
+def stores(value: object, name: str = "stores", controller: bool = False) -> list[dict[str, Any]]:
+    """Return the options of each store for a template."""
+    return list(map(dict, read_given(value, name, controller=controller)))
+
+
+@as_filter
 def log_key(values: Sequence[object]) -> str:
     """Return the first log_key in the values of some store variables, or ""."""
-    known = [store for value in values for store in parse_stores(value, "vault_store")]
+    known = [store for value in values for store in read_stores(value, "vault_store")]
     return str(lend_key(known).get(KEY_OPTION, ""))
 
 
@@ -47,7 +53,7 @@ def find_key(templar: Templar) -> dict[str, Any]:
     known = []
     for name in ("vault_recovery_store", "vault_store"):
         with suppress(AnsibleError, CustodesError):
-            known += parse_stores(evaluate(templar, f"{name} if {name} is defined else []"), name)
+            known += read_stores(evaluate(templar, f"{name} if {name} is defined else []"), name)
     return lend_key(known)
 
 
@@ -63,5 +69,5 @@ def snapshot_source(
 ) -> dict[str, Any]:
     """Return the stores and the name of the snapshot."""
     resolve = controller_path if controller else None
-    found, snapshot = find_source(str(value or ""), name, stores, resolve, run_state.report)
-    return {"stores": found, "snapshot": snapshot}
+    found, snapshot = find_source(str(value or ""), name, [*map(StoreSpec, stores)], resolve, run_state.report)
+    return {"stores": list(map(dict, found)), "snapshot": snapshot}

@@ -50,15 +50,15 @@ def find_edition(task_vars: Mapping[str, Any]) -> Edition | None:
     return None
 
 
-def read_former_records(task_vars: Mapping[str, Any], stores: Sequence[Mapping[str, Any]]) -> Mapping[str, KitRecord]:
+def read_former_records(task_vars: Mapping[str, Any], stores: Sequence[StoreSpec]) -> Mapping[str, KitRecord]:
     """Return the records in the former stores of the kit that the run is inside of. `stores` are those of the run."""
     with suppress(AnsibleError, FileError):
         of_kit = read_set(task_vars["hostvars"]["localhost"], [HISTORY])
-        return read_records(list_stores(of_kit, HISTORY), [*map(StoreSpec, stores)])
+        return read_records(list_stores(of_kit, HISTORY), stores)
     return {}
 
 
-def check_kit(task_vars: Mapping[str, Any], stores: Sequence[Mapping[str, Any]]) -> Staleness:
+def check_kit(task_vars: Mapping[str, Any], stores: Sequence[StoreSpec]) -> Staleness:
     """Return whether the backups have left these stores, or a newer kit exists. The sentences have no secret."""
     found = check_staleness(stores, find_edition(task_vars), read_former_records(task_vars, stores))
     found.findings = [hide(sentence, {"stores": stores}, []) for sentence in found.findings]

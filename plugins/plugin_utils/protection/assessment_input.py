@@ -32,7 +32,7 @@ from .. import run_state
 from ..inputs.conflicts import explain_unread
 from ..inputs.paths import controller_connection
 from ..inputs.pods import pod_route
-from ..inputs.stores import stores
+from ..inputs.stores import read_given
 from ..inputs.variables import Reader
 from ..kit.files import VaultCipher, read_kit, read_kit_without_secrets
 from ..terminal.prompts import ask
@@ -91,7 +91,7 @@ class Finder:
 
     def read_stores(self, *names: str) -> list[StoreSpec]:
         """Return the stores in these variables."""
-        return [StoreSpec(store) for name in names for store in stores(self._read(name), name, controller=True)]
+        return [store for name in names for store in read_given(self._read(name), name)]
 
     def _read_from_nodes(self, name: str) -> dict[str, Any]:
         """Return a variable of each node that has it."""

@@ -13,14 +13,14 @@ from typing import Any, Literal
 
 from ansible.errors import AnsibleError
 
-from ...filter.controller_path import controller_path
 from ...module_utils.base.door.marks import on_controller
 from ...module_utils.base.errors import CustodesError, StoreError
 from ...module_utils.vault.kit.store_access import VARIABLE, StoreAccess
 from ...module_utils.vault.stores.options import is_url
-from ...module_utils.vault.stores.spec import StoreSpec, read_stores
+from ...module_utils.vault.stores.spec import StoreSpec
 from .. import run_state
 from ..door.task import Task
+from ..inputs.stores import read_given
 from ..kit.locked_kit import check_kit
 from ..recovery.stores import is_outside_store
 from ..terminal.prompts import ask
@@ -73,4 +73,4 @@ def _choose(variables: Mapping[str, Any], snapshot: str, is_required: bool) -> d
 
 
 def _read_stores(variables: Mapping[str, Any], name: str) -> list[StoreSpec]:
-    return read_stores(read_set(variables, [name]).get(name), name, controller_path)
+    return read_given(read_set(variables, [name]).get(name), name)

@@ -5,9 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from dataclasses import replace
-from typing import Any
 
 from ansible.errors import AnsibleError
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
@@ -19,9 +17,8 @@ from ...module_utils.vault.catalog.request import LATEST, Kind
 from ...module_utils.vault.catalog.sources import find_namesake, read_request
 from ...module_utils.vault.kit.stores import drop_backup_options
 from ...module_utils.vault.recovery.engine.settings import Settings
-from ...module_utils.vault.stores import STORES_SPEC
-from ...module_utils.vault.stores.options import is_url, lend_authentication, lend_key, locate_snapshot, parse_stores
-from ...module_utils.vault.stores.spec import StoreSpec
+from ...module_utils.vault.stores.options import is_url, lend_authentication, lend_key, locate_snapshot
+from ...module_utils.vault.stores.spec import STORES_SPEC, StoreSpec, read_stores
 from .. import run_state
 from ..inputs.variables import Reader
 
@@ -40,7 +37,7 @@ def choose_stores(settings: Settings, reader: Reader, *, is_optional: bool) -> S
     needs_store = not is_outside_store(settings.snapshot)
     if needs_store and not first:
         read = read_optional_stores if is_optional else _read_stores
-        first = [drop_backup_options(StoreSpec(store)) for store in read(reader, "vault_store")]
+        first = [drop_backup_options(store) for store in read(reader, "vault_store")]
         settings = replace(settings, has_default_store=bool(first))
     if needs_store and first:
         settings = replace(settings, snapshot=settings.snapshot or LATEST)
@@ -49,15 +46,15 @@ def choose_stores(settings: Settings, reader: Reader, *, is_optional: bool) -> S
 
 def add_stores(settings: Settings, first: object, others: object = None) -> Settings:
     """Return the settings with the values of both variables. A snapshot that is a URL replaces these stores."""
-    stores = parse_stores(first, STORE, controller_path)
-    store, *other_stores = [*(stores or [{}]), *parse_stores(others, OTHER_STORES, controller_path)]
+    stores = read_stores(first, STORE, controller_path)
+    store, *other_stores = [*(stores or [StoreSpec()]), *read_stores(others, OTHER_STORES, controller_path)]
     snapshot, namesake = settings.snapshot, ""
     if is_url(snapshot):
         named, name = locate_snapshot(snapshot, "vault_recovery_snapshot", list(filter(None, [store, *other_stores])))
         if named["type"] == "filesystem":
-            snapshot = parse_stores(snapshot, "")[0]["path"]
+            snapshot = read_stores(snapshot, "")[0]["path"]
         else:
-            store, other_stores, snapshot = named, [], name
+            store, other_stores, snapshot = StoreSpec(named), [], name
     else:
         namesake = find_namesake(snapshot, controller_path)
     return replace(
@@ -78,11 +75,11 @@ def add_common_key(settings: Settings, reader: Reader) -> Settings:
     if not settings.from_store:
         return settings
     lent = lend_authentication(read_optional_stores(reader, "vault_store"), settings.store)
-    given = {name: value for name, value in settings.store.items() if value or name not in lent}
-    return replace(settings, store={**lent, **given})
+    unset = [name for name in lent if not settings.store.get(name)]
+    return replace(settings, store=StoreSpec(lent) | settings.store.without(unset))
 
 
-def read_optional_stores(reader: Reader, name: str) -> list[dict[str, Any]]:
+def read_optional_stores(reader: Reader, name: str) -> list[StoreSpec]:
     """Return stores that most runs do not need, so a mistake in their variable must not stop a run."""
     try:
         return list(map(_convert_store, _read_stores(reader, name)))
@@ -91,12 +88,12 @@ def read_optional_stores(reader: Reader, name: str) -> list[dict[str, Any]]:
         return []
 
 
-def _read_stores(reader: Reader, name: str) -> list[dict[str, Any]]:
-    return parse_stores(reader.get(name), name, controller_path)
+def _read_stores(reader: Reader, name: str) -> list[StoreSpec]:
+    return read_stores(reader.get(name), name, controller_path)
 
 
-def _convert_store(store: Mapping[str, Any]) -> dict[str, Any]:
+def _convert_store(store: StoreSpec) -> StoreSpec:
     """Return a store with converted options. An invalid store stays unchanged, because `open_store` explains it."""
     result = ArgumentSpecValidator(STORES_SPEC).validate({"stores": [dict(store)]})
     converted = store if result.error_messages else result.validated_parameters["stores"][0]
-    return {name: converted[name] for name in store}
+    return StoreSpec({name: converted[name] for name in store})

@@ -18,10 +18,9 @@ from ...module_utils.base.disk.paths import make_directory
 from ...module_utils.base.door.marks import Private, on_controller
 from ...module_utils.base.errors import ConfigError
 from ...module_utils.base.text import escape_result
-from ...module_utils.vault import sandbox_operations as operations
 from ...module_utils.vault.catalog.escrows import locate_escrow
 from ...module_utils.vault.catalog.fetch import FetchResult
-from ...module_utils.vault.catalog.request import LATEST, PREVIOUS, Request
+from ...module_utils.vault.catalog.request import Request
 from ...module_utils.vault.intrusion import job
 from ...module_utils.vault.intrusion.rows import Period
 from ...module_utils.vault.lost_window.sources import build_sources
@@ -33,13 +32,14 @@ from ...module_utils.vault.state.download import download
 from ...module_utils.vault.state.expected_shares import ExpectedShares, find_expected_shares
 from ...module_utils.vault.state.opening import KeyHolders
 from ...module_utils.vault.stores import open_store
+from ...module_utils.vault.stores.spec import StoreSpec
 from ...module_utils.vault_api.environment import read_option
 from ...module_utils.vault_api.login.key_shares import parse_key_shares
 from ..ansible_core import Result
 from ..door.task import Task
 from ..terminal.reports import conclude
 from ..terminal.share_questions import ask_key_shares
-from .operations import settle_diff
+from .operations import find_sources, settle_diff
 
 Options = dict[str, Any]
 
@@ -47,7 +47,7 @@ Options = dict[str, Any]
 @on_controller
 def list_open_rows(
     task: Task,
-    stores: Private[list[Options]],
+    stores: Private[list[StoreSpec]],
     node: Private[Options],
     period: str,
     newest: str,
@@ -79,8 +79,7 @@ def list_open_rows(
 def diff_objects(options: Private[Options], node: Private[Options]) -> Result:
     """List the objects that differ between two snapshots. The result is ``needs_node`` if no key shares open them."""
     given = settle_diff(options)
-    request = operations.Diff(given["stores"], given.get("old", PREVIOUS), given.get("new", LATEST))
-    sources = operations.find_diff_sources(request)
+    sources = find_sources(given)
     has_only_login = node.get("restored_role_id") and not node.get("key_shares")
     expected = (find_expected_shares(stores, state, [*map(locate_escrow, stores)]) for stores, state in sources)
     if not all(one.is_shamir or (one.key_checks and not has_only_login) for one in expected):
@@ -96,7 +95,7 @@ def diff_objects(options: Private[Options], node: Private[Options]) -> Result:
         return dict(escape_result(describe_diff(snapshots, opened_diff.compare(old, new, selection), selection)))
 
 
-def _find_holders(stores: Sequence[Options], node: Options) -> KeyHolders:
+def _find_holders(stores: Sequence[StoreSpec], node: Options) -> KeyHolders:
     def ask(snapshot: FetchResult, expected: ExpectedShares) -> list[str]:
         Display().display(f"Opening {snapshot.title}.")
         return ask_key_shares(expected)

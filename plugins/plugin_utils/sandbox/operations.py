@@ -30,6 +30,7 @@ from ...module_utils.vault.catalog.sources import find_namesake, read_request, s
 from ...module_utils.vault.state.expected_shares import ExpectedShares, find_expected_shares
 from ...module_utils.vault.stores.base import MANIFEST_SUFFIX
 from ...module_utils.vault.stores.options import is_url
+from ...module_utils.vault.stores.spec import StoreSpec
 from ...module_utils.vault_api.connection import Connection
 from ...module_utils.vault_api.login import auth
 from .. import run_state
@@ -57,7 +58,7 @@ def ask_and_compare(task: Task, options: Private[Options], defaults: Private[Opt
     """
     if not task.definition.no_log:
         raise ConfigError("Cannot prompt: the result would show the key shares. Set no_log: true.")
-    given, stores = {**defaults, **options}, options["stores"]
+    given, stores = {**defaults, **options}, [*map(StoreSpec, options["stores"])]
     tried: list[str] = []
 
     def compare(shares: Sequence[str]) -> Result:
@@ -100,8 +101,7 @@ def diff_snapshots(task: Task, options: Private[Options], defaults: Private[Opti
         run = partial(caller.call, "vault.sandbox_operations.diff_snapshots")
         if not needs_node or given.get("key_shares"):
             return run(given)
-        snapshots = operations.Diff(given["stores"], given.get("old", PREVIOUS), given.get("new", LATEST))
-        stores, request = operations.find_diff_sources(snapshots)[0]
+        stores, request = find_sources(given)[0]
         expected = find_expected_shares(stores, request, [*map(locate_escrow, stores)])
         if given.get("restored_role_id") and not expected.is_shamir:
             return run(given)
@@ -164,13 +164,20 @@ def _resolve(caller: Caller, given: Options) -> Options:
     return dict(operator_path(given, variables=caller.task.variables)) if caller.is_here else given
 
 
+def find_sources(given: Options) -> Sequence[tuple[Sequence[StoreSpec], Request]]:
+    """Return the stores and the request of both snapshots of a diff."""
+    stores = [*map(StoreSpec, given["stores"])]
+    return operations.find_diff_sources(operations.Diff(stores, given.get("old", PREVIOUS), given.get("new", LATEST)))
+
+
 def settle_diff(given: Options) -> Options:
     """Make a path absolute, and also a name that only the controller has. The function runs in another directory."""
     settled = dict(given)
     for name in ("old", "new"):
         request = Request.parse(str(given.get(name) or ""))
         if namesake := find_namesake(request.text, controller_path):
-            settled[name] = settle_namesake(request, namesake, given.get("stores") or [], run_state.report).text
+            stores = [*map(StoreSpec, given.get("stores") or [])]
+            settled[name] = settle_namesake(request, namesake, stores, run_state.report).text
         elif "/" in request.text and not is_url(request.text):
             settled[name] = read_request(request.text, controller_path, has_store=True).text
     return settled

@@ -22,6 +22,7 @@ from ...module_utils.base.text import escape_result
 from ...module_utils.report.model import Note
 from ...module_utils.settings.parsers import to_bool
 from ...module_utils.vault.catalog.request import LATEST
+from ...module_utils.vault.catalog.sources import find_source
 from ...module_utils.vault.kit.location import find_kit
 from ...module_utils.vault.kit.servers import SavedServers, recall_servers
 from ...module_utils.vault.objects.path_lists import split_paths
@@ -46,7 +47,6 @@ from .. import run_state
 from ..ansible_core import Result, is_controller
 from ..door.task import Task
 from ..inputs.paths import operator_path
-from ..inputs.stores import snapshot_source
 from ..terminal.prompts import ask
 from ..terminal.share_questions import run_with_key_shares
 from ..values import (
@@ -168,14 +168,15 @@ def _read_settings(variables: Options) -> Settings:
     requests = map(variables.get, ("vault_secrets_snapshot", "vault_secrets_since", "vault_recovery_snapshot"))
     known = settings.stores if settings.store else []
     # A file becomes a store, and is therefore copied. The node deletes the file that it has restored.
-    source = snapshot_source(next(filter(None, requests), LATEST), "vault_secrets_snapshot", known, controller=True)
-    if not source["stores"]:
+    text = str(next(filter(None, requests), LATEST))
+    stores, snapshot = find_source(text, "vault_secrets_snapshot", known, controller_path, run_state.report)
+    if not stores:
         raise ConfigError("Cannot read a secret: run this in a recovery kit, or set vault_store. Nothing was started.")
     return replace(
         settings,
-        store=source["stores"][0],
-        other_stores=source["stores"][1:],
-        snapshot=source["snapshot"],
+        store=stores[0],
+        other_stores=stores[1:],
+        snapshot=snapshot,
         procedure=RestoreOptions(seal_lost=to_bool(variables.get("vault_recovery_seal_lost", False))),
         accept_unauthenticated_log=to_bool(variables.get("vault_recovery_accept_unauthenticated_log", False)),
     )

@@ -11,9 +11,9 @@ from typing import Any
 
 from ...module_utils.base.durations import parse_duration
 from ...module_utils.base.hiding.secret_values import clean_secrets
-from ...module_utils.vault.recovery.engine.settings import AGE_KEY, Settings, needs_age_key
+from ...module_utils.vault.recovery.engine.settings import AGE_KEY, Settings
 from ...module_utils.vault.sandbox.node_options import NodeOptions
-from ..inputs.stores import stores as read_stores
+from ..inputs.stores import read_given
 from ..recovery.options import parse_settings
 from ..recovery.stores import OTHER_STORES, STORE, add_stores
 from ..terminal.prompts import ask
@@ -32,10 +32,10 @@ def read_recovery(variables: Mapping[str, Any]) -> Settings:
     """Return the settings of a recovery, which may lack a store. Raises CustodesError."""
     names = [*(f"vault_recovery_{name}" for name in _RECOVERY), "vault_protect_previous_auth"]
     settings = parse_settings({name: variables[name] for name in names if name in variables})
-    first = variables.get(STORE) or read_stores(variables.get("vault_store", []), "vault_store", controller=True)
-    escrow_stores = read_stores(variables.get("vault_escrow_stores", []), "vault_escrow_stores", controller=True)
+    first = variables.get(STORE) or read_given(variables.get("vault_store", []), "vault_store")
+    escrow_stores = read_given(variables.get("vault_escrow_stores", []), "vault_escrow_stores")
     settings = replace(add_stores(settings, first, variables.get(OTHER_STORES)), escrow_stores=escrow_stores)
-    if settings.store and any(map(needs_age_key, settings.list_escrow_stores(settings.stores))):
+    if settings.store and any(store.lacks_age_identity for store in settings.list_escrow_stores(settings.stores)):
         return replace(settings, typed={AGE_KEY: ask("Private age key of the store", True)})
     return settings
 

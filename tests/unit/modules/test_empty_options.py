@@ -23,7 +23,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils import loader
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.door import signature
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks.module_options import empty_options
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import STORES_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import STORES_SPEC
 from tools.checkout import find_plugins, get_import_name
 
 MODULES = list(find_plugins("modules"))

@@ -24,7 +24,7 @@ from ansible_collections.custodes.security_dr.plugins.doc_fragments import (
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils import module as glue
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import AUTH_OPTIONS
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import STORES_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import STORES_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.environment import SOURCES
 from tools.checkout import get_import_name, role_defaults
 from unit.modules.runner import PACKAGE, Spec, accepted_options, documented_options

@@ -10,9 +10,9 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import is_hidden
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import STORES_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.base import TYPES
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.options import get_options
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import STORES_SPEC
 from lab import archives
 from unit.modules.runner import Runner, for_vault
 from unit.vault_api.fake import URL, Answer, FakeVault, Stream, errors, node

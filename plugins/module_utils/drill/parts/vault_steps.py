@@ -21,6 +21,7 @@ from ...report.model import OpenPoint
 from ...vault.recovery.engine.cluster_lock import lock_cluster
 from ...vault.recovery.engine.journal import INIT_FILE, Journal
 from ...vault.recovery.restore.plan import INITIALIZE
+from ...vault.stores.spec import StoreSpec
 from ..history.versions import SCHEMA_VERSION
 from ..procedure import Code, Step
 from ..results import iter_vault_findings, vault_result
@@ -91,7 +92,7 @@ def _lock_id(part: RunningPart) -> str:
 
 def _check_locks(_part: RunningPart, _step: Step, outcome: Json) -> None:
     # The recovery locks the snapshot store, and reports a node without a lock.
-    lock_cluster({}, [], outcome["results"], {}, "", writes=False)
+    lock_cluster({}, [], outcome["results"], StoreSpec(), "", writes=False)
 
 
 def _check_plan(part: RunningPart, _step: Step, outcome: Json) -> None:

@@ -20,6 +20,7 @@ from ...vault_api.products import OPENBAO
 from ..catalog.escrows import locate_escrow
 from ..stores.base import TYPES
 from ..stores.identity import identify
+from ..stores.spec import StoreSpec
 from .facts import Backups, Cluster, Lock, Regions
 from .places import PORTABLE_SEALS, Places
 
@@ -214,7 +215,7 @@ class Fixes:
             vault_snapshot_nodes=self.cluster.url,
             vault_snapshot_dest="./vault-snapshots/",
             vault_escrow_snapshot="./vault-snapshots/",
-            vault_escrow_stores=format_store(locate_escrow(self.store)),
+            vault_escrow_stores=format_store(locate_escrow(StoreSpec(self.store))),
             **({} if self.cluster.seal == "auto" else {"vault_escrow_seal_type": str(self.cluster.seal)}),
         )
         return f"{command} -e @SEAL.yml"

@@ -14,8 +14,7 @@ from ...base.durations import SECONDS
 from ...base.errors import ConfigError
 from ...base.times import format_utc
 from ...vault_api.connection import Connection
-from ..stores import STORES_SPEC
-from ..stores.spec import StoreSpec
+from ..stores.spec import STORES_SPEC, StoreSpec
 from . import disasters
 from .cluster import observe_cluster
 from .coverage import describe_coverage

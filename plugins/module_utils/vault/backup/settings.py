@@ -74,7 +74,7 @@ class Destination:
     interval: float = 0
     escrow_store: Store | None = None
     log_days: float = 0
-    options: StoreSpec = field(default_factory=lambda: StoreSpec({}))
+    options: StoreSpec = field(default_factory=StoreSpec)
     lock_days: float = 0
     longest_lock_days: float = 0
 

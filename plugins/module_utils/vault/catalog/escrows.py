@@ -13,7 +13,7 @@ from collections.abc import Mapping, Sequence
 from datetime import datetime
 from enum import Enum
 from itertools import islice
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from ...base.untrusted import sanitize
 from ..snapshot.authentication import NO_KEYS, Keyring
@@ -72,9 +72,9 @@ class Escrow(NamedTuple):
         return State(entry.name, self.copy.store.label, entry.taken_at.timestamp(), get_source_index(self.manifest))
 
 
-def locate_escrow(store: Mapping[str, Any]) -> StoreSpec:
+def locate_escrow(store: StoreSpec) -> StoreSpec:
     """Return a store's folder for escrow snapshots."""
-    return StoreSpec(store).in_folder(ESCROW_FOLDER)
+    return store.in_folder(ESCROW_FOLDER)
 
 
 def list_escrows(store: Store, now: datetime, keyring: Keyring | None = None) -> list[Escrow]:

@@ -9,19 +9,16 @@ A word such as ``backup.snap`` can mean both. A local file or directory with tha
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Mapping, Sequence
-from typing import Any
+from collections.abc import Callable, Sequence
 
 from ...base.errors import CustodesError, StoreError
 from ...report.model import Note, Remark
 from ..snapshot.names import is_in_date_folder, is_snapshot_name
 from ..stores import open_store
-from ..stores.identity import is_same_store
 from ..stores.options import Resolve, is_url, lend_key, locate_snapshot, parse_store
+from ..stores.spec import StoreSpec
 from .copies import list_copies
 from .request import LATEST, Kind, Request
-
-Stores = Sequence[Mapping[str, Any]]
 
 
 def read_request(text: str, resolve: Resolve = None, *, has_store: bool) -> Request:
@@ -54,7 +51,9 @@ def _has_directory(text: str) -> bool:
     return "/" in text and not is_in_date_folder(text)
 
 
-def settle_namesake(request: Request, namesake: str, stores: Stores, report: Callable[[Remark], None]) -> Request:
+def settle_namesake(
+    request: Request, namesake: str, stores: Sequence[StoreSpec], report: Callable[[Remark], None]
+) -> Request:
     """Return the namesake if no store has the requested name, and otherwise the request. Report the choice."""
     if not namesake:
         return request
@@ -69,7 +68,7 @@ def settle_namesake(request: Request, namesake: str, stores: Stores, report: Cal
     return request
 
 
-def _may_be_stored(name: str, stores: Stores) -> bool:
+def _may_be_stored(name: str, stores: Sequence[StoreSpec]) -> bool:
     """An outage of a store must not change which data is restored, so an unreadable store may have any name."""
     if not stores:
         return False
@@ -83,10 +82,10 @@ def _may_be_stored(name: str, stores: Stores) -> bool:
 def find_source(
     text: str,
     name: str,
-    known: Stores,
+    known: Sequence[StoreSpec],
     resolve: Resolve = None,
     report: Callable[[Remark], None] = lambda _remark: None,
-) -> tuple[list[Mapping[str, Any]], str]:
+) -> tuple[list[StoreSpec], str]:
     """Return the stores to search and the snapshot's name there. Only a URL or a path brings its own store.
 
     Args:
@@ -100,7 +99,7 @@ def find_source(
     if is_url(text):
         store, snapshot = locate_snapshot(text, name, known)
         if store["type"] != "filesystem":
-            return [store], snapshot
+            return [StoreSpec(store)], snapshot
         text = parse_store(text, name)["path"]
     if resolve:
         request = read_request(text, resolve, has_store=True)
@@ -113,8 +112,8 @@ def find_source(
         raise StoreError(f"Cannot use {name}: {request.text} is not a directory that you can open, and not a file.")
     directory, snapshot = os.path.split(request.text) if request.kind is Kind.FILE else (request.text, LATEST)
     # The known stores may have the keys that decrypt and authenticate the directory.
-    place = {"type": "filesystem", "path": directory}
-    return [next((store for store in known if is_same_store(place, store)), lend_key(known) | place)], snapshot
+    place = StoreSpec.of_directory(directory)
+    return [place.find_in(known) or place | lend_key(known)], snapshot
 
 
 def _read_for_other_host(text: str) -> Request:

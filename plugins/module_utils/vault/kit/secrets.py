@@ -15,7 +15,7 @@ from typing import Any
 
 from ...base.hiding.redaction import find_inline_secrets
 from ...logs.backends.audit_sources import KIT_VARIABLE as AUDIT_SHIPPING
-from ..stores import STORES_SPEC
+from ..stores.spec import STORES_SPEC
 from .yaml_text import Template
 
 SECRETS = "vault_kit_secrets"

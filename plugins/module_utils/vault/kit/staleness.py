@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from ...base.errors import FileError
 from ...base.times import format_time
@@ -75,7 +75,7 @@ class _Reading(NamedTuple):
 
 
 def check_staleness(
-    stores: Sequence[Mapping[str, Any]], kit: Edition | None, former: Mapping[str, KitRecord] | None = None
+    stores: Sequence[StoreSpec], kit: Edition | None, former: Mapping[str, KitRecord] | None = None
 ) -> Staleness:
     """Read the records in the stores of a run. Without a kit, only a move is found. This raises no error of a store.
 
@@ -83,7 +83,7 @@ def check_staleness(
         former: the result of `former_stores.read_records`.
     """
     readings, problems = [], []
-    for options in map(StoreSpec, stores):
+    for options in stores:
         try:
             store = open_store(options.for_record())
             readings.append(_Reading(store, bool(options.get("log_key")), read_kit_record(store)))

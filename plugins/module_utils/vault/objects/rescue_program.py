@@ -7,10 +7,9 @@ from __future__ import annotations
 
 import os
 import platform
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import Any
 
 from ...base.disk.paths import open_for_reading
 from ...base.errors import RecoveryError, RestoredNodeError, StoreError
@@ -22,12 +21,13 @@ from ..node.server.saved import get_program_entry
 from ..sandbox.node import choose_binary
 from ..sandbox.node_options import NodeOptions
 from ..snapshot.manifest import Manifest
+from ..stores.spec import StoreSpec
 
 
 def provide_program(
     saved: SavedServers,
     manifest: Manifest,
-    stores: Sequence[Mapping[str, Any]],
+    stores: Sequence[StoreSpec],
     directory: Path,
     note: Callable[[str], None],
 ) -> str:
@@ -45,7 +45,7 @@ def provide_program(
 def fetch_saved_program(
     saved: SavedServers,
     manifest: Manifest,
-    stores: Sequence[Mapping[str, Any]],
+    stores: Sequence[StoreSpec],
     directory: Path,
     installed: str,
     note: Callable[[str], None],

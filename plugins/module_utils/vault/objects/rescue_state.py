@@ -23,10 +23,10 @@ from ..sandbox.workspace import remove_directory
 from ..snapshot.keys import Keys
 from ..state.download import Downloads, pass_over_escrows, refuse_forged
 from ..state.escrow_choice import Candidate, find_obstacle, list_candidates
-from ..state.expected_shares import Stores
 from ..state.opening import require_root_key
 from ..state.without_seal import choose_opened, give_seal, list_usable, require_usable
 from ..stores import open_store
+from ..stores.spec import StoreSpec
 from .rescue_sources import FileSource, NodeSource, Source
 
 
@@ -46,8 +46,8 @@ class Opener:
 
     stack: ExitStack
     downloads: Downloads
-    stores: Stores
-    escrow_stores: Stores
+    stores: Sequence[StoreSpec]
+    escrow_stores: Sequence[StoreSpec]
     request: Request
     patterns: Sequence[str]
     is_seal_lost: bool

@@ -47,8 +47,9 @@ from ..sandbox.workspace import workspace
 from ..snapshot.chosen import Replay, get_moment
 from ..snapshot.manifest import taken_by
 from ..state.download import download, refuse_forged
-from ..stores import STORES_SPEC, open_store
+from ..stores import open_store
 from ..stores.base import Store
+from ..stores.spec import STORES_SPEC
 from . import secrets_compare
 from .confirmation import (
     OTHER_CLUSTER,

@@ -66,7 +66,7 @@ from ..snapshot.manifest import Manifest, known_dependencies
 from ..state.download import download
 from ..stores import open_store
 from ..stores.base import Store, get_restore_test_name
-from ..stores.options import parse_stores
+from ..stores.installed import read_tested_stores
 from .mount_check import check_mounts
 
 STATE_FORMAT = 1
@@ -136,7 +136,7 @@ class Settings:
             if not values[name]:
                 raise ConfigError(f"Configuration option '{name}' is empty. A restore test needs at least one entry.")
         return cls(
-            [open_store(store) for store in parse_stores(values["stores"], "stores")],
+            [open_store(store) for store in read_tested_stores(values)],
             NodeOptions.from_options(node),
             list(map(str, values["canaries"])),
             values["max_key_loss_percent"],

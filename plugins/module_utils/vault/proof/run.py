@@ -47,12 +47,7 @@ def prove(request: Request, environ: Mapping[str, str], place: Place = HERE, *, 
         raise RestoredNodeError(f"Cannot isolate a node on this machine: {obstacle}. Nothing was started.")
     first, *others = place.adapt_stores(request.recovery.stores)
     escrow_stores = place.adapt_stores(request.recovery.escrow_stores)
-    recovery = replace(
-        request.recovery,
-        store=dict(first),
-        other_stores=[*map(dict, others)],
-        escrow_stores=[*map(dict, escrow_stores)],
-    )
+    recovery = replace(request.recovery, store=first, other_stores=others, escrow_stores=escrow_stores)
     stores = [open_store(options) for options in recovery.stores]
     recording = stores if stores_result else []
     started_at = time.time()

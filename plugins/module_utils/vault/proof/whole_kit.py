@@ -5,9 +5,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from pathlib import Path
-from typing import Any
 
 from ...base.errors import CustodesError, FileError
 from ...base.text import join_names
@@ -17,13 +16,14 @@ from ..kit.directory import list_damaged
 from ..kit.servers import SavedServers, read_servers
 from ..kit.staleness import check_staleness
 from ..node.server.saved import select
+from ..stores.spec import StoreSpec
 from .checks import FAILED, PROVEN, Check
 
 ID, TITLE = "kit", "The kit and its saved programs are complete"
 _PROTECT = "protect_vault"
 
 
-def check_kit(kit: Path, edition: Edition | None, stores: Sequence[Mapping[str, Any]]) -> Check:
+def check_kit(kit: Path, edition: Edition | None, stores: Sequence[StoreSpec]) -> Check:
     """Compare each file with the kit's checksum of it. The programs are downloaded with the kit's access."""
     try:
         if damaged := list_damaged(kit):
@@ -36,7 +36,7 @@ def check_kit(kit: Path, edition: Edition | None, stores: Sequence[Mapping[str, 
         return Check(FAILED, str(error))
 
 
-def _check_programs(saved: SavedServers, stores: Sequence[Mapping[str, Any]]) -> Check:
+def _check_programs(saved: SavedServers, stores: Sequence[StoreSpec]) -> Check:
     entries = {one["sha256"]: one for server in saved.servers.values() for one in select(server["entries"], "large")}
     stored = [entry for sha256, entry in entries.items() if sha256 in saved.stored]
     for entry in stored:

@@ -111,10 +111,9 @@ class Place:
     secrets: Secret[Sequence[str]] = ()
     uploads: Mapping[str, str] = field(default_factory=dict)
 
-    def adapt_stores(self, stores: Sequence[Mapping[str, Any]]) -> list[StoreSpec]:
+    def adapt_stores(self, stores: Sequence[StoreSpec]) -> list[StoreSpec]:
         """Return the stores with the access that works here."""
-        specs = map(StoreSpec, stores)
-        return list(map(self.host.adapt_store, specs) if self.host else specs)
+        return list(map(self.host.adapt_store, stores) if self.host else stores)
 
     @contextmanager
     def equip(

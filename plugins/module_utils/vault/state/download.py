@@ -5,12 +5,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime, timezone
 from pathlib import Path
-from typing import Any
 
 from ...base.errors import FileError, SecretsError
 from ..catalog.choice import CANDIDATES, Reason
@@ -25,6 +24,7 @@ from ..snapshot.names import SUFFIX
 from ..snapshot.passport import get_passport
 from ..stores import open_store
 from ..stores.base import Store
+from ..stores.spec import StoreSpec
 from .escrow_choice import Opens
 
 
@@ -81,12 +81,12 @@ def download(
     return Downloads(stores, directory / f"restore{SUFFIX}", candidates, seal).get_state(request, repeats)
 
 
-def pass_over_escrows(found: FetchResult, stores: Sequence[Mapping[str, Any]]) -> None:
+def pass_over_escrows(found: FetchResult, stores: Sequence[StoreSpec]) -> None:
     """Add a newer escrow snapshot to the states that were left out. It can be made from a file that no store has."""
     if get_passport(found.to_dict())["seal_type"] in ("", "shamir"):
         return
     unreachable = [one["store"] for one in found.unreachable]
-    reachable = [options for options in stores if open_store(options).label not in unreachable]
+    reachable = [options for options in stores if options.label not in unreachable]
     for options in reachable:
         with suppress(FileError):
             escrows = list_escrows(open_store(locate_escrow(options)), datetime.now(timezone.utc), found.keyring)

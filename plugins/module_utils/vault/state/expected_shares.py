@@ -5,10 +5,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime, timezone
-from typing import Any
 
 from ...base.errors import CustodesError
 from ..catalog.choice import CANDIDATES
@@ -19,9 +18,8 @@ from ..snapshot.chosen import ChosenSnapshot
 from ..snapshot.key_check import shares_match
 from ..snapshot.passport import get_passport
 from ..stores import open_store
+from ..stores.spec import StoreSpec
 from .escrow_choice import list_candidates
-
-Stores = Sequence[Mapping[str, Any]]
 
 
 @dataclass(frozen=True)
@@ -39,7 +37,7 @@ class ExpectedShares:
     is_conclusive: bool = False
 
     @classmethod
-    def find(cls, chosen: ChosenSnapshot, escrow_stores: Stores) -> ExpectedShares:
+    def find(cls, chosen: ChosenSnapshot, escrow_stores: Sequence[StoreSpec]) -> ExpectedShares:
         """Without a server, only an escrow snapshot tests recovery key shares. One from before a rekey has others."""
         passport = get_passport(chosen)
         threshold = passport["threshold"] or None
@@ -58,7 +56,9 @@ class ExpectedShares:
         return False if self.is_conclusive and None not in matches else None
 
 
-def find_expected_shares(stores: Stores, request: Request, escrow_stores: Stores) -> ExpectedShares:
+def find_expected_shares(
+    stores: Sequence[StoreSpec], request: Request, escrow_stores: Sequence[StoreSpec]
+) -> ExpectedShares:
     """Read only the start of the requested snapshot. The job itself reports a store that does not work."""
     try:
         found = preview([*map(open_store, stores)], CANDIDATES, datetime.now(timezone.utc), 0, request)

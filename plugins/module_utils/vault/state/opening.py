@@ -15,9 +15,10 @@ from ..catalog.fetch import FetchResult
 from ..snapshot.keys import Keys
 from ..snapshot.reader.changes import OpenState, open_state
 from ..stores import open_store
+from ..stores.spec import StoreSpec
 from .download import refuse_forged
 from .escrow_choice import list_candidates
-from .expected_shares import ExpectedShares, Stores
+from .expected_shares import ExpectedShares
 
 
 @dataclass(repr=False)
@@ -29,7 +30,7 @@ class KeyHolders:
         ask: returns further shares, or none.
     """
 
-    escrow_stores: Stores
+    escrow_stores: Sequence[StoreSpec]
     shares: Sequence[str]
     ask: Callable[[FetchResult, ExpectedShares], Sequence[str]]
     namespace: str = ""

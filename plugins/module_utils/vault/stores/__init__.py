@@ -9,7 +9,7 @@ import os
 import re
 from collections.abc import Callable, Mapping
 from contextlib import suppress
-from typing import Any, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from ...base.durations import Duration, parse_duration
 from ...base.errors import StoreError
@@ -22,27 +22,14 @@ from .encrypted import EncryptedStore
 from .filesystem import FilesystemStore
 from .gcs import GcsStore
 from .metered import MeteredStore, limit_rate
-from .options import BACKUP_OPTIONS, get_options, parse_stores
+from .options import BACKUP_OPTIONS, get_options
 from .s3 import S3Store
 from .s3_client import format_label
 
-TYPES.update({store.kind: store for store in (FilesystemStore, S3Store, GcsStore, AzureStore)})
+if TYPE_CHECKING:
+    from .spec import StoreSpec
 
-STORES_SPEC: dict[str, dict[str, Any]] = {
-    "stores": {
-        "type": "list",
-        "elements": "dict",
-        "required": True,
-        "context": {"normalize": parse_stores},
-        "options": {
-            "url": {"type": "str"},
-            **BACKUP_OPTIONS,
-            "type": {"type": "str", "choices": sorted(TYPES)},
-            **{name: spec for kind in TYPES for name, spec in get_options(kind).items()},
-        },
-    },
-}
-"""Options of every module that writes or reads snapshots in stores."""
+TYPES.update({store.kind: store for store in (FilesystemStore, S3Store, GcsStore, AzureStore)})
 
 _PYTHON_TYPES = {"str": str, "path": str, "int": int, "raw": int, "dict": dict, "list": list}
 """Python type for each type name in an Ansible argument spec."""
@@ -51,7 +38,7 @@ _ENDPOINT = r"(https://[^/?#@\s]+|http://(127\.0\.0\.1|localhost|\[::1\])(:\d+)?
 _REQUIRED_TOGETHER = (("access_key", "secret_key"), ("object_lock_mode", "object_lock_days"))
 
 
-def open_store(options: Mapping[str, Any], log_days: float = 0) -> Store:
+def open_store(options: StoreSpec, log_days: float = 0) -> Store:
     """Return the store that these options describe, without sending a request or writing a file.
 
     Args:

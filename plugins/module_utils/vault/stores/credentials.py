@@ -5,9 +5,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Any
-
 from ...base.errors import RefusedError, S3Error, S3RefusedError, StoreError
 from .base import TYPES
 
@@ -19,11 +16,6 @@ CREDENTIALS = (
     *TEMPORARY_CREDENTIALS,
     *(name for store in TYPES.values() for name in store.other_credentials),
 )
-
-
-def has_credentials(store: Mapping[str, Any]) -> bool:
-    """Return whether the options have credentials, so that the controller acts as the nodes do."""
-    return any(map(store.get, CREDENTIALS))
 
 
 def is_refusal(error: StoreError) -> bool:

@@ -299,7 +299,7 @@ def _parse_url(url: str) -> dict[str, Any]:
 
 
 def _parse_parameter(kind: str, key: str, text: str) -> tuple[str, Any]:
-    if kind == "azure" and key in ("account", "account_name"):
+    if kind == "azure" and key == "account_name":
         key, text = "endpoint_url", _format_endpoint(text)
     specs = {**get_options(kind), **BACKUP_OPTIONS}
     valid = [one for one, spec in specs.items() if not is_hidden(spec) and spec["type"] != "dict" and one != "type"]

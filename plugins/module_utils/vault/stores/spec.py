@@ -10,11 +10,10 @@ from collections.abc import Container, Iterable, Iterator, Mapping
 from typing import Annotated, Any
 
 from ..snapshot.authentication import KEY_OPTION
-from . import STORES_SPEC
-from .base import get_type
-from .credentials import CREDENTIALS, has_credentials
+from .base import TYPES, get_type
+from .credentials import CREDENTIALS
 from .identity import identify, is_same_store
-from .options import Resolve, parse_stores
+from .options import BACKUP_OPTIONS, Resolve, get_options, parse_stores
 
 AGE_OPTIONS = ("age_recipients", "age_identity")
 PROBE = {"timeout": 5, "retries": 0}
@@ -28,16 +27,17 @@ class StoreSpec(Mapping[str, Any]):
     value: code that means to store the options says so with ``dict(store)``.
 
     Args:
-        options: a result of the parser, such as validated options of a module. None counts as not set.
+        options: a result of the parser, such as validated options of a module. A value of None counts as not
+            set. Without options, the value is false, and means that there is no store.
 
     Attributes:
         identity: equal for all spellings of one place.
         label: the place for messages and for stored files.
     """
 
-    def __init__(self, options: Mapping[str, Any]) -> None:
-        self._options = dict(options)
-        self.identity = identify(options)
+    def __init__(self, options: Mapping[str, Any] | None = None) -> None:
+        self._options = dict(options or {})
+        self.identity = identify(self._options)
         self.label = self.identity.label
 
     @classmethod
@@ -68,7 +68,7 @@ class StoreSpec(Mapping[str, Any]):
     @property
     def has_credentials(self) -> bool:
         """Whether the options have a key, instead of leaving that to the role of the machine."""
-        return has_credentials(self)
+        return bool(self.key)
 
     @property
     def key(self) -> dict[str, Any]:
@@ -83,7 +83,7 @@ class StoreSpec(Mapping[str, Any]):
     @property
     def needs_optional_packages(self) -> bool:
         """Whether the store needs compiled packages, for its SDK or for age."""
-        return any(map(self.get, AGE_OPTIONS)) or get_type(self["type"]).needs_optional_packages
+        return any(map(self.get, AGE_OPTIONS)) or get_type(self.get("type")).needs_optional_packages
 
     def find_in(self, others: Iterable[StoreSpec]) -> StoreSpec | None:
         """Return the first of the others that this store names. It may omit their endpoint_url."""
@@ -104,7 +104,7 @@ class StoreSpec(Mapping[str, Any]):
 
     def merge(self, given: Mapping[str, Any]) -> StoreSpec:
         """Return the store with the given options. Unlike with ``|``, new credentials replace all of its own."""
-        kept = self.without(CREDENTIALS) if has_credentials(given) else self
+        kept = self.without(CREDENTIALS) if any(map(given.get, CREDENTIALS)) else self
         return kept | given
 
     def in_folder(self, folder: str) -> StoreSpec:
@@ -114,6 +114,21 @@ class StoreSpec(Mapping[str, Any]):
         return self | {"prefix": f"{self.identity.prefix}/{folder}".lstrip("/")}
 
 
+STORES_SPEC: dict[str, dict[str, Any]] = {
+    "stores": {
+        "type": "list",
+        "elements": "dict",
+        "required": True,
+        "context": {"normalize": parse_stores},
+        "options": {
+            "url": {"type": "str"},
+            **BACKUP_OPTIONS,
+            "type": {"type": "str", "choices": sorted(TYPES)},
+            **{name: spec for kind in TYPES for name, spec in get_options(kind).items()},
+        },
+    },
+}
+"""Options of every module that writes or reads snapshots in stores."""
 Stores = Annotated[list[StoreSpec], STORES_SPEC["stores"]]
 """The annotation of stores behind the door. Ansible checks their options, and masks their secrets."""
 

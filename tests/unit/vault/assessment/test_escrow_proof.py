@@ -23,11 +23,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.c
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.rehearsal import Rehearsal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.run import _make_trial
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.manifest import Origin, write_manifest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state import escrow_choice
 from lab.archives import write_archive
+from lab.recovery_settings import make_settings
 from lab.sealed import SHARE, list_escrow_entries, list_kms_entries
 from lab.stores import open_store, spec
 from unit.vault.assessment.test_assessment import CLUSTER, DAY, NOW, row
@@ -77,7 +77,7 @@ class World:
         self.rekey()
 
     def prove(self, result=PROVEN, **changes):
-        recovery = Settings("", store={"type": "filesystem", "path": str(self.path)})
+        recovery = make_settings("", store={"type": "filesystem", "path": str(self.path)})
         found = find(self.path, 1, self.time)
         rehearsal = Rehearsal(SimpleNamespace(recovery=recovery, key_shares=[SHARE]), None, found)
         rehearsal._restore_combined = lambda *_arguments: Check(result, "")
@@ -146,6 +146,6 @@ def test_an_unreadable_escrow_snapshot_fails_the_proof_unless_its_store_is_down(
 
     world = World(tmp_path)
     monkeypatch.setattr(escrow_choice, "read_keys", read_keys)
-    recovery = Settings("", store={"type": "filesystem", "path": str(tmp_path)})
+    recovery = make_settings("", store={"type": "filesystem", "path": str(tmp_path)})
     rehearsal = Rehearsal(SimpleNamespace(recovery=recovery, key_shares=[SHARE]), None, find(tmp_path, 1, world.time))
     assert rehearsal._open_with_escrow()[0] == result

@@ -45,6 +45,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.s3 import S3Store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.mounts.secrets import check_secret
 from botocore.exceptions import ClientError, HTTPClientError
+from lab.stores import spec
 from unit.vault.backup.world import LINE, NOW, MemoryStore
 from unit.vault.catalog.test_fetch import DAY, add
 
@@ -104,7 +105,7 @@ def test_any_exception_of_a_request_is_a_store_error(effect: Any) -> None:
 
 def test_invalid_listing_does_not_block_a_recovery(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(cluster_lock, "open_store", lambda _options: make_s3(list_objects_v2=[{"Contents": [{}]}]))
-    assert cluster_lock.lock_cluster({"id": "1"}, ["n"], [], {"type": "s3"}, "", writes=True)["problem"]
+    assert cluster_lock.lock_cluster({"id": "1"}, ["n"], [], spec({"type": "s3"}), "", writes=True)["problem"]
 
 
 def test_download_stops_at_the_listed_size(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -10,10 +10,7 @@ from unittest import mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import write_json
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.escrows import (
-    list_escrows,
-    locate_escrow,
-)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.escrows import list_escrows
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import (
     snapshot_choice,
 )
@@ -26,7 +23,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapsho
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state import download, without_seal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state.escrow_choice import Candidate
-from lab.stores import open_store
+from lab.stores import locate_escrow, open_store
 from unit.vault.catalog.test_roll_forward import cluster, make_context, make_downloads  # noqa: F401
 
 # ruff: noqa: F811

@@ -30,7 +30,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_lo
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log.archive import open_archive
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log.chain import Member
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.journal import Journal
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.builder import (
     RunResult,
     build_record,
@@ -48,6 +47,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapsho
     verify,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state.download import Downloads
+from lab.recovery_settings import make_settings
 from lab.stores import open_store
 from unit.fake_systemd import answer
 from unit.vault.raft_log.simulated_server import Server, delete
@@ -107,7 +107,7 @@ def cluster(tmp_path):
 
 def make_context(cluster, **options):
     directory = cluster.path.with_name("recovery")
-    settings = Settings(**{"directory": str(directory), "snapshot": "latest", "store": cluster.options, **options})
+    settings = make_settings(**{"directory": str(directory), "snapshot": "latest", "store": cluster.options, **options})
     run = SimpleNamespace(check_mode=False)
     return SimpleNamespace(settings=settings, directory=directory, state={}, run=run, note=lambda _text: None)
 

@@ -62,12 +62,12 @@ class Site(Estate):
         return kit
 
     def check(self, names, kit):
-        return check_staleness(self.stores(names), kit)
+        return check_staleness(specs(self.stores(names)), kit)
 
     def check_current(self, names):
         stores = self.stores(names)
-        former = read_former_records({"hostvars": {"localhost": self.kit}}, stores)
-        return check_staleness(stores, read_edition(self.kit_path), former)
+        former = read_former_records({"hostvars": {"localhost": self.kit}}, specs(stores))
+        return check_staleness(specs(stores), read_edition(self.kit_path), former)
 
     def record_later(self, name, kit, seconds=60, **fields):
         """Simulate the record that a later takeover with this kit writes."""
@@ -169,7 +169,7 @@ def test_the_warning_names_the_newer_kit_and_the_difference(write, path, tmp_pat
     write(**changes)
     new, stores = read_edition(path), [as_store(tmp_path)]
     moves.write_from_controller([], specs(stores), describe_record(new))
-    findings = check_staleness(stores, old).findings
+    findings = check_staleness(specs(stores), old).findings
     assert [subject in one and new.revisions[-1] in one for one in findings] == ([True] if subject else [])
 
 
@@ -188,7 +188,7 @@ def test_the_warning_names_the_newer_kit_and_the_difference(write, path, tmp_pat
 def test_a_released_kit_and_record_show_what_they_can(path, tmp_path, commit, changes, has_key, is_old):  # noqa: F811
     plant_sample(path, commit)
     store = {**as_store(copy(commit, "snapshot_store", tmp_path)), "log_key": "0" * 64 if has_key else None}
-    assert check_staleness([store], read_edition(path)._replace(**changes)).is_old == is_old
+    assert check_staleness([spec(store)], read_edition(path)._replace(**changes)).is_old == is_old
 
 
 @pytest.mark.parametrize(("changes", "is_old"), [({}, False), ({"revisions": ["0123456789abcdef"]}, True)])
@@ -197,7 +197,7 @@ def test_a_released_record_knows_the_revision_of_its_kit(path, tmp_path, changes
     store = {**as_store(copy("a6cb43ae", "snapshot_store", tmp_path)), "log_key": "0" * 64}
     edition = read_edition(path)
     assert edition.revisions[-1] == "eba6ae53fa37b202"
-    found = check_staleness([store], edition._replace(**changes))
+    found = check_staleness([spec(store)], edition._replace(**changes))
     assert (found.is_old, found.unchecked) == (is_old, [])
 
 

@@ -14,7 +14,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.com
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import heartbeat
 from ansible_collections.custodes.security_dr.plugins.module_utils.services.config import read_config
 from ansible_collections.custodes.security_dr.plugins.module_utils.services.desired_state import format_for_diff
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.escrows import Fit, locate_escrow
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.escrows import Fit
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.history import EMPTY
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import host, observation
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import (
@@ -29,7 +29,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import StoreSpec
 from botocore.awsrequest import AWSResponse
 from botocore.exceptions import EndpointConnectionError
-from lab.stores import open_store, spec
+from lab.stores import locate_escrow, open_store, spec
 from unit.vault.protection.test_protect_agents import BUCKET
 from urllib3 import HTTPResponse
 

@@ -25,7 +25,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
     find_best,
     get_marks,
     list_escrows,
-    locate_escrow,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.history import (
     judge_newest,
@@ -53,7 +52,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapsho
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.passport import get_passport
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state import without_seal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state.escrow_choice import Candidate
-from lab.stores import open_store, spec
+from lab.stores import locate_escrow, open_store, spec
 from unit.vault.assessment.test_assessment import CLUSTER
 from unit.vault.catalog.test_newer_escrow import add_escrow
 from unit.vault.catalog.test_roll_forward import KEY, make_context, make_downloads

@@ -71,7 +71,7 @@ def test_the_summary_says_whether_the_cluster_has_backups(start, hosts, answers,
 @pytest.mark.parametrize(("takeover", "locks"), [(True, 1), (None, 1), (False, 0)])
 def test_a_rehearsal_does_not_lock_the_store(start, tmp_path, takeover, locks):
     (store := tmp_path / "store").mkdir(mode=0o700)
-    lock_steps.lock(start(takeover=takeover), {"type": "filesystem", "path": str(store)})
+    lock_steps.lock(start(takeover=takeover, store=str(store)), locks_store=True)
     assert len(list(store.iterdir())) == locks
 
 

@@ -19,6 +19,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     unlock_cluster,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.filesystem import FilesystemStore
+from lab.stores import spec
 
 NODES = ["https://vault-1:8200", "https://vault-2:8200"]
 LOCKED = {"item": "vault-1", "path": "/run/l", "locked": True, "other_holder": None, "problem": ""}
@@ -32,7 +33,7 @@ def make_holder(identity: str, **overrides: Any) -> dict[str, Any]:
 
 def lock(holder: dict[str, Any], *results: dict[str, Any], **options: Any) -> dict[str, Any]:
     arguments = {"nodes": NODES, "store": {}, "force_unlock": "", "writes": True, **options}
-    return lock_cluster(holder, results=results, **arguments)
+    return lock_cluster(holder, results=results, **arguments | {"store": spec(arguments["store"])})
 
 
 def test_error_names_the_holder_and_the_nodes_and_suggests_a_solution() -> None:
@@ -82,7 +83,7 @@ def test_locks_the_snapshot_store_if_no_node_is_a_host(tmp_path: Path) -> None:
     assert lock(make_holder("2"), store=store, force_unlock="1") == {"store": True}
     assert lock(make_holder("2"), store=store) == {"store": True}
     for identity in "23":
-        unlock_cluster(make_holder(identity), store)
+        unlock_cluster(make_holder(identity), spec(store))
     assert not list(tmp_path.iterdir())
 
 
@@ -97,11 +98,11 @@ def test_lock_in_the_store_expires(tmp_path: Path, monkeypatch: pytest.MonkeyPat
 
     # These credentials can write objects but cannot delete them.
     monkeypatch.setattr(FilesystemStore, "delete", refuse)
-    assert unlock_cluster(make_holder("2"), store) == {}
+    assert unlock_cluster(make_holder("2"), spec(store)) == {}
     assert json.loads((tmp_path / "recovery-lock-2.snap.json").read_text()) == {}
     assert lock(make_holder("3"), store=store) == {"store": True}
     monkeypatch.setattr(FilesystemStore, "write_manifest", refuse)
-    assert "expires after 24 hours): AccessDenied" in unlock_cluster(make_holder("3"), store)["problem"]
+    assert "expires after 24 hours): AccessDenied" in unlock_cluster(make_holder("3"), spec(store))["problem"]
 
 
 def test_controllers_with_and_without_ssh_lock_each_other_out(tmp_path: Path) -> None:
@@ -110,7 +111,7 @@ def test_controllers_with_and_without_ssh_lock_each_other_out(tmp_path: Path) ->
         lock(make_holder("1"), *first, store=store)
         with pytest.raises(RecoveryError, match="another recovery of this cluster is in progress"):
             lock(make_holder("2"), *second, store=store)
-        unlock_cluster(make_holder("1"), store)
+        unlock_cluster(make_holder("1"), spec(store))
 
 
 @pytest.mark.parametrize("changed", [{"since": "x"}, {"since": "2999-01-01T00:00:00+00:00"}, {"nodes": 1}, {"id": "y"}])
@@ -145,6 +146,6 @@ def test_the_lock_in_a_plain_vault_store_needs_no_kms(start, tmp_path, monkeypat
 
     monkeypatch.setattr(cluster_lock, "open_store", open_directory)
     context = start(store={"type": "s3", "bucket": "backups", **options}, has_default_store=is_default)
-    lock_steps.lock(context, context.settings.store)
+    lock_steps.lock(context, locks_store=True)
     lock_steps.unlock(context)
     assert requested == [encryption, encryption]

@@ -108,7 +108,7 @@ def walk(changes, cluster, faults=()):
         ({"check_mode": True, "set_aside": ["a"], "restore": "begun"}, [DOWN, EMPTY, EMPTY], f"{PREFLIGHT} discard"),
         ({**NO_HOSTS, "set_aside": ["a"]}, [], f"{PREFLIGHT} set_aside initialize restore {VERIFY}"),
         (
-            {**NO_HOSTS, "store": {"age_recipients": []}, "key_threshold": 1, "origin_urls": ["old"]},
+            {**NO_HOSTS, "store": {"age_recipients": ["age1"]}, "key_threshold": 1, "origin_urls": ["old"]},
             [],
             (
                 "ask_age_key choose inspect lock plan check_risks_without_shares ask_key_shares query_origin "

@@ -20,7 +20,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     Context,
     Terminal,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Host, Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild import (
     plan_steps,
     survey,
@@ -35,7 +35,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapsho
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.route import Route
 from lab.archives import write_archive
 from lab.pki import Authority
-from lab.recovery_settings import change_settings
+from lab.recovery_settings import change_settings, make_settings
 from unit.vault.recovery.forms import screen
 
 IP, OLD_URL = "198.51.100.1", "http://192.0.2.1:8200"
@@ -90,7 +90,9 @@ def start(tmp_path, network):
     def start(*answers, url="", version="2.0.1", **options):
         hosts = [Host(one["item"]["host"], url) for one in answers]
         store = {"type": "filesystem", "path": str(tmp_path)}
-        settings = change_settings(Settings(str(tmp_path / "recovery"), "latest", hosts=hosts, store=store), **options)
+        settings = change_settings(
+            make_settings(str(tmp_path / "recovery"), "latest", hosts=hosts, store=store), **options
+        )
         progress = RebuildRun({"old": SERVER})
         settings = survey.accept_hosts(settings, progress, answers, {"a": {}, "b": {}})
         context = opening.start(settings, Terminal(print, print))
@@ -138,7 +140,7 @@ def test_the_operators_certificate_chooses_the_address(start, network, tmp_path)
 @pytest.mark.parametrize("state", ["running", "has_data", "stopped"])
 def test_a_host_with_a_server_is_never_built(start, state, tmp_path):
     occupied = answer("b", state=state, evidence="EVIDENCE", ip="198.51.100.2")
-    settings = Settings(str(tmp_path / "recovery"), "latest")
+    settings = make_settings(str(tmp_path / "recovery"), "latest")
     assert not survey.finds_blank_host(settings, [occupied])
     assert ("EVIDENCE" in "".join(survey.list_stopped(settings, [occupied]))) == (state != "running")
     with pytest.raises(RecoveryError, match="on b, EVIDENCE"):

@@ -22,7 +22,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.procedure_options import (
     ReplaceOptions,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Host, Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild import (
     survey as rebuild_survey,
 )
@@ -30,7 +30,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.replace import membership, survey
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
-from lab.recovery_settings import make_terminal
+from lab.recovery_settings import make_settings, make_terminal
 from unit.vault.recovery.test_rebuild import IP, SERVER, answer
 
 URLS = {"a": "http://192.0.2.1:8200", "b": "http://192.0.2.2:8200"}
@@ -98,7 +98,9 @@ class Cluster:
     def open(self, confirm, check):
         hosts = [Host(name, URLS.get(name, "")) for name in (self.new, *URLS)]
         store = {"type": "filesystem", "path": str(self.directory)}
-        settings = Settings(str(self.directory / "run"), "latest", hosts=hosts, store=store, auth={"token": "of-kit"})
+        settings = make_settings(
+            str(self.directory / "run"), "latest", hosts=hosts, store=store, auth={"token": "of-kit"}
+        )
         settings = replace(settings, procedure=ReplaceOptions(confirm), redundancy_timeout=0)
         settings = replace(settings, key_shares=self.shares)
         answers = []

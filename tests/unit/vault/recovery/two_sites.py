@@ -7,9 +7,9 @@ import json
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery import procedures
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import opening
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Host, Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import INITIAL
-from lab.recovery_settings import make_terminal
+from lab.recovery_settings import make_settings, make_terminal
 from unit.vault_api import fake
 
 A, B = ["a1", "a2", "a3"], ["b1", "b2", "b3"]
@@ -90,7 +90,7 @@ class TwoSites:
         hosts = [Host(name, url, site=name[0]) for name, url in URLS.items()]
         confirm = options.pop("confirm", f"site-{to}")
         failover = {"to": to, "lost": lost, "confirm": confirm, "directory": str(self.directory)}
-        settings = Settings("", **{"auth": {"token": "hvs.t"}, "wait_timeout": 0.3, **options})
+        settings = make_settings("", **{"auth": {"token": "hvs.t"}, "wait_timeout": 0.3, **options})
         settings, terminal = (
             settings.for_failover(hosts, failover),
             make_terminal(say, confirm=lambda _question: "yes" if not confirm else None),

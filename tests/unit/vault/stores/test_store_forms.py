@@ -19,6 +19,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.
 )
 from lab import archives
 from lab.recovery_settings import read_recovery
+from lab.stores import specs
 from unit.modules.runner import Runner
 
 S3 = {"type": "s3", "bucket": "b-1", "prefix": "prod/eu"}
@@ -169,7 +170,7 @@ def test_only_a_url_or_a_path_brings_its_own_store(tmp_path, text, place, snapsh
     (tmp_path / "here/backup").touch()
     known = [{"type": "s3", "bucket": "b", "prefix": "prod", "profile": "p"}]
     store = {"type": "filesystem", "path": str(tmp_path / place)} if place == "here" else {**known[0], "prefix": place}
-    assert find_source(text, "variable", known, lambda path: str(tmp_path / path)) == ([store], snapshot)
+    assert find_source(text, "variable", specs(known), lambda path: str(tmp_path / path)) == ([store], snapshot)
 
 
 @pytest.mark.parametrize("program", ["module", "agent"])

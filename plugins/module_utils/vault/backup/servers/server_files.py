@@ -173,7 +173,7 @@ def _read_manifest(store: Store, copy: StoredSnapshot) -> Mapping[str, Any]:
     return {}
 
 
-def download(stores: Sequence[Mapping[str, Any]], sha256: str, size: int, directory: Path | None) -> Path | None:
+def download(stores: Sequence[StoreSpec], sha256: str, size: int, directory: Path | None) -> Path | None:
     """Return ``directory/SHA256``, verified against this checksum from the kit. Raises FileError.
 
     Without a directory, only verify the file in the store.
@@ -201,10 +201,10 @@ def _copy(store: Store, name: str, sha256: str, size: int, path: Path | None) ->
             raise StoreError(f"{store.label}/{name} does not have the checksum that the kit expects.")
 
 
-def _iter_sources(stores: Sequence[Mapping[str, Any]], sha256: str, problems: list[str]) -> Iterator[tuple[Store, str]]:
+def _iter_sources(stores: Sequence[StoreSpec], sha256: str, problems: list[str]) -> Iterator[tuple[Store, str]]:
     for options in stores:
         try:
-            for store in _iter_versions(open_store(StoreSpec(options).in_folder(SERVER_FILES_FOLDER)), sha256):
+            for store in _iter_versions(open_store(options.in_folder(SERVER_FILES_FOLDER)), sha256):
                 copies = _list_copies(store, sha256)
                 yield from ((store, copies[number].name) for number in sorted(copies, reverse=True))
         except CustodesError as error:

@@ -115,7 +115,7 @@ def prove(request: Mapping[str, Any], node: Optional[Node], environ: Mapping[str
     `node` is None on a host that has the store and the program itself.
     """
     try:
-        [store] = place.adapt_stores([request["store"]])
+        [store] = place.adapt_stores([StoreSpec(request["store"])])
         if node and store["type"] == "filesystem":
             history = node.read_history(store["path"])
         else:
@@ -159,8 +159,8 @@ def _restore(
 ) -> restore_test.Report:
     store, login, copy = request["store"], request["login"], directory / "store"
     name = history["newest"]
-    is_remote = node is not None and store["type"] == "filesystem"
-    stores = [open_store({**store, "path": str(copy)} if is_remote else store)]
+    is_remote = node is not None and store.is_directory
+    stores = [open_store(store | {"path": str(copy)} if is_remote else store)]
     if node and is_remote:
         make_directory(copy)
         for file in (name, name + MANIFEST_SUFFIX):

@@ -30,7 +30,7 @@ def remove_leftovers(context: Context) -> None:
 
 def _find_leftovers(context: Context) -> Iterator[Path]:
     settings, downloads = context.settings, context.directory / DOWNLOADS
-    sources = [store["path"] for store in settings.stores if store.get("type") == "filesystem"]
+    sources = [store["path"] for store in settings.stores if store.is_directory]
     if settings.request.is_path:
         sources.append(settings.snapshot)
     # The operator's own file may be the last copy.

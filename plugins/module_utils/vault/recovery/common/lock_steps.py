@@ -5,12 +5,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from typing import Any
 
 from ....base.errors import CustodesError
 from ....report.model import Fact
 from ....vault_api.pods.statefulset import make_kubectl
+from ...stores.s3_encryption import is_chosen
+from ...stores.spec import StoreSpec
 from ..engine import cluster_lock, pod_locks
 from ..engine.context import Context
 from . import one_plan
@@ -25,14 +26,13 @@ def note_host_locks(context: Context, locks: list[dict[str, Any]]) -> None:
             run.locked_hosts.append(lock["item"])
 
 
-def lock(context: Context, store: Mapping[str, Any]) -> None:
-    """Fail if another controller is recovering this cluster. Lock the pods, and this store if it is not empty."""
+def lock(context: Context, *, locks_store: bool = False) -> None:
+    """Fail if another controller is recovering this cluster. Lock the pods, and on request the store."""
     run = context.run
     force_unlock = context.settings.force_unlock
     writes = not run.check_mode
-    if context.takes_over is False:
-        # The store belongs to production.
-        store = {}
+    # In a rehearsal, the store belongs to production.
+    store = context.settings.store if locks_store and context.takes_over is not False else StoreSpec()
     if run.kubernetes:
         run.locks = pod_locks.lock_pods(context.statefulset, run.holder, force_unlock, writes=writes)
     store = _choose_encryption(context, store)
@@ -59,13 +59,12 @@ def unlock(context: Context) -> None:
             context.note(problem)
 
 
-def _choose_encryption(context: Context, store: Mapping[str, Any]) -> Mapping[str, Any]:
+def _choose_encryption(context: Context, store: StoreSpec) -> StoreSpec:
     """Leave the encryption of the lock to the bucket, unless vault_store sets one. The lock has no secret.
 
     The default of a store is aws:kms, but protect_vault also accepts a plain URL of a service without a KMS.
     """
     is_common_bucket = context.settings.has_default_store and store.get("type") == "s3"
-    sets_encryption = store.get("server_side_encryption") or store.get("kms_key_id")
-    if is_common_bucket and not sets_encryption:
-        return {**store, "server_side_encryption": "none"}
+    if is_common_bucket and not is_chosen(store):
+        return store | {"server_side_encryption": "none"}
     return store

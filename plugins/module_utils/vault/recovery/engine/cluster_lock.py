@@ -26,6 +26,7 @@ from ...catalog.copies import isolate_store
 from ...snapshot.manifest import FORMAT
 from ...stores import open_store
 from ...stores.base import LOCK, MANIFEST_SUFFIX, Store
+from ...stores.spec import PROBE, StoreSpec
 
 EXPIRES_AFTER = timedelta(hours=24)
 """Lifetime of a lock in the snapshot store. An older lock belongs to a previous incident."""
@@ -40,7 +41,7 @@ def lock_cluster(
     holder: Mapping[str, Any],
     nodes: Sequence[str],
     results: Sequence[Mapping[str, Any]],
-    store: Mapping[str, Any],
+    store: StoreSpec,
     force_unlock: str,
     *,
     writes: bool,
@@ -51,7 +52,7 @@ def lock_cluster(
         holder: identity of this recovery.
         nodes: addresses of the nodes to recover.
         results: results of `lock_node`, with the name of the host as ``item``.
-        store: options of the snapshot store, or empty if there is none.
+        store: the snapshot store, which is empty if there is none.
         force_unlock: ID of another recovery that is no longer running.
         writes: False for check mode, which reads the locks but does not create one.
 
@@ -67,10 +68,10 @@ def lock_cluster(
         hosts = [str(result["item"]) for result in conflicts if result["other_holder"]["id"] == other["id"]]
         raise _make_locked_error(other, f"{conflicts[0]['path']} on {', '.join(hosts)}")
     nodes_locked = any(result.get("locked") for result in results)
-    if nodes_locked and store.get("type", "filesystem") != "filesystem":
+    if nodes_locked and store and not store.is_directory:
         # Use a short timeout, because the bucket may be lost too. A recovery that reads its snapshot from a directory
         # must not wait for the bucket.
-        store = {**store, "timeout": 5, "retries": 0}
+        store = store | PROBE
     failed: dict[str, list[str]] = {}
     for result in results:
         failed.setdefault(result.get("problem") or result.get("msg") or "no response", []).append(str(result["item"]))
@@ -156,7 +157,7 @@ def _refuse_if_locked(
     return unread
 
 
-def unlock_cluster(holder: Mapping[str, Any], store: Mapping[str, Any]) -> dict[str, Any]:
+def unlock_cluster(holder: Mapping[str, Any], store: StoreSpec) -> dict[str, Any]:
     """Remove the lock from the snapshot store. A failure is returned as ``problem``, because the lock expires."""
     try:
         opened = open_store(store)

@@ -10,6 +10,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from ...stores.spec import StoreSpec
+
 if TYPE_CHECKING:
     from ...catalog.kit_record import KitRecord
     from ...kit.copies import Edition
@@ -31,5 +33,5 @@ class Inventory:
     kit: Path | None = None
     read_kit_hosts: Callable[[Path, str], Mapping[str, Any]] = lambda _kit, _group: {}
     find_edition: Callable[[], Edition | None] = lambda: None
-    read_former_records: Callable[[list[dict[str, Any]]], Mapping[str, KitRecord]] = lambda _stores: {}
+    read_former_records: Callable[[list[StoreSpec]], Mapping[str, KitRecord]] = lambda _stores: {}
     ask_takeover_keys: Callable[[bool], dict[str, Any]] = lambda _has_agents: {}

@@ -25,6 +25,7 @@ from ...catalog.choice import CANDIDATES
 from ...catalog.escrows import locate_escrow
 from ...catalog.request import LATEST, Request
 from ...catalog.sources import read_request
+from ...stores.spec import StoreSpec
 from .procedure_options import (
     DrillOptions,
     FailoverOptions,
@@ -118,11 +119,11 @@ class Settings(declaration.Settings):
     resolve: dict[str, str] = declare({}, to_dict)
     ca_cert: str = declare("", to_text)
     namespace: str = declare("", to_text)
-    store: dict[str, Any] = field(default_factory=dict)
-    other_stores: list[dict[str, Any]] = field(default_factory=list)
+    store: StoreSpec = field(default_factory=StoreSpec)
+    other_stores: list[StoreSpec] = field(default_factory=list)
     has_default_store: bool = False
-    key_stores: list[dict[str, Any]] = field(default_factory=list)
-    escrow_stores: list[dict[str, Any]] = field(default_factory=list)
+    key_stores: list[StoreSpec] = field(default_factory=list)
+    escrow_stores: list[StoreSpec] = field(default_factory=list)
     age_identity: str = declare("", _secret("age_identity"))
     snapshot_candidates: int = declare(CANDIDATES, to_int)
     seal: str = declare("", to_text)
@@ -209,18 +210,18 @@ class Settings(declaration.Settings):
         return bool(self.store) and not self.request.is_path
 
     @property
-    def stores(self) -> list[dict[str, Any]]:
+    def stores(self) -> list[StoreSpec]:
         """All stores of ordinary snapshots."""
         return [self.add_age_key(store) for store in (self.store, *self.other_stores)]
 
-    def list_escrow_stores(self, stores: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
+    def list_escrow_stores(self, stores: Sequence[StoreSpec]) -> list[StoreSpec]:
         """Return the places of the escrow snapshots that belong to these stores."""
-        return [*(dict(locate_escrow(store)) for store in stores), *map(self.add_age_key, self.escrow_stores)]
+        return [*map(locate_escrow, stores), *map(self.add_age_key, self.escrow_stores)]
 
-    def add_age_key(self, store: dict[str, Any]) -> dict[str, Any]:
+    def add_age_key(self, store: StoreSpec) -> StoreSpec:
         """Return a store. If it is encrypted and has no private key of its own, it gets the common one."""
         identity = self.age_identity or self.typed.get(AGE_KEY)
-        return {**store, "age_identity": identity} if identity and needs_age_key(store) else store
+        return store | {"age_identity": identity} if identity and store.lacks_age_identity else store
 
     @property
     def shares(self) -> list[str]:
@@ -386,11 +387,6 @@ class Settings(declaration.Settings):
                 f"and not {', '.join(map(repr, others))}. Revoke other leases instead: without its lease, a database "
                 "account would stay permanently."
             )
-
-
-def needs_age_key(store: Mapping[str, Any]) -> bool:
-    """Return whether a store is encrypted and has no private key."""
-    return "age_recipients" in store and "age_identity" not in store
 
 
 def describe_invalid_nodes(urls: Sequence[str], source: str) -> str | None:

@@ -62,7 +62,7 @@ def note_inspection(context: Context) -> None:
     lock_steps.note_host_locks(context, locks)
     if locks:
         # The store gets no lock, because it may be lost with the old site.
-        lock_steps.lock(context, {})
+        lock_steps.lock(context)
     if progress.blocking_clients and context.run.check_mode and not get_facts(context).get("stopping"):
         hosts = ", ".join(progress.blocking_clients)
         raise RecoveryError(f"A killed run has blocked the clients on {hosts}. Run it again without --check.")

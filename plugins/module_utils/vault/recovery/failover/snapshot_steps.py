@@ -22,6 +22,7 @@ from ...node.export import LAST_SNAPSHOT
 from ...snapshot.authentication import Voucher
 from ...snapshot.manifest import Manifest, manifest_path
 from ...stores.options import lend_key
+from ...stores.spec import StoreSpec
 from ..common.failure_steps import get_failure
 from ..engine.context import Context
 from ..engine.facts import NEW_NODES
@@ -29,7 +30,7 @@ from ..engine.journal import INIT_FILE
 from ..engine.operations import list_problems, make_timestamp, read_ca
 from ..engine.procedure_options import FailoverOptions
 from ..engine.run import Operation
-from ..engine.settings import AGE_KEY, Settings, needs_age_key
+from ..engine.settings import AGE_KEY, Settings
 from ..restore import preflight_steps as restore_preflight
 from ..restore.observation import archive_keys
 from ..restore.progress import RestoreRun
@@ -62,7 +63,7 @@ def get_staged_age(context: Context) -> float | None:
     return None
 
 
-def _list_better_stores(context: Context) -> list[dict[str, Any]]:
+def _list_better_stores(context: Context) -> list[StoreSpec]:
     """Return the stores if they may have more than the staged snapshot: a newer one, or an archived log."""
     settings = context.settings
     if not isinstance(get_plan(context).case, RestoreStaged) or not settings.store:
@@ -101,7 +102,7 @@ def asks_for_age_key(context: Context) -> bool:
     if _get_staged(context).get("encrypted"):
         return True
     can_do_without = _is_store_optional(context) and bool(context.settings.get(FailoverOptions).confirm)
-    return any(map(needs_age_key, _list_better_stores(context))) and not can_do_without
+    return any(store.lacks_age_identity for store in _list_better_stores(context)) and not can_do_without
 
 
 def describe_choice(context: Context) -> list[str]:
@@ -115,7 +116,7 @@ def describe_choice(context: Context) -> list[str]:
         reason = "The age of the staged snapshot is unknown."
     else:
         reason = "The staged snapshot is older than the RPO objective."
-    if any(map(needs_age_key, stores)) and not asks_for_age_key(context):
+    if any(store.lacks_age_identity for store in stores) and not asks_for_age_key(context):
         return [f"vault_store is encrypted. {reason} For a newer one, set vault_recovery_age_identity."]
     return [f"{reason} If the store has a newer one, the failover restores that."]
 
@@ -151,22 +152,22 @@ def _choose_or_use_staged(context: Context, settings: Settings) -> None:
         restore_preflight.choose(replace(context, settings=_point_to_snapshot(context, [])))
 
 
-def _point_to_snapshot(context: Context, stores: list[dict[str, Any]]) -> Settings:
+def _point_to_snapshot(context: Context, stores: list[StoreSpec]) -> Settings:
     """Return settings with which a restore chooses the right snapshot. A handover first takes a trial snapshot."""
     settings = context.settings
     case = get_plan(context).case
     directory = Path(get_snapshot_directory(context))
     if isinstance(case, HandOver):
         path = directory / LAST_SNAPSHOT if case.has_last_snapshot else _take_trial_snapshot(context, directory)
-        return replace(settings, snapshot=str(path), store={}, other_stores=[])
+        return replace(settings, snapshot=str(path), store=StoreSpec(), other_stores=[])
     if settings.request.kind is not Kind.LATEST:
         return settings
     key = lend_key(settings.stores)
-    staged_copy = {"type": "filesystem", "path": str(directory), **key}
+    staged_copy = StoreSpec.of_directory(directory) | key
     if _get_staged(context).get("encrypted"):
-        staged_copy["age_identity"] = _get_age_identity(settings)
+        staged_copy |= {"age_identity": _get_age_identity(settings)}
     elif not stores:
-        return replace(settings, snapshot=str(directory), store=staged_copy if key else {}, other_stores=[])
+        return replace(settings, snapshot=str(directory), store=staged_copy if key else StoreSpec(), other_stores=[])
     return replace(settings, store=staged_copy, other_stores=stores)
 
 

@@ -153,7 +153,7 @@ def note_locks(context: Context) -> None:
 
 def lock(context: Context) -> None:
     """Fail if another controller is recovering this cluster. Lock the pods and the store."""
-    lock_steps.lock(context, context.settings.store)
+    lock_steps.lock(context, locks_store=True)
 
 
 def confirm_plan(context: Context) -> None:

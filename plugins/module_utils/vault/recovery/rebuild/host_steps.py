@@ -9,7 +9,6 @@ from ....base.disk.paths import remove_file
 from ....base.errors import RecoveryError, VaultError
 from ....vault_api.nodes.cluster import wait_for
 from ...node.server.saved import select
-from ...stores.spec import read_stores
 from ..common import lock_steps
 from ..engine.context import Context
 from ..engine.operations import get_host, list_problems, on_hosts, read_ca
@@ -66,7 +65,7 @@ def accept_install(context: Context) -> dict[str, list[str]]:
             f"This run has begun to build servers on {begun}. The same command in the same directory continues there."
         )
     if locks:
-        lock_steps.lock(context, {})
+        lock_steps.lock(context)
     if problems := list_problems(context.answers):
         raise RecoveryError(f"Cannot install the servers. {problems}")
     context.record("Install the servers", hosts=list(answers))
@@ -77,8 +76,7 @@ def request_start(context: Context) -> list[Operation]:
     """Ask each host to write its certificate, and to start its server. Meanwhile, it looks for the source cluster."""
     packages = None
     if context.takes_over:
-        stores = read_stores([store for store in context.settings.stores if store])
-        packages = {"needs_optional": any(store.needs_optional_packages for store in stores)}
+        packages = {"needs_optional": any(store.needs_optional_packages for store in context.settings.stores)}
     origin = {"origin_urls": context.journal.get(RestoreRun).origin_urls, "origin_ca": read_ca(context)}
     operations = []
     for host, plan in context.journal.get(RebuildRun).plans.items():

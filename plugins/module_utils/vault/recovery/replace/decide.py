@@ -11,7 +11,6 @@ from ....base.errors import CustodesError
 from ..common.prompts import lacks_key_shares
 from ..engine.context import Context
 from ..engine.run import Failure
-from ..engine.settings import needs_age_key
 from ..engine.step import BaseStep, Procedure, skip_passed
 from ..rebuild.progress import RebuildRun
 from .steps import Step
@@ -28,7 +27,7 @@ def _replace(context: Context) -> Iterator[Step]:
     yield Step.CHOOSE_SERVER
     installs = context.journal.get(RebuildRun).installs
     if installs:
-        if any(map(needs_age_key, context.settings.stores)):
+        if any(store.lacks_age_identity for store in context.settings.stores):
             yield Step.ASK_AGE_KEY
         yield Step.GET_PROGRAMS
     if context.journal.get(RebuildRun).program_problem:

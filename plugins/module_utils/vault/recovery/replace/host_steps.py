@@ -22,7 +22,7 @@ from .questions import get_token
 def lock(context: Context) -> None:
     """Fail if another run works on these nodes, or if the cluster has lost its quorum during the questions."""
     note_locks(context)
-    lock_steps.lock(context, {})
+    lock_steps.lock(context)
     find_leader(context)
 
 

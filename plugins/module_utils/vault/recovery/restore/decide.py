@@ -19,7 +19,7 @@ from ..common.prompts import lacks_key_shares
 from ..engine.context import Context, Observe
 from ..engine.journal import Journal
 from ..engine.run import Failure
-from ..engine.settings import Settings, needs_age_key
+from ..engine.settings import Settings
 from ..engine.step import BaseStep, Procedure, skip_passed
 from . import lease_steps
 from .nodes import awaits_pods, can_set_aside, may_have_unused_data, nodes_to_start, restart_reason
@@ -62,7 +62,7 @@ def decide_after_failed_restore(journal: Journal, failure: Failure) -> BaseStep 
 
 
 def _recover(journal: Journal, settings: Settings, observe: Observe) -> Iterator[Step]:
-    if settings.from_store and any(map(needs_age_key, settings.stores)):
+    if settings.from_store and any(store.lacks_age_identity for store in settings.stores):
         yield Step.ASK_AGE_KEY
     yield Step.CHOOSE
     if journal.get(RestoreRun).asks_for_state:

@@ -8,7 +8,7 @@ from __future__ import annotations
 import os
 import time
 from collections.abc import Sequence
-from typing import Any, cast
+from typing import cast
 
 from ....base.disk.files import write_json
 from ....report.model import Fact
@@ -25,6 +25,7 @@ from ...snapshot.passport import Passport, get_passport
 from ...state.escrow_choice import Candidate, list_candidates, predict_by_marks
 from ...state.without_seal import Usable, choose_opened, give_seal, list_usable, require_usable
 from ...stores import open_store
+from ...stores.spec import StoreSpec
 from ..common import one_plan
 from ..engine.context import Context
 from .planning.requirements import get_seal_type
@@ -43,7 +44,7 @@ def choose_escrow(context: Context) -> None:
     """Look for an escrow snapshot, and keep the number of key shares that it needs."""
     candidates = _list_candidates(context)
     if not candidates:
-        labels = [open_store(options).label for options in list_escrow_stores(context)]
+        labels = [store.label for store in list_escrow_stores(context)]
         context.note(f"The nodes have no seal, and no escrow snapshot of this cluster is in {', '.join(labels)}.")
         return
     context.journal.get(RestoreRun).has_escrow = True
@@ -57,14 +58,12 @@ def choose_escrow(context: Context) -> None:
     one_plan.add(context, [Fact("Seal", " ".join(lines))])
 
 
-def list_escrow_stores(context: Context) -> list[dict[str, Any]]:
+def list_escrow_stores(context: Context) -> list[StoreSpec]:
     settings = context.settings
     stores = settings.stores
     if not settings.from_store:
         is_directory = settings.request.kind is Kind.DIRECTORY
-        stores = [
-            {"type": "filesystem", "path": settings.snapshot if is_directory else os.path.dirname(settings.snapshot)}
-        ]
+        stores = [StoreSpec.of_directory(settings.snapshot if is_directory else os.path.dirname(settings.snapshot))]
     return settings.list_escrow_stores(stores)
 
 

@@ -204,7 +204,7 @@ def note_started_nodes(context: Context) -> None:
 def lock(context: Context) -> None:
     """Fail if another controller is recovering this cluster. Lock the pods and the store."""
     locks_store = context.journal.get(RestoreRun).locks_store
-    lock_steps.lock(context, context.settings.store if locks_store else {})
+    lock_steps.lock(context, locks_store=locks_store)
 
 
 def preview(context: Context) -> None:

@@ -26,9 +26,10 @@ from ...snapshot.authentication import Keyring, Voucher
 from ...snapshot.chosen import ChosenSnapshot
 from ...snapshot.passport import get_passport
 from ...state.download import Downloads, pass_over_escrows
-from ...stores import STORES_SPEC, open_store
+from ...stores import open_store
 from ...stores.base import Store
 from ...stores.options import lend_authentication
+from ...stores.spec import STORES_SPEC, StoreSpec
 from ..engine.context import Context
 from ..engine.journal import DOWNLOADS
 from ..engine.settings import Settings
@@ -157,8 +158,8 @@ def _find(context: Context, first: ChosenSnapshot) -> FetchResult:
 def _open_directory(context: Context) -> Store:
     """The directory may be a copy of a store, such as one on the nodes."""
     settings = context.settings
-    directory = {"type": "filesystem", "path": str(Path(settings.snapshot).absolute())}
-    return open_store({**directory, **lend_authentication([*settings.stores, *settings.key_stores], directory)})
+    directory = StoreSpec.of_directory(Path(settings.snapshot).absolute())
+    return open_store(directory | lend_authentication([*settings.stores, *settings.key_stores], directory))
 
 
 def repeat_replay(context: Context, found: FetchResult, directory: Path) -> FetchResult:

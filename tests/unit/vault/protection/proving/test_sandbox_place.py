@@ -19,6 +19,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox import place as places
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import StoreSpec
+from lab.stores import spec
 
 FACTS = {"server": {"is_in_container": False}, "sandbox_obstacle": "", "shared_directories": []}
 BUCKET = StoreSpec({"type": "s3"})
@@ -55,7 +56,7 @@ def test_a_host_refuses_a_directory_of_the_controller(tmp_path, monkeypatch):
     monkeypatch.setattr(places, "CONFIG_DIRECTORY", str(tmp_path))
     (tmp_path / "snapshot.json").write_text(json.dumps({"destinations": ["/srv/agent"]}))
     with pytest.raises(RestoredNodeError, match="/home/me, because it is not a store of this host"):
-        places.Place(places.SandboxHost("a", True)).adapt_stores([{"type": "filesystem", "path": "/home/me"}])
+        places.Place(places.SandboxHost("a", True)).adapt_stores([spec({"type": "filesystem", "path": "/home/me"})])
 
 
 def test_the_obstacle_has_the_error_and_names_apparmor(tmp_path, monkeypatch):
