@@ -9,8 +9,7 @@ import pytest
 from ansible.parsing.dataloader import DataLoader
 from ansible.template import Templar
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.settings import AssessmentSettings
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.variables import Reader
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inputs.variables import Reader, read_set
 from tools.checkout import ROOT
 
 pytestmark = pytest.mark.parametrize("empty", [None, ""])

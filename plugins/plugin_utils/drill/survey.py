@@ -33,11 +33,10 @@ from .. import run_state
 from ..ansible_core import is_controller, to_plain
 from ..door.task import Task
 from ..inputs.selection import check_role
-from ..inputs.variables import render_variable
+from ..inputs.variables import read_set, render_variable
 from ..logs.searches import explain_missing_search
 from ..monitoring.settings import choose_forecast_host, read_forecast
 from ..terminal.reports import list_inventories, show
-from ..values import read_set
 from .settings import reading_settings
 
 _REGISTERED = "__dr_drill_host"

@@ -12,10 +12,11 @@ from ...module_utils.vault.proof.checks import FAILED
 from ...module_utils.vault.proof.whole_kit import check_kit
 from ..ansible_core import Result
 from ..door.task import Task
+from ..inputs.variables import read_set
 from ..kit.locked_kit import find_edition
 from ..protection.assessment import read_assessment
 from ..sandbox.restore_input import VARIABLES, read_recovery
-from ..values import hide, read_set
+from ..values import hide
 from .settings import reading_settings
 
 

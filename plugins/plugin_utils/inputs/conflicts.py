@@ -18,7 +18,7 @@ from ...module_utils.settings import synonyms
 from ...module_utils.vault.stores.identity import Identity
 from ...module_utils.vault.stores.spec import read_stores
 from ...module_utils.vault_api.login.key_shares import find_key_shares
-from ..ansible_core import read_variable
+from .variables import get_variable
 
 Variables = Mapping[str, Any]
 _OTHER_STORES = "vault_recovery_other_stores"
@@ -49,7 +49,7 @@ def iter_unused(playbook: str, controller: Variables, of_hosts: Collection[str])
     has_own_choice = any(f"vault_secrets_{name}" in controller for name in ("snapshot", "since", "to"))
     if playbook == "recover_vault_secrets" and _SNAPSHOT in controller and not has_own_choice:
         with suppress(AnsibleError):
-            if read_variable(controller, _SNAPSHOT) not in (None, "", "latest"):
+            if get_variable(controller, _SNAPSHOT) not in (None, "", "latest"):
                 advice = "Set vault_secrets_snapshot instead."
                 yield _SNAPSHOT, f"With a live cluster, {playbook} ignores {_SNAPSHOT}. {advice}"
 
@@ -78,7 +78,7 @@ def _list_defined(names: Sequence[str], variables: Variables) -> list[str]:
 def _read(value: str, name: str, variables: Variables) -> set[Any]:
     """Return a variable in one spelling. It is empty if it is invalid, which only a playbook that needs it reports."""
     with suppress(AnsibleError, CustodesError, TypeError, ValueError):
-        given = read_variable(variables, name) if name in variables else None
+        given = get_variable(variables, name)
         if given and value == synonyms.STORE:
             return {store.identity for store in read_stores(given, name, controller_path)}
         if given and value == synonyms.OBJECTIVE:

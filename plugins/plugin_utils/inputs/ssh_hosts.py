@@ -29,7 +29,8 @@ from ...module_utils.vault_api.sites.record import GROUPS
 from ...module_utils.vault_api.ssh_detour import Gateway, SshDetour
 from ..ansible_core import evaluate
 from ..protection.agent_results import Registered
-from ..values import read_set, to_plain
+from ..values import to_plain
+from .variables import read_set
 
 _OPTIONS = (*SSH_VARIABLES, "host", "control_path", "control_path_dir")
 _VARIABLES = {

@@ -23,7 +23,7 @@ from ...module_utils.vault.stores.options import lend_key
 from ...module_utils.vault.stores.prefixes import describe_stray_character
 from ...module_utils.vault.stores.spec import StoreSpec, read_stores
 from .. import run_state
-from ..ansible_core import evaluate
+from .variables import render_optional
 
 
 def read_given(value: object, name: str, *, controller: bool = True) -> list[StoreSpec]:
@@ -53,7 +53,7 @@ def find_key(templar: Templar) -> dict[str, Any]:
     known = []
     for name in ("vault_recovery_store", "vault_store"):
         with suppress(AnsibleError, CustodesError):
-            known += read_stores(evaluate(templar, f"{name} if {name} is defined else []"), name)
+            known += read_stores(render_optional(templar, name), name)
     return lend_key(known)
 
 

@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from functools import cache
 from pathlib import Path
@@ -23,6 +23,8 @@ from ..ansible_core import evaluate, read_variable, to_plain
 START = "__custodes_start"
 """The result of a playbook's first task."""
 _ROOT = Path(__file__).parents[3]
+_DEFAULT_IF_EMPTY = ("vault_rpo", "vault_store", "vault_protect_vault", "vault_protect_test_on_nodes")
+"""An INI inventory and -e have only "" for no value. For other variables, that text can turn a setting off."""
 
 
 def load_registry() -> Registry:
@@ -66,6 +68,28 @@ def render_optional(templar: Templar, name: str) -> Any:
     A lookup cannot use this, because Ansible then ignores the filter ``default``. Raises AnsibleError.
     """
     return evaluate(templar, f"{name} | default(none)")
+
+
+def read_set(variables: Mapping[str, Any], names: Iterable[str]) -> dict[str, Any]:
+    """Return those of these variables of a host that have a value."""
+    values = {name: read_variable(variables, name) for name in names if name in variables}
+    return {name: value for name, value in values.items() if not _is_unset(name, value)}
+
+
+def read_task_variables(templar: Templar, task_vars: Mapping[str, Any], names: Iterable[str]) -> dict[str, Any]:
+    """Like `read_set`. Unlike ``hostvars``, the variables of a task include those of the play and of the role."""
+    own = {name: task_vars[name] for name in names if name in task_vars}
+    return read_set(templar.template(own), own)
+
+
+def read_consent(value: bool, variable: str, task_vars: Mapping[str, Any]) -> bool | None:
+    """Return None for a variable that is false only by the role's default, which ``hostvars`` lacks."""
+    is_set = variable in task_vars["hostvars"][task_vars["inventory_hostname"]]
+    return value if value or is_set else None
+
+
+def _is_unset(name: str, value: object) -> bool:
+    return value is None or (value == "" and name in _DEFAULT_IF_EMPTY)
 
 
 def read_environment(templar: Templar, keyword: object) -> dict[str, str]:

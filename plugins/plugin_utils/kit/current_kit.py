@@ -27,9 +27,9 @@ from ...module_utils.vault.kit.location import find_kit
 from ...module_utils.vault.kit.secrets import SECRETS, recall_password
 from ...module_utils.vault.kit.store_access import VARIABLE
 from ...module_utils.vault.protection.takeover import Gap, choose_keys, list_gaps
+from ..inputs.variables import read_set
 from ..logs.audit_shipping import read_shipping
 from ..terminal.prompts import ask
-from ..values import read_set
 from .files import ROOT, VaultCipher, build_request, read_kit, read_public_variables
 from .locked_kit import choose_directory, read_edition
 

@@ -21,7 +21,8 @@ from ...module_utils.vault.kit.staleness import Staleness, check_staleness
 from ...module_utils.vault.kit.stores import list_stores
 from ...module_utils.vault.protection.for_kit.saved_agent import AGENT
 from ...module_utils.vault.stores.spec import StoreSpec
-from ..values import hide, read_set
+from ..inputs.variables import read_set
+from ..values import hide
 from .files import read_kit_hosts, read_kit_without_secrets, read_public_variables
 
 

@@ -32,10 +32,10 @@ from ...module_utils.vault_api.pods.statefulset import pin_context
 from .. import run_state
 from ..door.in_process import validate_options
 from ..door.task import Task
-from ..inputs.variables import render_variable
+from ..inputs.variables import read_consent, render_variable
 from ..protection.manifest_file import parse_manifest, write_file
 from ..terminal.reports import conclude_without_report
-from ..values import hide, read_consent
+from ..values import hide
 from .backends import open_access
 
 Result = dict[str, Any]

@@ -35,9 +35,9 @@ from .. import run_state
 from ..ansible_core import Result
 from ..door.task import Task
 from ..inputs.inventory import read_certificates
+from ..inputs.variables import read_consent
 from ..protection.manifest_file import format_manifest, write_file
 from ..terminal.prompts import ask
-from ..values import read_consent
 from .settings import select_cluster, split_list
 
 

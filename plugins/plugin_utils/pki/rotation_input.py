@@ -39,9 +39,8 @@ from ..ansible_core import match_hosts
 from ..door.in_process import validate_options
 from ..inputs.admin_login import complete
 from ..inputs.paths import operator_path
-from ..inputs.variables import Reader
+from ..inputs.variables import Reader, read_set
 from ..kit.locked_kit import choose_directory
-from ..values import read_set
 
 _ENDPOINTS, _STEP_CA = "ca_rotation_endpoints", "ca_rotation_step_ca"
 _ENDPOINTS_SPEC = {_ENDPOINTS: {"type": "list", "elements": "dict", "options": ENDPOINT_SPEC}}

@@ -16,7 +16,7 @@ from typing import Any
 from ...module_utils.vault.assessment.facts import MISSING, RUNNING
 from ...module_utils.vault.assessment.hosts import Host, describe_host
 from ...module_utils.vault_api.sites.record import GROUPS
-from ..values import read_set
+from ..inputs.variables import read_set
 
 
 class Registered(Enum):

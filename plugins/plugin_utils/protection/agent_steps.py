@@ -50,9 +50,10 @@ from ..hosts.uploads import uploaded
 from ..inputs import admin_login
 from ..inputs.ssh_hosts import allow_ssh
 from ..inputs.texts import unit_documentation
+from ..inputs.variables import read_environment, read_set, read_task_variables, render
 from ..sandbox.caller import Caller
 from ..terminal.progress import showing_progress
-from ..values import hide, list_login_secrets, read_set, read_task_variables, to_plain
+from ..values import hide, list_login_secrets, to_plain
 from . import wheels
 from .agent_results import Registered
 from .pod_program import install_program
@@ -242,9 +243,8 @@ class _Installation:
         renderer, hostvars = self._renderer, self._task.variables["hostvars"]
         active = self._site_state.active_hosts if self._site_state.stopped else ()
         urls = [url for host in active for url in read_set(hostvars[host], ("vault_api_addr",)).values()]
-        environments = to_plain(self._task.templar.template(self._task.definition.environment or []))
         allow_ssh(self._task.variables)
-        with admin_login.using_environment({name: value for one in environments for name, value in one.items()}):
+        with admin_login.using_environment(read_environment(self._task.templar, self._task.definition.environment)):
             yield AgentLogin(renderer.access, admin_login.complete(renderer.get_admin(urls), "vault_snapshot_admin"))
 
     @property
@@ -275,7 +275,7 @@ class _Installation:
     def _plan(self) -> HostPlan:
         """The plan of protect_vault, or else that of a role's variables."""
         if not self._role:
-            planned = to_plain(self._task.templar.template(self._task.variables["__vault_protect_host_plan"]))
+            planned = render(self._task.templar, self._task.variables["__vault_protect_host_plan"])
             self._seen.update(planned)
             return load(HostPlan, planned)
         # If the role has other stores, this value may refer to secrets that only other playbooks get.

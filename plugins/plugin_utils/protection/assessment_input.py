@@ -33,10 +33,10 @@ from ..inputs.conflicts import explain_unread
 from ..inputs.paths import controller_connection
 from ..inputs.pods import pod_route
 from ..inputs.stores import read_given
-from ..inputs.variables import Reader
+from ..inputs.variables import Reader, read_set
 from ..kit.files import VaultCipher, read_kit, read_kit_without_secrets
 from ..terminal.prompts import ask
-from ..values import read_set, to_plain
+from ..values import to_plain
 
 _RECOVERY_STORES = ("vault_recovery_store", "vault_recovery_other_stores")
 

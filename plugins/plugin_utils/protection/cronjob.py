@@ -33,7 +33,8 @@ from ...module_utils.vault.stores.spec import StoreSpec
 from .. import run_state
 from ..ansible_core import Result
 from ..door.task import Task
-from ..values import hide, read_task_variables, to_plain
+from ..inputs.variables import read_task_variables
+from ..values import hide, to_plain
 from .manifest_file import build_objects, format_manifest, read_manifest, write_file
 
 

@@ -14,8 +14,8 @@ from ...module_utils.vault.protection.for_kit.saved_agent import SavedAgent
 from ..ansible_core import Result
 from ..door.task import Task
 from ..hosts import background
+from ..inputs.variables import read_task_variables
 from ..kit.locked_kit import choose_directory, read_agent_settings
-from ..values import read_task_variables
 
 
 @on_controller

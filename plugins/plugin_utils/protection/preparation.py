@@ -24,9 +24,10 @@ from ...module_utils.vault_api.login import auth
 from .. import run_state
 from ..door.task import Task
 from ..inputs.ssh_hosts import allow_ssh
+from ..inputs.variables import read_set
 from ..kit.current_kit import CurrentKit
 from ..kit.locked_kit import check_kit
-from ..values import hide, list_login_secrets, read_set, to_plain
+from ..values import hide, list_login_secrets, to_plain
 from .run_reader import Hosts, RunReader, add_packages
 
 

@@ -43,12 +43,12 @@ from ...module_utils.vault_api.sites.active import Sites
 from .. import run_state
 from ..ansible_core import as_template
 from ..inputs.paths import controller_connection
-from ..inputs.variables import render
+from ..inputs.variables import read_set, render
 from ..kit.current_kit import CurrentKit
 from ..kit.files import read_kit_hosts
 from ..kit.locked_kit import read_agent_settings
 from ..terminal.prompts import ask
-from ..values import read_set, to_plain
+from ..values import to_plain
 from . import wheels
 from .agent_results import Registered
 from .manifest_file import read_manifest

@@ -21,10 +21,10 @@ from ...module_utils.vault.stores.spec import StoreSpec
 from .. import run_state
 from ..door.task import Task
 from ..inputs.stores import read_given
+from ..inputs.variables import read_set
 from ..kit.locked_kit import check_kit
 from ..recovery.stores import is_outside_store
 from ..terminal.prompts import ask
-from ..values import read_set
 
 _STORE, _OTHERS = "vault_recovery_store", "vault_recovery_other_stores"
 

@@ -41,13 +41,13 @@ from .. import run_state
 from ..door.task import Task
 from ..inputs.paths import controller_connection
 from ..inputs.ssh_hosts import allow_ssh
-from ..inputs.variables import render
+from ..inputs.variables import read_set, render
 from ..kit.current_kit import CurrentKit
 from ..kit.files import read_kit_hosts
 from ..kit.locked_kit import read_edition, read_former_records
 from ..recovery.typed_answers import read_answers
 from ..terminal.prompts import ask
-from ..values import hide, read_set, to_plain
+from ..values import hide, to_plain
 from .agent_results import Registered
 from .run_reader import RunReader, add_packages
 

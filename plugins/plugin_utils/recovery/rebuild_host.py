@@ -23,8 +23,8 @@ from ...module_utils.vault.recovery.rebuild.rewrite_secrets import fill_secrets
 from ..ansible_core import Result
 from ..door.task import Task
 from ..hosts.uploads import uploaded
+from ..inputs.variables import read_set
 from ..server.node_certificates import read_ca_files, read_operator_certificate
-from ..values import read_set
 from .typed_answers import read_answers
 
 

@@ -36,7 +36,8 @@ from ..ansible_core import Result, is_controller
 from ..door.task import Launcher, Task
 from ..hosts.uploads import uploaded
 from ..inputs.pods import read_pods
-from ..values import read_set, to_plain
+from ..inputs.variables import read_set
+from ..values import to_plain
 
 _LIMITS = ("vault_restore_test_memory_max", "vault_restore_test_io_class")
 _NEEDS_AGENT = "The host needs the agent of protect_vault."

@@ -40,8 +40,9 @@ from ..door.task import Task
 from ..inputs.paths import operator_path
 from ..inputs.ssh_hosts import allow_ssh
 from ..inputs.stores import find_key, with_key
+from ..inputs.variables import read_task_variables
 from ..terminal.share_questions import run_with_key_shares
-from ..values import hide, list_login_secrets, read_task_variables
+from ..values import hide, list_login_secrets
 from .caller import Caller, open_caller, require_equipment
 
 Options = dict[str, Any]

@@ -33,8 +33,9 @@ from ...module_utils.vault_api.pods import selection as pod_selection
 from .. import run_state
 from ..ansible_core import Result
 from ..door.task import Task
+from ..inputs.variables import read_set
 from ..protection import wheels
-from ..values import read_set, to_plain
+from ..values import to_plain
 from .caller import Caller, find_lender
 
 _CONTROLLER, _SURVEY = "__vault_sandbox_controller", "__vault_sandbox_survey"

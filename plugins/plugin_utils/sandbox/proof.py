@@ -38,6 +38,7 @@ from ...module_utils.vault.state.expected_shares import find_expected_shares
 from ...module_utils.vault_api.login.key_shares import find_key_shares
 from ..ansible_core import Result
 from ..door.task import Task
+from ..inputs.variables import read_set
 from ..kit.locked_kit import find_edition
 from ..terminal.prompts import ask
 from ..terminal.reports import conclude
@@ -45,7 +46,6 @@ from ..terminal.share_questions import ask_all_key_shares, correct_key_shares
 from ..values import (
     hide,
     list_login_secrets,
-    read_set,
 )
 from .caller import Caller, open_caller, require_equipment
 from .restore_input import VARIABLES, ask_seal_secret, read_node, read_recovery

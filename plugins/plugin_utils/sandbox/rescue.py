@@ -47,12 +47,12 @@ from .. import run_state
 from ..ansible_core import Result, is_controller
 from ..door.task import Task
 from ..inputs.paths import operator_path
+from ..inputs.variables import read_task_variables
 from ..terminal.prompts import ask
 from ..terminal.share_questions import run_with_key_shares
 from ..values import (
     hide,
     list_login_secrets,
-    read_task_variables,
 )
 from . import restore_input
 

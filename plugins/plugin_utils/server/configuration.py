@@ -34,9 +34,8 @@ from .. import run_state
 from ..ansible_core import Result, to_plain
 from ..door.task import Task
 from ..inputs.stores import find_key, stores, with_key
-from ..inputs.variables import Reader
+from ..inputs.variables import Reader, read_set
 from ..terminal.prompts import ask
-from ..values import read_set
 from .node_certificates import read_operator_certificate
 
 _WORK_DIRECTORY = Path(constants.DEFAULT_LOCAL_TMP, "custodes-rebuild")

@@ -17,7 +17,7 @@ from typing import Any
 from ...base.durations import WHOLE_SECONDS, format_duration, parse_duration
 from ...base.host import exporter
 from ...settings.declaration import Basis, Kept, Options, Settings, Variables, declare
-from ...settings.parsers import as_given, one_of, to_bool, to_dict, to_list, to_text, to_words
+from ...settings.parsers import as_given, one_of, to_bool, to_dict, to_int, to_list, to_text, to_words
 from ..backup.defaults import LOG_KEEP_DAYS, MAX_KEY_LOSS_PERCENT, RESTORE_TEST_MAX_KEY_LOSS_PERCENT, STATE_DIRECTORY
 from ..backup.objective import Deployed, Objective, derive_plan
 from ..stores.spec import StoreSpec, read_stores
@@ -31,10 +31,6 @@ _POD_SECURITY_CONTEXT = {
     "fsGroup": 65532,
     "seccompProfile": {"type": "RuntimeDefault"},
 }
-
-
-def _to_int(value: Any) -> int:
-    return int(float(value))
 
 
 def _to_texts(value: object) -> dict[str, str]:
@@ -175,8 +171,8 @@ class AgentSettings(PackageSettings):
     state_directory: str = declare(
         lambda basis: STATE_DIRECTORY + _get_suffix(basis), to_text, Kept.CONFIG | Kept.KIT_ALWAYS
     )
-    max_key_loss_percent: int = declare(MAX_KEY_LOSS_PERCENT, _to_int, Kept.CONFIG | Kept.KIT_ALWAYS)
-    read_back_every: int = declare(_from_objective("read_back_every"), _to_int, Kept.CONFIG | Kept.KIT)
+    max_key_loss_percent: int = declare(MAX_KEY_LOSS_PERCENT, to_int, Kept.CONFIG | Kept.KIT_ALWAYS)
+    read_back_every: int = declare(_from_objective("read_back_every"), to_int, Kept.CONFIG | Kept.KIT)
     first_byte_timeout: float = declare(_from_objective("first_byte_timeout"), parse_duration, Kept.CONFIG | Kept.KIT)
     seal_key_id: str = declare("", to_text, Kept.CONFIG | Kept.KIT)
     recovery_role: str = declare("", to_text, Kept.CONFIG | Kept.KIT, may_be_empty=True)
@@ -257,7 +253,7 @@ class RestoreTestSettings(Settings):
 
     state: str = declare("present", one_of("present", "absent"), Kept.HOST | Kept.KIT)
     canaries: list[str] = declare([], to_list, Kept.CONFIG | Kept.KIT)
-    max_key_loss_percent: int = declare(RESTORE_TEST_MAX_KEY_LOSS_PERCENT, _to_int, Kept.CONFIG | Kept.KIT)
+    max_key_loss_percent: int = declare(RESTORE_TEST_MAX_KEY_LOSS_PERCENT, to_int, Kept.CONFIG | Kept.KIT)
     timeout: str = declare("2h", _to_time_span, Kept.HOST | Kept.KIT)
     io_class: str = declare("idle", one_of("idle", "best-effort"), Kept.HOST | Kept.KIT)
     memory_max: str = declare("50%", to_text, Kept.HOST | Kept.KIT)
