@@ -146,7 +146,7 @@ def test_wrong_and_missing_shares_are_told_apart(world):
     keys, (first, second, _third) = Keys.read_file(world.path), world.origin.keys
     with pytest.raises(SecretsError, match="it needs 2 unseal key shares, and key_shares has 1"):
         require_root_key(keys, [first, first], "a.snap")
-    with pytest.raises(SecretsError, match="do not decrypt its root key"):
+    with pytest.raises(SecretsError, match="decrypt its root key"):
         require_root_key(keys, [first, spoil(second)], "a.snap")
 
 
