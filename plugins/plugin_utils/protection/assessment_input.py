@@ -19,7 +19,7 @@ from ...module_utils.base.errors import ConfigError, FileError, KubectlError
 from ...module_utils.report.model import Note
 from ...module_utils.vault.assessment.facts import Unread
 from ...module_utils.vault.catalog.escrows import locate_escrow
-from ...module_utils.vault.kit.stores import list_stores
+from ...module_utils.vault.kit.stores import STORES
 from ...module_utils.vault.protection import discovery
 from ...module_utils.vault.protection.discovery import Backup
 from ...module_utils.vault.protection.for_kit.saved_agent import list_own_keys, recall_kit_key
@@ -163,10 +163,10 @@ class Finder:
                 "or vault_store_credentials, or export your own key for the store, such as AWS_ACCESS_KEY_ID."
             )
         kit = read_kit(path, VaultCipher(self._templar, password))["variables"]
-        return Backup(list_stores(kit), kit.get("vault_recovery_rpo"))
+        return Backup(read_given(kit.get(STORES), STORES, controller=False), kit.get("vault_recovery_rpo"))
 
     def _open_without_password(self, kit: Mapping[str, Any]) -> list[StoreSpec]:
-        locked = list_stores(kit)
+        locked = read_given(kit.get(STORES), STORES, controller=False)
         found = discovery.replace_keys(locked, self._read("vault_store_credentials"), os.environ)
         if found and found != locked:
             text = (
