@@ -30,6 +30,7 @@ NOT_VARIABLES = {
     "options and fields": "vault_audit vault_pki vault_transit vault_version vault_region vault_name vault_token",
     "a setting of the agent": "fluent_bit_config",
     "the option with the pipe for key shares": "custodes_options_pipe",
+    "a key in the metadata of a secret": "custodes_restore_unfinished",
     "metrics of Vault": "vault_core_active vault_core_unsealed vault_autopilot_failure_tolerance",
     "a module of blackbox_exporter": "vault_health",
     "rows of an assessment": "vault_sealed vault_down",
