@@ -28,7 +28,7 @@ options:
         description:
           - Path or URL of the store, such as V(s3://BUCKET/PREFIX), V(gs://BUCKET/PREFIX) or V(az://CONTAINER/PREFIX).
           - The query of a URL can set each option that is not secret.
-          - C(docs/reference/snapshot-stores.md) lists all forms.
+          - C(docs/reference/backup-rules.md) lists all forms.
           - O(stores[].bucket), O(stores[].container) and O(stores[].path) also accept a URL.
         type: str
         version_added: 1.1.0
@@ -37,7 +37,7 @@ options:
           - Type of the store. Required unless a URL or a path implies it.
           - V(filesystem) is a local or mounted directory. V(s3) is a bucket in S3 or in an S3-compatible service.
           - V(gcs) is a bucket in Google Cloud Storage, and V(azure) is a container in Azure Blob Storage.
-            C(docs/reference/snapshot-stores.md) lists their options.
+            C(docs/reference/backup-rules.md) lists their requirements.
         type: str
         choices: [azure, filesystem, gcs, s3]
       required:

@@ -35,7 +35,7 @@ def bucket(moto):
 
 def read_documented_policies(moto, bucket):
     """Return the manual's policies of the agents and of the kit, with the names of this lab."""
-    text = (ROOT / "docs/reference/snapshot-stores.md").read_text().replace("example-vault-backups", bucket)
+    text = (ROOT / "docs/reference/backup-rules.md").read_text().replace("example-vault-backups", bucket)
     return [block for block in re.findall(r"```json\n(.*?)```", text, re.DOTALL) if '"Statement"' in block]
 
 

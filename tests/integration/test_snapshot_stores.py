@@ -284,7 +284,7 @@ def test_service_without_conditional_writes_works(moto: Moto, bucket: str, fault
     [
         ("unavailable", r"503 ServiceUnavailable: .* \(tried 2 times\)\. The service is overloaded or unavailable"),
         ("slow_down", r"503 SlowDown: Please reduce your request rate \(tried 2 times\)\. The service is overloaded"),
-        ("denied", r"403 AccessDenied: .*permissions in docs/reference/snapshot-stores\.md"),
+        ("denied", r"403 AccessDenied: .*permissions in docs/reference/backup-rules\.md"),
         ("expired", r"400 ExpiredToken: .*Check that the credentials are valid and have not expired"),
         ("hang", r"got no response: .*Check endpoint_url, region, network and firewall"),
         ("cut", r"got no response: .*Check endpoint_url, region, network and firewall"),

@@ -8,10 +8,10 @@
 - data: "[snapshot manifest](snapshot-manifest.md), configuration snapshot"
   file: "`NAME.snap.json`"
   constant: vault.snapshot.manifest.FORMAT
-- data: "[authentication of a manifest or a test result](snapshot-stores.md#authentic-snapshots)"
+- data: "[authentication of a manifest or a test result](backup-rules.md#authentic-snapshots)"
   file: "`authentication` in its file"
   constant: vault.snapshot.authentication.FORMAT
-- data: "[archived Raft log](snapshot-stores.md#the-archived-log)"
+- data: "[archived Raft log](backup-rules.md#the-archived-log)"
   file: "each object in `log/`"
   constant: vault.raft_log.segments.FORMAT
 - data: "restore test result"
@@ -53,7 +53,7 @@
 - data: record of the kit in a store
   file: "`kit-record.snap.json`"
   constant: vault.catalog.kit_record.FORMAT
-- data: "[test of the locks](snapshot-stores.md#locks) in a store"
+- data: "[test of the locks](backup-rules.md#locks) in a store"
   file: "`lock-probe.json`"
   constant: vault.stores.lock_probe.FORMAT
 - data: note of a restore on a node

@@ -37,7 +37,7 @@ argument_specs:
           - Recovery point objective, such as V(30m), and at least V(5s). If it is not set, the agent runs every night.
           - Below V(2m), the agent archives the Raft log, which C(protect_vault) must set up first, and takes snapshots as for V(30m).
           - Sets the schedule to half of this time or less, the threshold of C(VaultSnapshotStale), and the retention of destinations that have none.
-            Other variables win, and no installed retention or time limit gets shorter. See C(docs/reference/rpo.md).
+            Other variables win, and no installed retention or time limit gets shorter. See C(docs/reference/backup-rules.md).
         type: raw
         version_added: 1.1.0
       vault_snapshot_log_keep_days:

@@ -38,7 +38,7 @@ class Reason(Enum):
     """The snapshot or its manifest is invalid or unreadable, or a restore test has found damage."""
     UNAUTHENTIC = "unauthentic"
     """The ``log_key`` should authenticate the snapshot, but does not. See
-    docs/reference/snapshot-stores.md#authentic-snapshots.
+    docs/reference/backup-rules.md#authentic-snapshots.
     """
     ENCRYPTED = "encrypted"
     """The run lacks the private age key of the snapshot."""

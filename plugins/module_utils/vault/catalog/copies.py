@@ -66,7 +66,7 @@ def list_ignored(stores: Iterable[Store], after: datetime = _NO_TIME) -> list[di
             shown = re.sub(r"[^A-Za-z0-9._:+-]", "?", newest)[:MAX_NAME_BYTES]
             problem = (
                 f"it is ignored because its name is not valid (such files: {len(names)}; ? replaces special "
-                "characters). To use it, rename it and its manifest as described in docs/reference/snapshot-stores.md"
+                "characters). To use it, rename it and its manifest as described in docs/reference/backup-rules.md"
             )
             rejected.append({"name": shown, "store": store.label, "problem": problem})
     return rejected

@@ -123,7 +123,7 @@ class Manifest(TypedDict, total=False):
     former_names: object
     """(Internal) Names of the clusters that this one has replaced, as confirmed by a recovery or with
     ``--accept-flagged``. ``escrow_of`` repeats them, and the ``cluster_name`` of its source. See
-    docs/reference/snapshot-stores.md#several-clusters-in-one-store.
+    docs/reference/backup-rules.md#several-clusters-in-one-store.
     """
     copies: object
     """(Internal) The newest snapshot of each copy that would otherwise look like a predecessor."""
@@ -155,7 +155,7 @@ class Manifest(TypedDict, total=False):
     """Bytes of the uncompressed database."""
     authentication: object
     """Tags that show that an owner of the ``log_key`` has written the manifest. See
-    docs/reference/snapshot-stores.md#authentic-snapshots.
+    docs/reference/backup-rules.md#authentic-snapshots.
     """
     age: str
     """In an encrypted store: the whole manifest, encrypted. See docs/guides/backups.md#encrypt-with-age."""

@@ -45,7 +45,7 @@ _HEAD_CODES = {"403": "AccessDenied", "Forbidden": "AccessDenied", "404": "NoSuc
 _ADVICE = {
     "NoSuchBucket": "Create the bucket, or correct the bucket, region or endpoint_url option.",
     "NoSuchKey": "List the snapshots in this store, and use one of them.",
-    "AccessDenied": "Grant the permissions in docs/reference/snapshot-stores.md, including those for the KMS key.",
+    "AccessDenied": "Grant the permissions in docs/reference/backup-rules.md, including those for the KMS key.",
     "RequestTimeTooSkewed": "Correct this host's clock.",
     "InvalidObjectState": (
         "The object is in an archive storage class. Restore it in S3 first, or use another copy. Check the storage "

@@ -128,7 +128,7 @@ class RecoveryRecord(TypedDict, total=False):
     """Software versions by name."""
     snapshot: RecordedSnapshot
     """Restored snapshot, with ``path``, ``store``, ``taken_at``, ``sha256``, ``size`` in bytes, and ``vouched_by``.
-    See docs/reference/snapshot-stores.md#authentic-snapshots. With an archived
+    See docs/reference/backup-rules.md#authentic-snapshots. With an archived
     log, also ``replay`` (``recovered_to``, ``base_sha256``, ``authenticated``) and ``log_notes``. With
     ``vault_recovery_drop_leases``, also ``dropped_leases`` (``leases`` by path, ``tokens``, ``child_tokens``,
     ``secret_leases``, ``source_sha256``). If the stores have newer states, also ``passed_over``. See
