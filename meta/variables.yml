@@ -249,7 +249,7 @@ playbooks:
       log_pipeline_retention: "The time for which each backend keeps lines: {primary: 30d}. Default: that in fluent_bit_indices."
       log_pipeline_collect: A new file on the controller. The playbook then only collects the lines of the period from the hosts.
       log_pipeline_search: "Options that differ from the output's, such as a login for reading: {primary: {token: …}}. false leaves a backend out."
-      log_pipeline_backends: At least two backends to search instead, each with the [options of a search](log-limits.md#the-options-of-a-search).
+      log_pipeline_backends: At least two backends to search instead, each with the [options of a search](log-formats.md#the-options-of-a-search).
       log_pipeline_hosts: "The hosts to check. Default: all."
       log_pipeline_marker_file: "A file on the host that Fluent Bit reads. Default: the journal, or else another input."
       log_pipeline_marker_format: "plain, or cri for a file in /var/log/containers. Default: plain."

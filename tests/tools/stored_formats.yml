@@ -137,7 +137,7 @@
 - data: "state of the Fluent Bit service that the pipeline has replaced"
   file: "`fluent-bit.service.orig.json`"
   constant: logs.host.earlier_service.FORMAT
-- data: "[rotations](log-limits.md#rotated-files) that Fluent Bit has missed"
+- data: "[rotations](limitations.md#rotated-files) that Fluent Bit has missed"
   file: "the tables `custodes_events` and `custodes_format` in `tail-HASH.db`"
   constant: logs.host.resume.FORMAT
 - data: "[proof](../guides/proof.md)"

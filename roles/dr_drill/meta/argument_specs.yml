@@ -212,7 +212,7 @@ argument_specs:
         default: ""
       dr_drill_logs_primary:
         description:
-          - Primary log backend, with the options of a search in C(docs/reference/log-limits.md).
+          - Primary log backend, with the options of a search in C(docs/reference/log-formats.md).
           - If empty, the drill searches as the playbook C(prove_log_pipeline) does, provided that all O(dr_drill_logs_hosts) share that backend.
         type: dict
         default: {}

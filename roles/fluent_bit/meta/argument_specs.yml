@@ -59,7 +59,7 @@ argument_specs:
           - Further rules that remove secrets from every line before it is queued. The rules V(vault_token), V(aws_key),
             V(authorization), V(jwt), V(url_password) and V(private_key) apply unless the list has V(no_defaults).
             V(key_value) also replaces some harmless words. V(all) selects all of these.
-          - Your own rule is a dictionary with C(name) and C(pattern). C(docs/reference/log-limits.md) describes
+          - Your own rule is a dictionary with C(name) and C(pattern). C(docs/reference/log-formats.md) describes
             the supported regular expressions.
         type: list
         elements: raw

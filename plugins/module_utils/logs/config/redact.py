@@ -182,5 +182,5 @@ def _format_own_rule(number: int, rule: Mapping[str, Any]) -> str:
     except LogsError as error:
         raise LogsError(
             f"Cannot use the pattern of the redaction rule {name}: {error}. Nothing was changed. "
-            "docs/reference/log-limits.md describes the supported patterns."
+            "docs/reference/log-formats.md describes the supported patterns."
         ) from None
