@@ -35,8 +35,8 @@ ALERTS = ROOT / "docs" / "reference" / "alerts.md"
 METRICS = ROOT / "docs" / "reference" / "metrics.md"
 VARIABLES = [ROOT / "docs" / "reference" / name for name in ("variables.md", "playbook-variables.md")]
 FORMATS = [
-    ROOT / "docs" / "reference" / name
-    for name in ("versioning.md", "recovery-record.md", "passed-over.md", "snapshot-manifest.md")
+    ROOT / "docs" / "development" / "stored-formats.md",
+    *(ROOT / "docs" / "reference" / name for name in ("recovery-record.md", "passed-over.md", "snapshot-manifest.md")),
 ]
 RUNBOOKS = ROOT / "docs" / "runbooks" / "README.md"
 INTERNAL = "(Internal)"

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Generate the table of formats in docs/reference/versioning.md, with the versions that the code writes."""
+"""Generate the table of formats in docs/development/stored-formats.md, with the versions that the code writes."""
 
 from __future__ import annotations
 

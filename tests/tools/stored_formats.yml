@@ -1,17 +1,17 @@
 ---
-# The rows of the table of formats in docs/reference/versioning.md. `make format` takes each version from the code.
+# The rows of the table of formats in docs/development/stored-formats.md. `make format` takes each version from the code.
 #
 #   constant:  the version that the code writes, below plugins/module_utils
 #   field:     the version field, if it is not `format`
 #   is_read:   false for a report that the collection never reads
 #   retired:   the last version of a format that the code no longer writes
-- data: "[snapshot manifest](snapshot-manifest.md), configuration snapshot"
+- data: "[snapshot manifest](../reference/snapshot-manifest.md), configuration snapshot"
   file: "`NAME.snap.json`"
   constant: vault.snapshot.manifest.FORMAT
-- data: "[authentication of a manifest or a test result](backup-rules.md#authentic-snapshots)"
+- data: "[authentication of a manifest or a test result](../reference/backup-rules.md#authentic-snapshots)"
   file: "`authentication` in its file"
   constant: vault.snapshot.authentication.FORMAT
-- data: "[archived Raft log](backup-rules.md#the-archived-log)"
+- data: "[archived Raft log](../reference/backup-rules.md#the-archived-log)"
   file: "each object in `log/`"
   constant: vault.raft_log.segments.FORMAT
 - data: "restore test result"
@@ -23,7 +23,7 @@
 - data: "last result of `prove_vault` 1.1"
   file: "`last-proof.snap.json`"
   retired: 1
-- data: "deadlines of [new targets](derived-values.md#new-targets)"
+- data: "deadlines of [new targets](../reference/derived-values.md#new-targets)"
   file: "a comment in `monitoring-health.yml`"
   constant: monitoring.alerts.awaited.FORMAT
 - data: "state of the backup"
@@ -32,7 +32,7 @@
 - data: "state of the restore test"
   file: "`state.json`"
   constant: vault.proof.restore_test.STATE_FORMAT
-- data: "[recovery record](recovery-record.md)"
+- data: "[recovery record](../reference/recovery-record.md)"
   file: "`recovery-TIME.json`"
   constant: vault.recovery.report.record.RECORD_FORMAT
 - data: "recovery journal"
@@ -44,7 +44,7 @@
 - data: "recovery kit"
   file: "`kit.json`"
   constant: vault.kit.directory.FORMAT
-- data: "[saved servers](recovery-rules.md#blank-hosts) in a kit"
+- data: "[saved servers](../reference/recovery-rules.md#blank-hosts) in a kit"
   file: "`servers.json`"
   constant: vault.kit.servers.FORMAT
 - data: "Helm release and CronJob in a kit"
@@ -53,7 +53,7 @@
 - data: record of the kit in a store
   file: "`kit-record.snap.json`"
   constant: vault.catalog.kit_record.FORMAT
-- data: "[test of the locks](backup-rules.md#locks) in a store"
+- data: "[test of the locks](../reference/backup-rules.md#locks) in a store"
   file: "`lock-probe.json`"
   constant: vault.stores.lock_probe.FORMAT
 - data: note of a restore on a node
@@ -80,7 +80,7 @@
 - data: "record of [an intrusion](../runbooks/disasters/intruder-changes.md)"
   file: "`vault-intrusion-PERIOD/record.json`"
   constant: vault.intrusion.record.FORMAT
-- data: "[drill record](drill-record.md) and drill journal"
+- data: "[drill record](../reference/drill-record.md) and drill journal"
   file: "`drill-ID.json`, `open.json`"
   constant: drill.history.versions.SCHEMA_VERSION
   field: "`schema_version`"
@@ -103,13 +103,13 @@
   file: "`sweep.json`"
   constant: detection.sweep.VERSION
   field: "`version`"
-- data: "[accepted findings](host-assessment.md#accepting-a-finding)"
+- data: "[accepted findings](../reference/host-assessment.md#accepting-a-finding)"
   file: "`accepted.json`"
   constant: detection.state.accepted.FORMAT
 - data: "[declarations of plays](../guides/host-detection.md#declare-the-changes-of-a-play)"
   file: "`declared.json`"
   constant: detection.state.declared.FORMAT
-- data: "[lines of the baseline's files](host-assessment.md#rows-and-ids)"
+- data: "[lines of the baseline's files](../reference/host-assessment.md#rows-and-ids)"
   file: "`lines.txt`"
   constant: detection.changes.known_lines.FORMAT
   field: "first line"
@@ -119,11 +119,11 @@
 - data: "digest of a host's last rollout, which any rollout may replace"
   file: "`installed.json`"
   constant: detection.fleet.installation.FORMAT
-- data: "[assessment of the monitoring](monitoring-assessment.md#json)"
+- data: "[assessment of the monitoring](../reference/monitoring-assessment.md#json)"
   file: "`monitoring-assessment.json`"
   constant: monitoring.assessment.job.FORMAT
   is_read: false
-- data: "[assessment of the hosts](host-assessment.md#json)"
+- data: "[assessment of the hosts](../reference/host-assessment.md#json)"
   file: "`host-assessment.json`"
   constant: detection.fleet.view.FORMAT
   is_read: false
@@ -137,14 +137,14 @@
 - data: "state of the Fluent Bit service that the pipeline has replaced"
   file: "`fluent-bit.service.orig.json`"
   constant: logs.host.earlier_service.FORMAT
-- data: "[rotations](limitations.md#rotated-files) that Fluent Bit has missed"
+- data: "[rotations](../reference/limitations.md#rotated-files) that Fluent Bit has missed"
   file: "the tables `custodes_events` and `custodes_format` in `tail-HASH.db`"
   constant: logs.host.resume.FORMAT
 - data: "[proof](../guides/proof.md)"
   file: "`vault-proof.json`"
   constant: vault.proof.run.FORMAT
   is_read: false
-- data: "[assessment](assessment.md)"
+- data: "[assessment](../reference/assessment.md)"
   file: "`vault-assessment.json`"
   constant: vault.assessment.job.FORMAT
   is_read: false
