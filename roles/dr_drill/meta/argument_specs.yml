@@ -21,13 +21,15 @@ argument_specs:
         default: ["vault", "logs", "certificates", "alerting", "host_detection", "monitoring"]
       dr_drill_plan:
         description:
-          - The parts that a rehearsal has found on the hosts. Load the file that it has written with C(-e @drill.yml).
+          - The parts that a dry run has found on the hosts. Load the file that it has written with C(-e @drill.yml).
           - Each of the other variables wins over the plan.
         type: dict
         default: {}
         version_added: 1.5.0
       dr_drill_mode:
-        description: V(rehearsal) only checks that a drill is possible. V(drill) measures the recovery, and is the default of a kit's C(dr-drill.yml).
+        description:
+          - V(rehearsal) is a dry run, which only checks the prerequisites.
+          - V(drill) measures the recovery, and is the default of a kit's C(dr-drill.yml).
         type: str
         choices: [rehearsal, drill]
         default: "rehearsal"
@@ -56,7 +58,7 @@ argument_specs:
       dr_drill_confirm:
         description: >-
           Name of the environment, which confirms the drill and its failover. Without it, the drill asks on the terminal.
-          A rehearsal needs no confirmation, and neither do the parts V(vault) and V(alerting).
+          A dry run needs no confirmation, and neither do the parts V(vault) and V(alerting).
         type: str
         default: ""
       dr_drill_window:
@@ -337,17 +339,17 @@ argument_specs:
         version_added: 1.1.0
       dr_drill_schedule_on_calendar:
         description:
-          - Rehearsal schedule, in systemd.time(7) format.
+          - Schedule of the dry run, in systemd.time(7) format.
         type: str
         default: "Mon *-*-* 06:00"
       dr_drill_schedule_user:
         description:
-          - User that runs the rehearsal.
+          - User that starts the dry run.
         type: str
         default: root
       dr_drill_schedule_command:
         description:
-          - The C(ansible-playbook) command that runs the rehearsal, as a list of arguments. The role adds the mode and
+          - The C(ansible-playbook) command that starts the dry run, as a list of arguments. The role adds the mode and
             the operator.
         type: list
         elements: str
@@ -365,6 +367,6 @@ argument_specs:
     description: A step of C(playbooks/dr_drill.yml).
     options: *options
   schedule:
-    short_description: Schedule the drill rehearsal
+    short_description: Schedule the dry run of the drill
     description: A step of C(playbooks/schedule_dr_drill.yml).
     options: *options
