@@ -17,15 +17,8 @@ description:
   - A webhook receiver must provide a URL that returns the received alerts.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
-  - custodes.security_dr.attributes
+  - custodes.security_dr.attributes.info
   - custodes.security_dr.alerts
-attributes:
-  check_mode:
-    support: full
-  diff_mode:
-    support: none
-  idempotent:
-    support: full
 options:
   type:
     description:

@@ -16,15 +16,8 @@ description:
   - A response of more than 16 MiB counts as a failure of that instance.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
-  - custodes.security_dr.attributes
+  - custodes.security_dr.attributes.info
   - custodes.security_dr.alerts
-attributes:
-  check_mode:
-    support: full
-  diff_mode:
-    support: none
-  idempotent:
-    support: full
 options:
   urls:
     description:

@@ -18,14 +18,7 @@ extends_documentation_fragment:
   - custodes.security_dr.ca
   - custodes.security_dr.connection
   - custodes.security_dr.auth
-  - custodes.security_dr.attributes
-attributes:
-  check_mode:
-    support: full
-  diff_mode:
-    support: none
-  idempotent:
-    support: full
+  - custodes.security_dr.attributes.info
 options:
   provider:
     description:

@@ -17,14 +17,7 @@ description:
     clients use if it is removed. A scan of all endpoints therefore shows which servers still depend on which root.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
-  - custodes.security_dr.attributes
-attributes:
-  check_mode:
-    support: full
-  diff_mode:
-    support: none
-  idempotent:
-    support: full
+  - custodes.security_dr.attributes.info
 requirements:
   - cryptography >= 42
   - pyOpenSSL >= 23

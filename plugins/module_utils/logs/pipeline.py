@@ -14,7 +14,7 @@ from ..base.errors import LogsError
 from ..base.hiding.redaction import find_inline_secrets, looks_like_token
 from ..base.hiding.secret_values import clean_secret
 from ..base.host.commands import Runner
-from ..net.addresses import format_host
+from ..net.addresses import format_host_port, to_connectable
 from ..report.model import Fix, Note, OpenPoint, Remark
 from ..report.risks import Consent, Risk
 from .config import fluent_bit, listeners, option_types, origin, s3, snippet, variables
@@ -83,7 +83,8 @@ def configure(
     def is_ready() -> bool:
         if starts_config:
             service.verify(config_path)
-        return metrics_ready(f"http://{_get_local_address(options)}:{params['metrics_port']}/api/v2/metrics/prometheus")
+        host = to_connectable(options.get("metrics_listen") or "")
+        return metrics_ready(f"http://{format_host_port(host, params['metrics_port'])}/api/v2/metrics/prometheus")
 
     units = [file for file in files if file.path.endswith(".service")]
     environment = _build_placeholders(options) if params["manifest"] else secrets
@@ -329,9 +330,3 @@ def _plan_manifests(params: Mapping[str, Any], options: Mapping[str, Any], secre
     if config_map:
         values = chart.render_values(options, params["format"], config_map, secrets)
     return [manifest, File(chart.name_file(manifest.path, "values"), values)]
-
-
-def _get_local_address(options: Mapping[str, Any]) -> str:
-    listen = str(options.get("metrics_listen") or "127.0.0.1")
-    listen = {kubernetes.ALL_INTERFACES: "127.0.0.1", "::": "::1"}.get(listen, listen)
-    return format_host(listen)

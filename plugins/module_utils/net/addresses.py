@@ -76,6 +76,11 @@ def is_loopback(host: str) -> bool:
     return host == "localhost"
 
 
+def to_connectable(listen: str) -> str:
+    """Return the host at which this machine reaches a listener, which is loopback if it listens on all addresses."""
+    return {"": "127.0.0.1", "0.0.0.0": "127.0.0.1", "::": "::1"}.get(listen, listen)  # noqa: S104 - nothing is bound
+
+
 def format_host(host: str) -> str:
     """Return a host as a URL has it, with an IPv6 address in brackets."""
     return f"[{host}]" if ":" in host else host

@@ -3,11 +3,10 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Verify a certificate chain like a TLS client, and explain the problem if a client would reject it.
 
-OpenSSL builds and verifies the path, through pyOpenSSL. `client_checks` has the checks that clients add.
-Sources: RFC 5280; OpenSSL's X509_verify_cert(3) and its error codes.
+OpenSSL builds and verifies the path, through pyOpenSSL. Clients also check the strength, the purpose and the name.
 
-Sources: RFC 5280 and RFC 6125; X509_check_purpose(3); security level 2 in SSL_CTX_set_security_level(3), which is the
-default in Linux distributions.
+Sources: RFC 5280 and RFC 6125; OpenSSL's X509_verify_cert(3) and its error codes; X509_check_purpose(3); security
+level 2 in SSL_CTX_set_security_level(3), which is the default in Linux distributions.
 """
 
 from __future__ import annotations
@@ -26,26 +25,20 @@ from ..base.text_files import decode_text
 from ..formats.pem import CERTIFICATE, CERTIFICATE_LABELS, find_like_a_client
 from .roots import temporary_pem
 
-# Callers check chain.IMPORT_ERROR for missing libraries.
-with suppress(ImportError):
-    from cryptography import x509
-    from cryptography.exceptions import UnsupportedAlgorithm
-    from cryptography.hazmat.primitives.asymmetric import dsa, ec, rsa
-    from cryptography.x509.oid import ExtendedKeyUsageOID
-
-_WEAK_HASHES = ("md5", "sha1")
-_MIN_RSA_BITS, _MIN_EC_BITS = 2048, 224
-
-
 try:
     from cryptography import x509
     from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
     from cryptography.hazmat.primitives import hashes
+    from cryptography.hazmat.primitives.asymmetric import dsa, ec, rsa
+    from cryptography.x509.oid import ExtendedKeyUsageOID
     from OpenSSL import crypto
 except ImportError as error:
     IMPORT_ERROR: Optional[ImportError] = error
 else:
     IMPORT_ERROR = None
+
+_WEAK_HASHES = ("md5", "sha1")
+_MIN_RSA_BITS, _MIN_EC_BITS = 2048, 224
 
 # X509_V_ERR_… error codes from OpenSSL's x509_vfy.h.
 _UNABLE_TO_GET_ISSUER = (2, 20)

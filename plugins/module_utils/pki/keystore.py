@@ -13,6 +13,7 @@ import re
 import tempfile
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from pathlib import Path
 from typing import Optional
 
 from ..base.disk.files import new_file
@@ -66,7 +67,7 @@ class Keystore:
         """Apply the roots to a copy of `before` (None for a new keystore), verify the copy, and return its content."""
         with self._private_copy(before) as copy:
             self._update_copy(copy, f"{copy}.pem", roots)
-            return _read(copy)
+            return Path(copy).read_bytes()
 
     @contextmanager
     def _private_copy(self, content: Optional[Content]) -> Iterator[str]:
@@ -113,7 +114,7 @@ class Keystore:
 
     def _reject_hidden_certificates(self, copy: str, listing: str) -> None:
         """Refuse a PKCS #12 file with certificates that lack Java's trust attribute. keytool drops them silently."""
-        if not _read(copy).startswith(b"\x30"):
+        if not Path(copy).read_bytes().startswith(b"\x30"):
             return
         command = ["openssl", "pkcs12", "-in", copy, "-nokeys", "-nomacver", "-passin", f"file:{copy}.password"]
         status, output, _errors = self._run(command)
@@ -138,9 +139,8 @@ class Keystore:
         for root in roots:
             found = [entries.get(root.name.lower())] if root.present else list(entries.values())
             if root.present != (root.fingerprint in found):
-                raise TlsError(
-                    f"{self._keytool} succeeded, but {root.name} is not {_format_state(root)} in {self.path}."
-                )
+                state = "present" if root.present else "absent"
+                raise TlsError(f"{self._keytool} succeeded, but {root.name} is not {state} in {self.path}.")
 
     def _run_keytool(self, verb: str, *args: str, path: str) -> str:
         command = [
@@ -175,15 +175,6 @@ def parse_listing(text: str) -> dict[str, str]:
 def _split_listing(text: str) -> dict[str, str]:
     parts = re.split(r"^Alias name: ", text, flags=re.MULTILINE)[1:]
     return {part.partition("\n")[0].strip().lower(): part for part in parts}
-
-
-def _format_state(root: Root) -> str:
-    return "present" if root.present else "absent"
-
-
-def _read(path: str) -> bytes:
-    with open(path, "rb") as file:
-        return file.read()
 
 
 def _write(path: str, data: bytes) -> None:

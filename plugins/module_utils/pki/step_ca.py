@@ -19,7 +19,7 @@ import time
 from collections.abc import Callable, Mapping
 from functools import cached_property
 from typing import Any, Optional
-from urllib.parse import quote, unquote, urlsplit
+from urllib.parse import quote
 
 from ..base.errors import CaError
 from ..base.untrusted import estimate_memory, load_json
@@ -198,10 +198,9 @@ class StepCa:
 
     def _call(self, method: str, path: str, body: Any = None) -> Mapping[str, Any]:
         request_url, limit = f"{self.url}/{path}", MAX_RESPONSE_BYTES
-        parts, content = urlsplit(self.url), None if body is None else json.dumps(body).encode()
+        content = None if body is None else json.dumps(body).encode()
         headers = {"Content-Type": "application/json"} if content else {}
-        if parts.username:
-            headers.update(http_api.basic_login(unquote(parts.username), unquote(parts.password or "")))
+        headers.update(http_api.read_login(self.url))
         try:
             response = self._send(
                 method, request_url, self._timeout, limit + 1, content, headers, context=self._context

@@ -9,7 +9,7 @@ Ansible's uri module copies the response headers into its result, so a server co
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from typing import Any
 
 from ..base.door.marks import EMPTY, FilePath, Private, Seconds, on_host
@@ -31,7 +31,6 @@ def send(
     body: Private[object] = None,
     ca_cert: FilePath | None = None,
     use_proxy: bool = True,
-    status_codes: Sequence[int] = (200, 201, 202, 204),
     timeout: Seconds = 10.0,
 ) -> dict[str, Any]:
     """Send one request, and return its ``status``. Follow no redirect, and send nothing in check mode.
@@ -63,7 +62,7 @@ def send(
         raise CustodesError(
             f"Cannot send the request to {hide_url(url)}. {error} Check the URL and the server."
         ) from None
-    if status not in status_codes:
+    if status not in (200, 201, 202, 204):
         refusal = CustodesError(
             f"{hide_url(url)} returned HTTP {status}. Check the URL, the headers, and the log of that server."
         )

@@ -8,7 +8,7 @@ from unittest import mock
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults import fault
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.hosts import miner, survey
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.hosts import miner, survey, tasks
 from unit.fake_systemd import FakeSystemd
 
 
@@ -23,7 +23,7 @@ def test_the_search_lists_the_faults_that_no_timer_has_rolled_back(tmp_path, mon
 def test_only_a_missing_file_of_an_agent_is_named(tmp_path):
     written, removed = tmp_path / "written.pem", tmp_path / "removed.pem"
     written.touch()
-    assert survey.await_files([str(written), str(removed)], 0) == {"missing": [str(removed)]}
+    assert tasks.await_files([str(written), str(removed)], 0)["answer"] == {"missing": [str(removed)]}
 
 
 def test_a_miner_that_cannot_start_names_noexec_and_leaves_nothing(tmp_path, monkeypatch):

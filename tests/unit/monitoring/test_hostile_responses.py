@@ -26,7 +26,7 @@ def test_response_with_too_many_values_is_rejected(item: str, count: int) -> Non
 def test_log_response_with_too_many_values_is_rejected(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(backends, "_fetch", Mock(return_value=b"[" + b'"",' * 1_000_000 + b"0]"))
     with pytest.raises(LogsError, match="more than 1000000 values"):
-        backends._fetch_json(Mock(url="http://127.0.0.1"), "address")
+        backends.call_api(Mock(url="http://127.0.0.1"), "GET", "/")
 
 
 def test_start_time_cannot_fill_a_drill_record() -> None:

@@ -16,7 +16,7 @@ from ...base.host.commands import Runner
 from ...base.host.systemd import Systemd
 from ...base.host.units import Unit
 from ...net import transport
-from ...net.addresses import format_host_port
+from ...net.addresses import format_host_port, to_connectable
 from ...proc.network import list_tcp_sockets
 from ...proc.procfs import Proc
 from . import vault_servers
@@ -114,11 +114,5 @@ def _get_status(host: str, port: int, path: str) -> Optional[int]:
 
 def _list_listeners(pids: set[int]) -> list[tuple[str, int]]:
     """Return a local address for each TCP socket on which the processes listen."""
-    return sorted({(_get_host(one.address), one.port) for one in list_tcp_sockets(pids)})
-
-
-def _get_host(packed: bytes) -> str:
-    address = ipaddress.ip_address(packed)
-    if address.is_unspecified:
-        return "127.0.0.1" if address.version == 4 else "::1"
-    return str(address)
+    listeners = [(str(ipaddress.ip_address(one.address)), one.port) for one in list_tcp_sockets(pids)]
+    return sorted({(to_connectable(address), port) for address, port in listeners})

@@ -18,6 +18,7 @@ from ...base.errors import CustodesError, DrillError
 from ...base.untrusted import load_json
 from ...formats.pem import split_certificates
 from ...net import transport
+from ...net.addresses import to_connectable
 from ...proc.procfs import Proc
 from ...vault.node.server.config import read_configuration
 from ...vault.node.server.listeners import Listener, list_tcp_listeners
@@ -145,8 +146,7 @@ def _ask(process: ServerProcess, path: str, schema: Any) -> dict[str, Any]:
 
 
 def _fetch(process: ServerProcess, listener: Listener, path: str) -> str:
-    host = listener.host.strip("[]")
-    host = {"": "127.0.0.1", "0.0.0.0": "127.0.0.1", "::": "::1"}.get(host, host)  # noqa: S104 - nothing is bound
+    host = to_connectable(listener.host.strip("[]"))
     context = _trust_own_certificate(process, listener) if listener.has_tls else None
     url = transport.Url("https" if context else "http", host, listener.port, f"/v1/sys/{path}")
     send = transport.prepare("GET", None, {}, transport.MAX_BODY, needs_body=True)

@@ -14,7 +14,6 @@ from dataclasses import asdict
 from typing import Any, Optional
 
 from ...base.host.commands import Runner
-from ...base.waiting import is_empty, poll
 from ...detection.health import Scanner
 from ...logs.host.installed import find_installed
 from ...logs.host.takeover import Service
@@ -52,13 +51,12 @@ def survey(run: Runner, is_whole: bool, programs: Sequence[str], further_address
         programs: those of the forced renewal.
         further_addresses: addresses that a fault may block, in addition to those that the host names.
     """
-    host = _Host(run)
     answer: Json = {"faults": _list_faults()}
     if not is_whole:
         return answer
-    found = host.search_certificates()
+    found = _search_certificates(run)
     renewals = find_renewals(run, time.time(), _list_used_files(found), programs)
-    pipeline, scanner = host.describe_pipeline(), describe_scanner(Scanner(run, time.time()))
+    pipeline, scanner = _describe_pipeline(run), describe_scanner(Scanner(run, time.time()))
     addresses = [*further_addresses, *(address for renewal in renewals for address in renewal.ca_addresses)]
     addresses += [format_host_port(str(one.get("host")), one["port"]) for one in pipeline.get("backends", {}).values()]
     addresses += filter(None, [scanner.get("log_store")])
@@ -80,34 +78,23 @@ def check_renewal(run: Runner, program: str, programs: Sequence[str], files: Seq
     return {**answer, "renewals": [asdict(renewal) for renewal in renewals]}
 
 
-def await_files(files: Sequence[str], wait: float) -> Json:
-    """Return the files that are still ``missing`` after `wait` seconds."""
-    missing = poll(lambda: [file for file in files if not os.path.exists(file)], wait, 1, until=is_empty)
-    return {"missing": missing}
-
-
 def _is_command(run: Runner, program: str) -> bool:
     return run(["sh", "-c", 'test -x "$(command -v "$0")" || test "$(command -v "$0")" = "${0##*/}"', program])[0] == 0
 
 
-class _Host:
-    def __init__(self, run: Runner) -> None:
-        self._run = run
+def _describe_pipeline(run: Runner) -> Json:
+    """Return {} without a Fluent Bit, and no ``backends`` if its configuration is the team's own."""
+    service = Service(run, "/")
+    installed = find_installed(service)
+    if installed:
+        unread = [path for paths in find_unread(installed.inputs).values() for path in paths]
+        return {"backends": installed.describe_backends(), "uses_proxy": installed.uses_proxy(), "unread": unread}
+    return {"backends": {}, "uses_proxy": False} if service.is_running() else {}
 
-    def describe_pipeline(self) -> Json:
-        """Return {} without a Fluent Bit, and no ``backends`` if its configuration is the team's own."""
-        service = Service(self._run, "/")
-        installed = find_installed(service)
-        if installed:
-            unread = [path for paths in find_unread(installed.inputs).values() for path in paths]
-            return {"backends": installed.describe_backends(), "uses_proxy": installed.uses_proxy(), "unread": unread}
-        return {"backends": {}, "uses_proxy": False} if service.is_running() else {}
 
-    def search_certificates(self) -> Found:
-        """Return the certificates in the files and at the listeners."""
-        return search(
-            Request(_CERTIFICATE_DIRECTORIES, (), (), ()), find_system_store(_find_program), Proc(), self._run
-        )
+def _search_certificates(run: Runner) -> Found:
+    """Return the certificates in the files and at the listeners."""
+    return search(Request(_CERTIFICATE_DIRECTORIES, (), (), ()), find_system_store(_find_program), Proc(), run)
 
 
 def _list_faults() -> list[str]:

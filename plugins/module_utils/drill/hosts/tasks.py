@@ -1,16 +1,18 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The work of a drill on one host. Each ``answer`` is the result of the function in the neighboring files."""
+"""The work of a drill on one host. The neighboring files describe each ``answer``."""
 
 from __future__ import annotations
 
+import os
 import time
 from collections.abc import Sequence
 from typing import Any
 
 from ...base.door.marks import Seconds, WholeSeconds, on_host
 from ...base.door.tasks import HostTask
+from ...base.waiting import is_empty, poll
 from ...detection.health import Scanner
 from . import miner, scanner, survey
 
@@ -33,8 +35,9 @@ def check_renewal(task: HostTask, programs: Sequence[str], files: Sequence[str],
 
 @on_host
 def await_files(files: Sequence[str], wait: Seconds) -> Json:
-    """Wait until an agent has written the files of its certificate."""
-    return {"answer": survey.await_files(files, wait)}
+    """Wait until an agent has written the files of its certificate. Return those that are still ``missing``."""
+    missing = poll(lambda: [file for file in files if not os.path.exists(file)], wait, 1, until=is_empty)
+    return {"answer": {"missing": missing}}
 
 
 @on_host

@@ -250,9 +250,7 @@ def _search_loki(backend: Backend, marker: str, since: float) -> bool:
         "direction": "forward",
         "limit": str(MAX_HITS),
     }
-    response = _fetch_json(
-        backend, f"{backend.url.rstrip('/')}/loki/api/v1/query_range?{urllib.parse.urlencode(parameters)}"
-    )
+    response = call_api(backend, "GET", f"/loki/api/v1/query_range?{urllib.parse.urlencode(parameters)}")
     with suppress(LookupError, TypeError, DataError):
         check_types(response, {"data": {"result": [{"values": [list]}]}})
         lines = [str(value[1]) for stream in response["data"]["result"] for value in stream["values"]]
@@ -383,10 +381,6 @@ def _read_reason(body: bytes, backend: Backend) -> str:
     # Hide the credentials first. A module cannot recognize them after they are cut.
     redactor = Redactor({"token": backend.token, "password": backend.password})
     return " ".join(redactor.text(reason).split())[:300].rstrip(".")
-
-
-def _fetch_json(backend: Backend, address: str, body: Any = None) -> Any:
-    return parse_response(backend, _fetch(backend, address, body))
 
 
 def parse_response(backend: Backend, content: bytes) -> Any:

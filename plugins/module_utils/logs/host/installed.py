@@ -15,7 +15,7 @@ from typing import Any, NamedTuple, Optional
 from ...base.disk.files import read_regular
 from ...base.untrusted import MAX_BYTES
 from ...formats.pem import decode_certificates, select_certificates
-from ...net.addresses import format_host_port
+from ...net.addresses import format_host_port, to_connectable
 from ..config.formats import Section, parse_sections
 from ..config.outputs import PRIMARY, SECONDARY
 from ..config.variables import VARIABLE
@@ -46,8 +46,7 @@ class Installed(NamedTuple):
     @property
     def metrics_url(self) -> str:
         """The address at which this host reads Fluent Bit's metrics."""
-        listen = str(self.service["http_listen"])
-        host = {"0.0.0.0": "127.0.0.1", "::": "::1"}.get(listen, listen)  # noqa: S104 - nothing listens here
+        host = to_connectable(str(self.service["http_listen"]))
         return f"http://{format_host_port(host, self.service['http_port'])}/api/v2/metrics/prometheus"
 
     def read_secrets(self) -> dict[str, str]:

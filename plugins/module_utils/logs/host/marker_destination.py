@@ -16,6 +16,7 @@ from itertools import product
 from typing import Any, Optional
 
 from ...base.errors import LogsError
+from ...net.addresses import to_connectable
 from .. import marker
 from ..config import inputs, local_file, option_types
 from ..config.formats import Section
@@ -46,7 +47,6 @@ _FILLERS = {
 _MAX_STARS = 4
 _MAX_DIRECTORIES = 100
 _KUBELET_NAME = re.compile(r"[^_]+_[^_]+_[^_]+-[0-9a-f]{64}\.log")
-_LOOPBACK = {"0.0.0.0": "127.0.0.1", "::": "::1"}  # noqa: S104 - the addresses of a listener
 
 
 def choose(sections: Sequence[Section]) -> Optional[marker.Destination]:
@@ -82,7 +82,7 @@ def _list_destinations(sections: Sequence[Section]) -> Iterator[marker.Destinati
         yield from filter(_is_writable, _list_own_files(section))
     for section in sections:
         if section["name"] in PORTS and section.get("tls") != "on":
-            host = _LOOPBACK.get(section["listen"]) or section["listen"]
+            host = to_connectable(section["listen"])
             yield marker.Listener(section["name"], host, int(section["port"]), section.get("format", ""))
     for section in tails:
         yield from filter(_is_writable, _list_named_files(section))

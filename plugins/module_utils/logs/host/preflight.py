@@ -8,13 +8,13 @@ from __future__ import annotations
 import ipaddress
 import os
 import re
-import socket
 import ssl
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Optional
 from urllib.parse import urlsplit
 
 from ...base.errors import LogsError
+from ...net.addresses import resolve_name
 from ...net.tls import create_tls_context
 from ...report.model import Fix
 from ...report.risks import Risk
@@ -34,18 +34,10 @@ _PRIVATE_NAME = re.compile(r"[^.]+|.*\.(svc|local|localhost|internal|lan|home\.a
 """Names that public DNS does not resolve."""
 
 
-def resolve_host(host: str) -> list[str]:
-    """Return the addresses of a host, or [] if its name does not resolve on this machine."""
-    try:
-        return sorted({str(info[4][0]) for info in socket.getaddrinfo(host, None)})
-    except (OSError, UnicodeError):
-        return []
-
-
 def problems(
     options: Mapping[str, Any],
     environment: Optional[Mapping[str, str]],
-    resolve: Resolve = resolve_host,
+    resolve: Resolve = resolve_name,
     root: Optional[str] = None,
 ) -> list[str]:
     """Return one message per problem, or an empty list if there are no problems.
@@ -93,14 +85,9 @@ def list_proxy_risks(environment: Mapping[str, str]) -> list[Risk]:
     return []
 
 
-def validate_options(
-    options: Mapping[str, Any],
-    environment: Optional[Mapping[str, str]],
-    root: Optional[str],
-    resolve: Resolve = resolve_host,
-) -> None:
+def validate_options(options: Mapping[str, Any], environment: Optional[Mapping[str, str]], root: Optional[str]) -> None:
     """Raise LogsError with all problems that problems() finds."""
-    errors = problems(options, environment, resolve, root)
+    errors = problems(options, environment, root=root)
     if errors:
         raise LogsError(" ".join([*errors, "Nothing was changed."]))
 

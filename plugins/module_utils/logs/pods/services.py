@@ -11,18 +11,19 @@ from dataclasses import replace
 from urllib.parse import urlsplit
 
 from ...base.errors import KubectlError, LogsError
+from ...net.addresses import resolve_name
 from ...net.kubectl import Kubectl, PortForward
 from ...net.kubectl_objects import list_objects
 from ...net.kubernetes_objects import get_field
 from ...net.tunnel import Tunnel
 from ..backends.search import Backend
-from ..host.preflight import Resolve, resolve_host
+from ..host.preflight import Resolve
 
 _LABEL = r"[a-z0-9][a-z0-9-]*"
 _SERVICE = re.compile(rf"(?P<name>{_LABEL})(\.(?P<namespace>{_LABEL})(?P<suffix>\.svc(\..*)?)?)?")
 
 
-def route(kubectl: Kubectl, backend: Backend, resolve: Resolve = resolve_host) -> Backend:
+def route(kubectl: Kubectl, backend: Backend, resolve: Resolve = resolve_name) -> Backend:
     """Return the backend, with a port-forward if its host is the name of a Service."""
     url = urlsplit(backend.url)
     host = url.hostname or ""

@@ -3,9 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Prepare the operator's part of Alertmanager's configuration, which is in Alertmanager's own syntax.
 
-Sources: Alertmanager's documentation, "Configuration"; its CHANGELOG.md for the version that added each receiver type.
-
-Sources: the options of type <secret> in Alertmanager's documentation, "Configuration"; its CHANGELOG.md for 0.35.0.
+Sources: Alertmanager's documentation, "Configuration", also for the options of type <secret>; its CHANGELOG.md for
+0.35.0, and for the version that added each receiver type.
 """
 
 from __future__ import annotations

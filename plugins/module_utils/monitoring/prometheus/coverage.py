@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 import time
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
 from ...base.errors import AlertingError
@@ -99,24 +99,18 @@ def describe_pending(pending: Collection[Target]) -> OpenPoint:
     )
 
 
-def wait_for_scrapes(
-    server: Prometheus,
-    config: str,
-    wait: float,
-    clock: Callable[[], float] = time.time,
-    sleep: Callable[[float], None] = time.sleep,
-) -> tuple[list[Target], set[Target]]:
+def wait_for_scrapes(server: Prometheus, config: str, wait: float) -> tuple[list[Target], set[Target]]:
     """Return all targets, and those that still have no result. Raises AlertingError."""
     loaded_at = server.get_config_status().loaded_at or 0
     pools = {name.strip("'\"") for name in re.findall(r"(?m)^- job_name: (.*)$", config)}
-    for _attempt in attempts(wait, 1, sleep, clock):
+    for _attempt in attempts(wait, 1):
         # Prometheus stores `up` together with the other series of a scrape.
         scraped = server.find_instances("up")
         targets = server.list_targets()
         frequent = [target for target in targets if target.interval <= _LOOKBACK_SECONDS]
         pending = {target for target in frequent if (target.job, target.instance) not in scraped}
         may_grow = "\nscrape_config_files:" in config or bool(pools - {target.pool for target in targets})
-        is_discovering = may_grow and clock() < loaded_at + DISCOVERY_SECONDS
+        is_discovering = may_grow and time.time() < loaded_at + DISCOVERY_SECONDS
         # The reload may have fixed an earlier error.
         has_old_error = any(target.error and target.scraped_at < loaded_at for target in targets)
         if not (pending or is_discovering or has_old_error):

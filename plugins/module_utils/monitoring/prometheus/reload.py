@@ -8,25 +8,14 @@ from __future__ import annotations
 import math
 import os
 from collections.abc import Callable, Sequence
-from typing import Protocol
 
 from ...base.errors import AlertingError
 from ...base.waiting import attempts
 from ...report.model import Note
-from .api import ConfigStatus
+from .api import ConfigStatus, Prometheus
 from .rule_files import Comparison, RulesByPath
 
 _POLL_SECONDS = 0.5
-
-
-class Server(Protocol):
-    """The part of the Prometheus client that Reload needs."""
-
-    def get_config_status(self) -> ConfigStatus:
-        """Return the loaded configuration's state and rules."""
-
-    def format_query(self, query: str) -> str:
-        """Return a text that is equal for all spellings of an expression."""
 
 
 def get_latest_mtime(paths: Sequence[str]) -> float:
@@ -43,7 +32,7 @@ class Reload:
         changed_at: when the files were last changed, in seconds since the epoch.
     """
 
-    def __init__(self, server: Server, expected: RulesByPath, changed_at: float) -> None:
+    def __init__(self, server: Prometheus, expected: RulesByPath, changed_at: float) -> None:
         self._server = server
         self._expected = expected
         self._changed_at = changed_at
