@@ -9,6 +9,8 @@ import json
 import socket
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.systemd import Systemd
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.units import Unit
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import marker, tasks
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.config import formats, inputs
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.config.outputs import LOCAL
@@ -17,7 +19,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host imp
     marker_destination,
     tailed_files,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host.takeover import Service
 from unit.closed_port import CLOSED
 from unit.modules.runner import Runner
 from unit.notify.webserver import serving
@@ -46,8 +47,8 @@ class Host:
 
     def start(self, name, text):
         (self.directory / name).write_text(text)
-        state = {"ExecStart": f"argv[]=fluent-bit -c {self.directory / name} ;"}
-        self.monkeypatch.setattr(Service, "_show", lambda *_arguments: state)
+        unit = Unit(properties={"ExecStart": f"argv[]=fluent-bit -c {self.directory / name} ; ignore_errors=no"})
+        self.monkeypatch.setattr(Systemd, "find", lambda *_arguments: unit)
 
     def install(self, *specs):
         sections = [*marker_destination.build_planned(specs), inputs.INPUT]
