@@ -20,7 +20,7 @@ from ..net import transport
 from . import receivers
 from .events import SEVERITIES, Event
 from .receivers import Destination
-from .spool import HELD_SEVERITIES, Entry, Spool
+from .spool import HELD_SEVERITIES, URGENT, Entry, Spool
 
 BACKOFF, MAX_BACKOFF, MAX_RETRY_AFTER = 60.0, 1800.0, 3600.0
 """Upper limit of the first backoff, upper limit of any backoff, and the longest Retry-After to honor, in seconds."""
@@ -29,7 +29,6 @@ MAX_PAUSE_SECONDS, MAX_PAUSES = 5.0, 3
 MAX_REFUSALS = 60
 """Maximum refused requests per destination in one delivery. This is enough to retry a refused batch event by event."""
 
-_URGENT = ("high", "critical")
 _WRONG_DESTINATION_STATUSES = (401, 404, 405, 407, 410)
 """Status codes for a wrong URL or token. A single event can cause any other 4xx, such as 403 from a firewall."""
 
@@ -140,6 +139,7 @@ def deliver(
     sender = _Sender(spool, options, save, clock, sleep, post, jitter, monotonic)
     now = clock()
     spool.enqueue(events, now, options.min_severity)
+    spool.retry_refused(now)
     spool.expire_stored_events(now, options.hold_seconds, ready=ready)
     spool.remove_completed()
     spool.enforce_limit(options.spool_max)
@@ -188,7 +188,7 @@ class _Sender:
         remaining: float = state["not_before"] - now
         if waited < 0 or remaining > MAX_RETRY_AFTER:
             return 0.0
-        if any(entry["event"]["severity"] in _URGENT for entry in self._spool.due_alerts(destination.name)):
+        if any(entry["event"]["severity"] in URGENT for entry in self._spool.due_alerts(destination.name)):
             remaining = min(remaining, max(BACKOFF, state.get("retry_after", 0.0)) - waited)
         return max(remaining, 0.0)
 

@@ -20,7 +20,10 @@ MAX_OPEN = 5000
 """Maximum number of findings for which a destination can still get a "resolved" event."""
 EVENTS_PER_TURN = 10
 """Number of events that one source can send, or keep in a full queue, before the other sources have their turn."""
+RETRY_REFUSED_SECONDS = 86400
+"""How long an urgent alert that every destination refuses is offered again. The finding's reminder then follows."""
 
+URGENT = ("high", "critical")
 HELD_SEVERITIES = {"auto": SEVERITIES[:-2], "degraded": SEVERITIES, "always": ()}
 """For each value of the option `when`, the severities that are not sent while the log store is ready."""
 
@@ -58,6 +61,7 @@ class Spool:
         self.dropped = 0
         """IDs of the events that were acknowledged or refused through this object, and the number of dropped events."""
         self.dropped_held = 0
+        self._retried_seqs: set[int] = set()
         for name, default in _INITIAL_SPOOL.items():
             value.setdefault(name, load_json(json.dumps(default)))
         states = value["destinations"]
@@ -102,6 +106,21 @@ class Spool:
             return False
         # The loss of alerts is always reported, regardless of the minimum severity.
         return _severity_rank(event) >= SEVERITIES.index(min_severity) or event["rule"].startswith("delivery.")
+
+    def retry_refused(self, now: float) -> None:
+        """Offer the urgent alerts again that no destination has accepted, because a receiver's fault can end."""
+        for entry in list(filter(self._is_urgent_and_refused, self.value["queue"])):
+            if now - entry["since"] < RETRY_REFUSED_SECONDS:
+                entry["rejected"] = []
+                self._retried_seqs.add(entry["seq"])
+            else:
+                self.value["queue"].remove(entry)
+
+    def _is_urgent_and_refused(self, entry: Entry) -> bool:
+        event = entry["event"]
+        is_urgent_alert = event["severity"] in URGENT and event["state"] != "resolved"
+        is_refused = entry["rejected"] and not entry["acked"] and not self._pending_destinations(entry)
+        return is_urgent_alert and bool(is_refused) and not event["rule"].startswith("delivery.")
 
     def enforce_limit(self, limit: int) -> None:
         """Shrink the queue to `limit`. Drop the least severe, oldest events first, but never `delivery.dropped`.
@@ -164,7 +183,9 @@ class Spool:
             for entry in self.value["queue"]
             if name in self._pending_destinations(entry) and not (self._first_only and entry["acked"])
         ]
-        return _share_fairly(sorted(entries, key=lambda entry: (-_severity_rank(entry["event"]), entry["seq"])))
+        ordered = _share_fairly(sorted(entries, key=lambda entry: (-_severity_rank(entry["event"]), entry["seq"])))
+        # Alerts that a receiver always refuses must not use up the attempts of the others.
+        return sorted(ordered, key=lambda entry: entry["seq"] in self._retried_seqs)
 
     def due_alerts(self, name: str) -> list[Entry]:
         """Return the pending alerts for a destination that are not held."""
@@ -220,12 +241,13 @@ class Spool:
         self._attempt_results[name].add(True)
 
     def record_refusal(self, name: str, entries: Iterable[Entry], status: int) -> None:
-        """Record that a destination has permanently refused these events. They are not sent to it again."""
+        """Record that a destination has refused these events. Only `retry_refused` sends one to it again."""
         state = self.state(name)
         for entry in entries:
             entry["rejected"].append(name)
             self.refused_ids.add(entry["event"]["id"])
-            state["refused"] += 1
+            if entry["seq"] not in self._retried_seqs or not state["refused"]:
+                state["refused"] += 1
         state["refused_status"] = status
         self._attempt_results[name].add(False)
 
@@ -238,7 +260,7 @@ class Spool:
                 done = not self._resolves_any_alert(entry) and event["fingerprint"] not in waiting
             else:
                 done = not self._pending_destinations(entry) or bool(self._first_only and entry["acked"])
-            if not done:
+            if not done or self._is_urgent_and_refused(entry):
                 remaining_entries.append(entry)
                 waiting[event["fingerprint"]] = entry["seq"]
             else:

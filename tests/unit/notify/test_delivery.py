@@ -280,9 +280,33 @@ def test_refused_event_goes_to_the_next_destination_and_is_reported(world: World
     assert world.report["destinations"]["a"]["problem"] == "It returned HTTP 403."
 
 
-def test_event_that_all_destinations_refuse_is_dropped_and_reported(world: World) -> None:
+@pytest.mark.parametrize("status", [400, 401, 403, 404])
+@pytest.mark.parametrize("store", ["ready", "unreachable"])
+def test_urgent_alert_that_all_destinations_refuse_arrives_once_after_the_fault(status, store):
+    world = World(when="auto")
+    world.replies = {"a": status, "b": status}
+    world.run(world.event(), store=store)
+    world.run(store=store)
+    assert world.findings[0].summary == f"The webhook a refused 1 alert (HTTP {status})."
+    world.replies = {"a": 200, "b": 200}
+    world.run(store=store)
+    assert world.run(store=store)["waiting"] == 0
+    assert [*world.accepted_ids["a"], *world.accepted_ids["b"]] == ["e1"]
+
+
+def test_alerts_that_are_always_refused_block_no_other_and_end_after_a_day():
+    world = World(("a",))
+    poisoned = [world.event() for _number in range(delivery.MAX_REFUSALS - 5)]
+    world.replies["a"] = lambda ids: 200 if ids == ["later"] else 400
+    world.run(*poisoned)
+    world.run(world.event("medium", id="later"), advance_seconds=86400)
+    assert world.calls[1] == ("a", ["later"])
+    assert world.run()["waiting"] == 0
+
+
+def test_medium_event_that_all_destinations_refuse_is_dropped_and_reported(world: World) -> None:
     world.replies = {"a": 401, "b": 404}
-    assert get_counts(world.run(world.event())) == (0, 0, 1, 0)
+    assert get_counts(world.run(world.event("medium"))) == (0, 0, 1, 0)
     assert list_findings(world) == [("delivery.rejected", "a"), ("delivery.rejected", "b")]
     assert world.run()["waiting"] == 0
     assert world.calls == []
@@ -339,7 +363,7 @@ def test_rejected_reports_about_refusals_do_not_cause_an_endless_loop() -> None:
     world = World()
     world.replies = {"a": 403, "b": 403}
     known_fingerprints: set[str] = set()
-    events, total = [world.event()], 0
+    events, total = [world.event("medium")], 0
     for _iteration in range(20):
         world.run(*events)
         total += len(events)
