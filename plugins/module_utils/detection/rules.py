@@ -229,7 +229,7 @@ RULES = {
     ),
     "account.group": Rule(
         "high", "T1098.007",
-        "a new member of a group that gives root access, such as `sudo`, `wheel`, `docker`, `lxd` or `disk`",
+        "a new member of a group that gives root access, such as `sudo`, `docker` or `disk`, or a new user of sudo",
         advice=_ACCOUNT_ADVICE, false_positives="new administrators", noun="A member of a privileged group",
     ),
     "file.modified": Rule(
@@ -302,7 +302,7 @@ RULES = {
         advice="Find out who changed the file, then run the rollout again.",
     ),
     "delivery.rejected": Rule(
-        "medium", "", "a webhook refused an alert permanently",
+        "medium", "", "a webhook refused an alert; a high one that no webhook has accepted is offered again for a day",
         advice="Correct the URL or the token of that webhook. The refused alerts are in alerts.log.",
     ),
     "delivery.dropped": Rule(

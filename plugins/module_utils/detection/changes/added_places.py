@@ -1,9 +1,9 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Compare a host with a baseline from a release that did not watch the boot hooks or the Python hooks.
+"""Compare a host with a baseline from a release that did not watch boot hooks, Python hooks or the users of sudo.
 
-The first scan after the upgrade adopts these files into the state, and later scans report each change to them.
+The first scan after the upgrade adopts these items into the state, and later scans report each change to them.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from contextlib import suppress
 from typing import Any
 
 from ..findings import Finding, create_finding
-from ..scanners import places, python_hooks
+from ..scanners import accounts, places, python_hooks
 from .baseline import Baseline
 from .inventory import Inventory, Reader
 from .items import Item
@@ -25,7 +25,8 @@ _MAX_LISTED = 20
 def complete(old: Baseline, inventory: Inventory, reader: Reader, notes: dict[str, Any]) -> Baseline:
     """Return the baseline with the adopted items. The first call adds them to `notes`."""
     adopted: dict[str, Item] = {}
-    for name, find_paths in (("boot_hooks", _find_boot_hooks), ("python_hooks", _find_python_hooks)):
+    groups = {"boot_hooks": _find_boot_hooks, "python_hooks": _find_python_hooks, "sudo_users": _find_sudo_users}
+    for name, find_paths in groups.items():
         if name not in notes:
             if "/" in inventory.unscanned_paths:
                 # After a failed file scan, the next scan tries again.
@@ -52,6 +53,12 @@ def _find_boot_hooks(old: Baseline, inventory: Inventory, reader: Reader) -> set
 
 def _find_python_hooks(_old: Baseline, _inventory: Inventory, reader: Reader) -> set[str]:
     return set(reader.run_once(python_hooks.scan).items)
+
+
+def _find_sudo_users(_old: Baseline, inventory: Inventory, _reader: Reader) -> set[str]:
+    return {
+        path for path, item in inventory.items.items() if item.kind == "account" and path.endswith(accounts.IN_SUDOERS)
+    }
 
 
 def _adopt(old: Baseline, inventory: Inventory, reader: Reader, paths: set[str]) -> dict[str, Any]:

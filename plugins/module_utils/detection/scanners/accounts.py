@@ -24,11 +24,14 @@ ROOT_GROUPS = ("root", "sudo", "wheel", "admin", "docker", "lxd", "incus-admin",
 """Groups whose members can become root."""
 ADMINISTRATOR = ", who can become root"
 """The end of the path of the item with the password of a member of ROOT_GROUPS, or of a user of sudo."""
+IN_SUDOERS = " in the rules of sudo"
+"""The end of the path of the item for a user of sudo outside of ROOT_GROUPS. Root always has that item."""
 MAX_HOMES = 5_000
 """Maximum number of home directories to scan. Each takes about 30 µs."""
 
 _NO_SHELL = re.compile(r"(?:/usr)?/s?bin/(?:nologin|false|true|sync|shutdown|halt)|/dev/null")
 _CHANGED = Item("account.changed", "account", "", 0, 0, 0)
+_MEMBER = Item("account.group", "account", "", 0, 0, 0)
 _NUMBER = re.compile(r"\s*(?P<sign>[+-]?)(?P<digits>[0-9]+)")
 
 
@@ -141,15 +144,19 @@ def add_items(reader: Reader, inventory: Inventory, sudo_rules: Rules) -> None:
     gids = {row[2].strip(" +").lstrip("0") for row in groups if row[0] in ROOT_GROUPS}
     # newgrp also admits the administrators and members in gshadow(5).
     shadow_members = {row[0]: f"{row[2]},{row[3]}" for row in _read_rows(reader, errors, GSHADOW, 4)}
-    administrators = _find_sudo_users(host_accounts, groups, sudo_rules)
+    administrators = set()
     for name, _password, number, members, *_rest in groups:
         if (gid := number.strip(" +").lstrip("0")) in gids:
             primary = (account.name for account in host_accounts if account.gid == gid)
             listed = f"{members},{shadow_members.get(name, '')}".split(",")
             for member in filter(None, (*map(str.strip, listed), *primary)):
-                inventory.items[f"{GROUP}:{member} in {name}"] = Item("account.group", "account", "", 0, 0, 0)
+                inventory.items[f"{GROUP}:{member} in {name}"] = _MEMBER
                 administrators.add(member)
-    for name in administrators.intersection(ordinary_passwords):
+    # A rule can name a group or a future account, so a new user of sudo needs no change of the rules.
+    sudo_users = _find_sudo_users(host_accounts, groups, sudo_rules)
+    for name in (sudo_users - administrators) | {"root"}:
+        inventory.items[f"{GROUP}:{name}{IN_SUDOERS}"] = _MEMBER
+    for name in (administrators | sudo_users).intersection(ordinary_passwords):
         inventory.items[f"{SHADOW}:{name}{ADMINISTRATOR}"] = _make_password_item(ordinary_passwords[name])
 
 

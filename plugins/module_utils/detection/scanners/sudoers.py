@@ -17,6 +17,8 @@ _COMMENT = re.compile(r"(?m)#(?!\d).*")
 _IGNORED_FILE = re.compile(r"/sudo\.conf\Z|/sudoers\.d/[^/]*[.~]")
 # For example: "permit nopass :wheel as root"
 _DOAS_RULE = re.compile(r"permit(?: (?:nopass|nolog|persist|keepenv|setenv ?\{[^{}]*\}))* (\S+)(?: as (\S+))?")
+_SPACE_IN_NAME = r"\x20"
+"""One of sudo's three spellings. The others are a backslash before the space, and quotes around the name."""
 _ROOT = ("root", "#0", "ALL")
 
 
@@ -30,14 +32,15 @@ class Rules:
         for path, text in files.items():
             lines = [] if _IGNORED_FILE.search(path) else _COMMENT.sub("", text).replace("\\\n", " ").split("\n")
             for line in lines:
-                self._add_line(" ".join(line.replace('"', "").split()), is_doas=path.endswith("/doas.conf"))
+                self._add_line(_normalize(line), is_doas=path.endswith("/doas.conf"))
         self._user_lists = [users for users, targets in self._grants if self._matches("Runas", targets, _ROOT)]
 
     def allows_root(self, names: Collection[str]) -> bool:
         """Return whether a rule applies to an account, given its names: ada, #1000, %staff and %#50."""
         # SUSE lets ALL run anything, but only with root's password.
         everyone = () if self._asks_for_other_password else ("ALL",)
-        return any(self._matches("User", users, {*names, *everyone}) for users in self._user_lists)
+        spelled = {name.replace(" ", _SPACE_IN_NAME) for name in (*names, *everyone)}
+        return any(self._matches("User", users, spelled) for users in self._user_lists)
 
     def _add_line(self, line: str, *, is_doas: bool) -> None:
         keyword, _space, rest = line.partition(" ")
@@ -71,6 +74,11 @@ class Rules:
                 expanded.add(name)
                 pending += [(member, is_included) for member in self._aliases.get((kind, name), ())]
         return False
+
+
+def _normalize(line: str) -> str:
+    unquoted = re.sub(r'"([^"]*)"', lambda quoted: quoted[1].replace(" ", _SPACE_IN_NAME), line)
+    return " ".join(unquoted.replace("\\ ", _SPACE_IN_NAME).split())
 
 
 def _split(text: str) -> list[str]:

@@ -8,6 +8,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.changes import baseline
 from unit.detection.test_detection_job import Host
 from unit.detection.tree import Tree
 
@@ -23,6 +24,9 @@ FILE = "/etc/sudoers.d/team"
         (FILE, '"%ops" ALL=(postgres) ALL, (root) ALL', True),
         (FILE, "%#1000 ALL=ALL", True),
         (FILE, "%ada ALL=ALL", True),
+        (FILE, r"%domain\ admins ALL=ALL", True),
+        (FILE, '"%domain admins" ALL=ALL', True),
+        (FILE, r"%domain\x20admins ALL=ALL", True),
         (FILE, "User_Alias A = bob, \\\n B : B = %ops, A\nRunas_Alias R = root\nA ALL=(R) ALL", True),
         (FILE, "ALL, !bob ALL=ALL", True),
         ("/etc/doas.conf", "permit nopass setenv { A=b } :ops as root", True),
@@ -39,7 +43,7 @@ FILE = "/etc/sudoers.d/team"
 def test_the_rules_decide_whose_password_is_watched(tmp_path: Path, path: str, text: str, is_administrator) -> None:
     tree = Tree(tmp_path)
     tree.file("/etc/shadow", "ada:$6$salt$one:1::::::\n", 0o600)
-    tree.file("/etc/group", "ada:x:1000:\nops:x:50:bob,ada\n")
+    tree.file("/etc/group", "ada:x:1000:\nops:x:50:bob,ada\ndomain admins:x:51:ada\n")
     tree.file(path, text)
     assert ("/etc/shadow:ada, who can become root" in tree.persistence().items) == is_administrator
 
@@ -52,3 +56,41 @@ def test_a_new_password_of_a_user_of_sudo_is_a_high_finding(tmp_path: Path) -> N
         tree.file("/etc/shadow", f"ada:$6$salt${password}:1::::::\n", 0o600)
         report = host.run()
     assert [one["rule"] for one in report["findings"] if one["severity"] == "high"] == ["account.changed"]
+
+
+def list_high(report):
+    return [one["summary"] for one in report["findings"] if one["severity"] == "high"]
+
+
+@pytest.mark.parametrize(
+    ("rule", "group", "expected"),
+    [
+        ("%ops ALL=ALL", "ops:x:50:ada", "ada in the rules of sudo"),
+        ("%#50 ALL=ALL", "ops:x:50:ada", "ada in the rules of sudo"),
+        ("%ops ALL=ALL", "ops:x:1000:", "ada in the rules of sudo"),
+        ("%sudo ALL=ALL", "sudo:x:27:ada", "ada in sudo"),
+    ],
+)
+def test_a_new_user_of_an_unchanged_rule_is_one_high_finding(tmp_path, rule, group, expected):
+    host = Host(tmp_path)
+    tree = Tree(host.root)
+    tree.file(FILE, rule)
+    host.run()
+    tree.file("/etc/group", f"{group}\n")
+    assert list_high(host.run()) == [f"A member of a privileged group was added: {expected}"]
+
+
+def test_a_baseline_without_the_users_of_sudo_adopts_only_those_of_the_upgrade(tmp_path):
+    host = Host(tmp_path)
+    tree = Tree(host.root)
+    tree.file(FILE, "ada, %ops ALL=ALL")
+    tree.file("/etc/passwd", "ada:x:1000:1000::/:/bin/sh\nbob:x:1001:1001::/:/bin/sh\n")
+    host.run()
+    (path,) = tmp_path.rglob("baseline.json")
+    old = baseline.load(path)
+    items = {name: item for name, item in old.items.items() if not name.endswith("in the rules of sudo")}
+    baseline.write(path, items, old.timestamp, old.host, old.listeners, old.packaged)
+    (path.parent / "state.json").unlink()
+    assert not [text for text in list_high(host.run()) if "sudo" in text]
+    tree.file("/etc/group", "ops:x:50:bob\n")
+    assert "A member of a privileged group was added: bob in the rules of sudo" in list_high(host.run())
