@@ -18,6 +18,7 @@
         playbook: assess_hosts
         preload: [detection.replies.describe]
         any_host_in: ["{{ host_detection_hosts | default('all') }}"]
+        optional: true
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
       register: __custodes_start

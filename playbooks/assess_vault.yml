@@ -20,9 +20,15 @@
         on_controller: inputs.selection.check
         playbook: assess_vault
         any_host_in: [localhost]
+        optional: true
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
       register: __custodes_start
+      tags: always
+
+    - name: End if a site.yml selects nothing of this playbook
+      ansible.builtin.meta: end_play
+      when: __custodes_start.is_left_out | default(false)
       tags: always
 
     # By default, Ansible would print each skipped task of the longer file for each host.

@@ -17,6 +17,7 @@ from lab.playbook import ROOT, Playbook
 NAMES = (
     *("deploy_vault", "deploy_host_detection", "deploy_monitoring", "deploy_log_pipeline", "protect_vault"),
     *("deploy_vault_restore_test", "schedule_dr_drill", "deploy_vault_snapshots"),
+    *("assess_hosts", "assess_monitoring", "assess_vault"),
 )
 OWN_PLAY = {"hosts": "app", "gather_facts": False, "tasks": [{"debug": {"msg": "Own role"}, "tags": "base"}]}
 
