@@ -15,6 +15,7 @@ import functools
 import io
 import json
 import random
+import re
 import shutil
 import signal
 import time
@@ -351,3 +352,10 @@ def test_each_unit_has_the_spare_directory_that_its_job_uses(template: str, vari
     settings = "\n".join(line for line in lines if line.startswith("RuntimeDirectory"))
     rendered = Template(settings).render({variable: "/var/lib/a-job/"}).splitlines()
     assert {f"RuntimeDirectory={job_state.name_spare('/var/lib/a-job')}", "RuntimeDirectoryPreserve=yes"} < {*rendered}
+
+
+def test_no_watcher_has_a_unit_that_needs_a_writable_tmp():
+    """systemd builds the private /dev in /tmp, so such a service fails with 226/NAMESPACE on a full disk."""
+    files = [*ROOT.glob("roles/*/templates/*"), ROOT / "plugins/module_utils/vault/node/agent/units.py"]
+    with_private_devices = {file.name for file in files if re.search("PrivateDevices=(yes|true)", file.read_text())}
+    assert with_private_devices == {"vault.service.j2"}

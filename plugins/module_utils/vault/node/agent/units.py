@@ -24,12 +24,13 @@ RESTORE_TEST_REQUEST = f"/run/{RESTORE_TEST}.requested"
 
 _HARDENING = (
     *("CapabilityBoundingSet=", "LockPersonality=yes", "MemoryDenyWriteExecute=yes", "NoNewPrivileges=yes"),
-    *("PrivateDevices=yes", "PrivateTmp=yes", "ProtectClock=yes", "ProtectControlGroups=yes", "ProtectHome=yes"),
+    *("DevicePolicy=closed", "PrivateTmp=yes", "ProtectClock=yes", "ProtectControlGroups=yes", "ProtectHome=yes"),
     *("ProtectHostname=yes", "ProtectKernelLogs=yes", "ProtectKernelModules=yes", "ProtectKernelTunables=yes"),
     *("ProtectProc=invisible", "RestrictAddressFamilies=AF_INET AF_INET6 AF_UNIX", "RestrictNamespaces=yes"),
     *("RestrictRealtime=yes", "RestrictSUIDSGID=yes", "SystemCallArchitectures=native"),
     *("SystemCallFilter=@system-service", "SystemCallFilter=~@privileged @resources"),
 )
+"""PrivateDevices would keep a service from starting while /tmp is full or read-only."""
 _EMPTIED = ("/media", "/mnt", "/opt", "/srv", "/var")
 _OF_THE_AGENT = ("/opt/custodes", "/var/lib/ca-certificates", "/var/run/netconfig", "/var/run/NetworkManager")
 """Its packages, and the targets of links to the system's CAs and to resolv.conf."""
