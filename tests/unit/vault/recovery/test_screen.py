@@ -53,6 +53,11 @@ def test_a_good_headline_says_what_was_observed(start):
     assert report.summary == "Vault has served secrets since 03:00:14 UTC, with 3 voters. Backups run."
 
 
+def test_the_voters_that_a_failover_has_listed_are_counted(start):
+    steps = [{**STEP, "name": REDUNDANCY_STEP, "detail": {"voters": ["b1", "b2", "b3"]}}]
+    assert ", with 3 voters. " in conclude(start(), steps=steps).summary
+
+
 @pytest.mark.parametrize(("objective", "met", "verdict"), [(900, None, "not met yet"), (15, False, "MISSED")])
 def test_the_time_objective_is_not_met_behind_temporary_certificates(start, objective, met, verdict):
     found = record(start(), objective, rebuild={"temporary_ca": "PEM", "actions": ["Replace them."]})

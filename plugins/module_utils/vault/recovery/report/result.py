@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from ....base.text import count
 from ....base.times import format_time, parse_timestamp
 from ....report.charts import duration
 from ....report.model import Fact, Level, Notice, Report, Verdict
@@ -66,7 +67,8 @@ def _describe_success(record: RecoveryRecord) -> tuple[Verdict, str]:
     is_temporary = bool(record.get("has_temporary_certificates"))
     service = describe_service(record["product"], readable_at, has_temporary_certificates=is_temporary)
     if voters := get_detail(record, REDUNDANCY_STEP, "voters"):
-        service += f", with {voters} voter{'s' * (voters != 1)}"
+        # A failover of OpenBao records their IDs.
+        service += f", with {count(len(voters) if isinstance(voters, list) else voters, 'voter')}"
     missed = [name.upper() for name in ("rto", "rpo") if get_objective(record, name)[2] is False]
     sentences = [f"{service}.", *(f"The {name} was MISSED." for name in missed)]
     if "backups" in record:
