@@ -5,15 +5,13 @@
 
 from __future__ import annotations
 
-import threading
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
 from ...module_utils.base import activity
-
-_POLL_SECONDS = 0.5
+from ..terminal.screen import ticking
 
 
 def put(connection: Any, host: str, source: str, dest: str) -> None:
@@ -30,25 +28,17 @@ def fetch(connection: Any, host: str, source: str, dest: str) -> None:
 
 @contextmanager
 def _reporting(total: int, subject: str, count: Callable[[], int]) -> Iterator[None]:
-    ended = threading.Event()
+    report: Callable[[int], None] | None = None
 
-    def watch() -> None:
-        with ExitStack() as stack:
-            report = None
-            while not ended.wait(_POLL_SECONDS):
-                # Without /proc, the bytes stay unknown, and a constant 0 would look like a stall.
-                if done := count():
-                    report = report or stack.enter_context(activity.transfer(total, subject))
-                    report(done)
+    def tick() -> None:
+        nonlocal report
+        # Without /proc, the bytes stay unknown, and a constant 0 would look like a stall.
+        if done := count():
+            report = report or stack.enter_context(activity.transfer(total, subject))
+            report(done)
 
-    watcher = threading.Thread(target=watch, daemon=True)
-    with activity.waiting(f"for a transfer {subject}"):
-        watcher.start()
-        try:
-            yield
-        finally:
-            ended.set()
-            watcher.join()
+    with activity.waiting(f"for a transfer {subject}"), ExitStack() as stack, ticking(tick):
+        yield
 
 
 def _read_size(path: str) -> int:

@@ -81,10 +81,6 @@ def test_check_mode_works_before_the_user_exists(run: Runner) -> None:
     assert "The user no-such-user or the group no-such-user does not exist" in run.fails(user="no-such-user")["msg"]
 
 
-def test_refuses_an_invalid_mode(run: Runner) -> None:
-    assert "Use octal digits" in run.fails(directories=[{"path": "/nowhere", "mode": "u=rwx"}])["msg"]
-
-
 def test_reports_changes_since_the_start_of_vault(run: Runner, tmp_path: Path) -> None:
     result: dict[str, Any] = run()
     assert result["newer_than_start"] is True

@@ -9,7 +9,6 @@ these paths or send data to these addresses.
 
 from __future__ import annotations
 
-import hashlib
 import os
 import re
 import socket
@@ -30,6 +29,7 @@ from ...report.model import Note, Remark
 from ..snapshot.chosen import ChosenSnapshot
 from ..snapshot.manifest import Manifest, known_dependencies
 from ..snapshot.passport import get_passport
+from ..streams import hash_chunks, iter_chunks
 from .server.config import ServerConfig, read_own_configuration, summarize
 from .server.process import ServerProcess, run_as_server
 
@@ -214,13 +214,12 @@ def check_plugin(plugin: Mapping[str, str], config: ServerConfig) -> str | None:
         return None
     if not config.plugin_directory:
         return "the server's configuration has no plugin_directory"
-    path, checksum = config.plugin_directory / command, hashlib.sha256()
+    path = config.plugin_directory / command
     try:
         if not stat.S_ISREG(path.stat().st_mode) or not os.access(path, os.X_OK):
             return f"the server cannot execute {path}"
         with path.open("rb") as file:
-            while chunk := file.read(2**20):
-                checksum.update(chunk)
+            checksum = hash_chunks(iter_chunks(file))
         for name in ("metadata.json", "metadata.json.sig") if is_official(plugin) else ():
             if not os.access(path.with_name(name), os.R_OK):
                 return f"the server cannot read {path.with_name(name)}"
@@ -228,7 +227,7 @@ def check_plugin(plugin: Mapping[str, str], config: ServerConfig) -> str | None:
         return f"{path}: {error.strerror}"
     if is_official(plugin) and not plugin["sha256"]:
         return ""
-    return "" if checksum.hexdigest() == plugin["sha256"] else f"{path} has a different checksum"
+    return "" if checksum == plugin["sha256"] else f"{path} has a different checksum"
 
 
 def check_kms(url: str) -> dict[str, Any]:

@@ -5,56 +5,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from ...base.door.marks import FilePath, Flat, Private, Seconds, on_host
+from ...base.door.marks import FilePath, Flat, Seconds, on_host
 from ...base.door.tasks import HostTask
 from ...vault_api.sites.stored_votes import wait_for_votes
 from . import living_node
 from .server import audit_rotation, files
 
 Result = dict[str, Any]
-
-
-@dataclass(frozen=True, repr=False)
-class Certificate:
-    """A certificate or a key in PEM. Without `content`, the file stays. The validation knows it by `name`."""
-
-    path: FilePath
-    name: str
-    mode: str = "0640"
-    content: Private[str] = ""
-
-
-@dataclass(frozen=True)
-class Directory:
-    """A directory of the server's group. Root owns it, unless it is `user_owned`."""
-
-    path: FilePath
-    mode: str = "0750"
-    user_owned: bool = False
-
-
-@dataclass(frozen=True, repr=False)
-class Server:
-    """The files of a server. `files.DesiredState` describes them. The group of `user` has the same name."""
-
-    program: FilePath
-    user: str
-    config_file: FilePath
-    config: str
-    validation_config: str
-    environment_file: FilePath
-    unit_file: FilePath
-    unit: str
-    environment_content: Private[str] = ""
-    certificates: Sequence[Certificate] = ()
-    directories: Sequence[Directory] = ()
-    backup_directory: FilePath = ""
-    former_environment_file: FilePath = ""
 
 
 @on_host
@@ -64,7 +24,9 @@ def check_node(task: HostTask, deployment: Flat[living_node.Deployment]) -> None
 
 
 @on_host
-def configure(task: HostTask, server: Flat[Server], started_file: FilePath, protect_data: bool = False) -> Result:
+def configure(
+    task: HostTask, server: Flat[files.DesiredState], started_file: FilePath, protect_data: bool = False
+) -> Result:
     """Let Vault and systemd validate the files, also in check mode, and write them. Vault is not restarted.
 
     Args:
@@ -72,25 +34,8 @@ def configure(task: HostTask, server: Flat[Server], started_file: FilePath, prot
         protect_data: whether to refuse a configuration that removes the static seal key or changes an audit stanza.
     """
 
-    desired = files.DesiredState(
-        program=server.program,
-        user=files.account(server.user, check=task.check_mode),
-        directories=[
-            files.Directory(one.path, files.parse_mode(one.mode), one.user_owned) for one in server.directories
-        ],
-        certificates=[
-            files.Certificate(one.name, one.path, one.content, files.parse_mode(one.mode))
-            for one in server.certificates
-            if one.content
-        ],
-        environment=files.TextFile(server.environment_file, server.environment_content),
-        config=files.TextFile(server.config_file, server.config),
-        validation_config=server.validation_config,
-        unit=files.TextFile(server.unit_file, server.unit),
-        backup_directory=server.backup_directory,
-        former_environment=server.former_environment_file,
-    )
-    on_disk = files.ServerFiles(desired, task.run_program, check=task.check_mode)
+    user = files.account(server.user, check=task.check_mode)
+    on_disk = files.ServerFiles(server, user, task.run_program, check=task.check_mode)
     outcome = on_disk.apply(protect_data)
     return {
         "changed": bool(outcome.changed),

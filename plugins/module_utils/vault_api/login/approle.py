@@ -288,10 +288,10 @@ def destroy_secret_id(client: VaultClient, mount: str, name: str, secret_id: str
     client.request("POST", f"auth/{mount}/role/{name}/secret-id/destroy", json={"secret_id": secret_id})
 
 
-def destroy_abandoned(client: VaultClient, mount: str, name: str, metadata: Mapping[str, Any]) -> bool:
+def destroy_abandoned(client: VaultClient, mount: str, name: str, metadata: Mapping[str, Any]) -> None:
     """Destroy the other secret IDs of this one's holder, which a killed run or a reinstalled host has lost.
 
-    Return whether there were any. Raises VaultError.
+    Raises VaultError.
     """
     holder = get_holder(metadata)
     issued = list_secret_ids(client, mount, name) if holder else {}
@@ -300,7 +300,6 @@ def destroy_abandoned(client: VaultClient, mount: str, name: str, metadata: Mapp
     path = f"auth/{mount}/role/{name}/secret-id-accessor/destroy"
     for accessor in abandoned:
         client.request("POST", path, json={"secret_id_accessor": accessor})
-    return bool(abandoned)
 
 
 def list_secret_ids(client: VaultClient, mount: str, name: str) -> dict[str, dict[str, Any]]:

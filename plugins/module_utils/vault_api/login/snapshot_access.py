@@ -73,12 +73,11 @@ def grant(client: VaultClient, access: Access, *, write: bool) -> Grant:
     return Grant(changed or creates, role_id, secret_id, format_time(expiry) if expiry else None)
 
 
-def retire_others(client: VaultClient, access: Access, secret_id: str) -> bool:
-    """Destroy the earlier secret IDs of a host that now has this one. Return whether it had any. Raises VaultError."""
+def retire_others(client: VaultClient, access: Access, secret_id: str) -> None:
+    """Destroy the earlier secret IDs of a host that now has this one. Raises VaultError."""
     mount, role = access.approle_mount, str(access.role)
     metadata = approle.look_up_secret_id(client, mount, role, secret_id) or {}
-    changed = approle.destroy_replaced(client, mount, role, metadata, True)
+    approle.destroy_replaced(client, mount, role, metadata, True)
     # The smallest policy for an administrator cannot list secret IDs.
     with suppress(VaultPermissionError):
-        changed |= approle.destroy_abandoned(client, mount, role, metadata)
-    return changed
+        approle.destroy_abandoned(client, mount, role, metadata)

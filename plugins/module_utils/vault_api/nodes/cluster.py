@@ -313,7 +313,6 @@ def wait_for_peers(
     client: VaultClient,
     count: int,
     timeout: float,
-    interval: float = 0.1,
     sleep: Callable[[float], None] = time.sleep,
     monotonic: Callable[[], float] = time.monotonic,
 ) -> None:
@@ -323,7 +322,6 @@ def wait_for_peers(
 
     Args:
         timeout: timeout in seconds. 0 reads the state once.
-        interval: seconds between two queries.
 
     Raises:
         VaultUnreachableError: the timeout has expired. The message includes the existing peers.
@@ -331,7 +329,7 @@ def wait_for_peers(
     """
     if count <= 0:
         return
-    for _attempt in attempts(timeout, interval, sleep, monotonic):
+    for _attempt in attempts(timeout, 0.1, sleep, monotonic):
         try:
             peers = read_peers(client)
             problem = f"it has {len(peers)}: {', '.join(str(peer['address']) for peer in peers)}"

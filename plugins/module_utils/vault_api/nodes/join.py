@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -45,8 +44,6 @@ def join_empty_nodes(
     leader: VaultClient,
     nodes: Sequence[VaultClient],
     timeout: float,
-    sleep: Callable[[float], None] = time.sleep,
-    monotonic: Callable[[], float] = time.monotonic,
     *,
     address: str = "",
 ) -> list[str]:
@@ -61,7 +58,7 @@ def join_empty_nodes(
     Raises:
         HalfJoinedError: a node cannot join until it is emptied.
     """
-    for _attempt in attempts(min(RETRY_JOIN_SECONDS, timeout / 2), 0.1, sleep, monotonic):
+    for _attempt in attempts(min(RETRY_JOIN_SECONDS, timeout / 2), 0.1):
         nodes = [node for node in nodes if _is_empty(node)]
         if not nodes:
             break

@@ -9,8 +9,7 @@ Sources: physical/raft/fsm.go, types.proto and raft_autopilot.go.
 
 from __future__ import annotations
 
-import time
-from collections.abc import Callable, Container
+from collections.abc import Container
 from pathlib import Path
 from typing import TypedDict
 
@@ -49,15 +48,9 @@ class StoredVotes(TypedDict):
     members: list[Member]
 
 
-def wait_for_votes(
-    data_path: Path,
-    index: int,
-    timeout: float,
-    sleep: Callable[[float], None] = time.sleep,
-    monotonic: Callable[[], float] = time.monotonic,
-) -> StoredVotes:
+def wait_for_votes(data_path: Path, index: int, timeout: float) -> StoredVotes:
     """Return the votes as soon as the node has applied `index`. Raises FileError or VaultUnreachableError."""
-    for _attempt in attempts(timeout, 0.2, sleep, monotonic):
+    for _attempt in attempts(timeout, 0.2):
         votes = read_votes(data_path)
         if votes["index"] >= index:
             return votes

@@ -42,7 +42,6 @@ def test_malformed_login_is_refused(method, options, named):
     ("method", "options"),
     [
         ("token", {"token_path": "~", "token_file": "good"}),
-        ("token", {"token_file": True}),
         ("approle", {"role_id": "a\n", "secret_id": "b\n", "namespace": ""}),
         ("userpass", {"username": "dr", "password": " with spaces "}),
     ],

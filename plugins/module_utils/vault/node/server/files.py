@@ -18,6 +18,7 @@ import re
 import stat
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
+from dataclasses import dataclass
 from datetime import datetime, timezone
 from typing import NamedTuple, Optional
 
@@ -25,6 +26,7 @@ from ....base.disk.files import explain
 from ....base.disk.install import NOT_OURS, apply_changes, build_diff
 from ....base.disk.owned_files import Change, Content, put, read
 from ....base.disk.paths import set_up_directory
+from ....base.door.marks import FilePath, Private
 from ....base.errors import VaultConfigError
 from ....base.hiding.redaction import find_inline_secrets, hide_in_file
 from ....base.host.commands import Runner
@@ -65,60 +67,59 @@ class Account(NamedTuple):
     gid: int
 
 
-class Directory(NamedTuple):
-    """A directory.
+@dataclass(frozen=True)
+class Directory:
+    """A directory of Vault's group. Root owns it, unless it is `user_owned`. `mode` is octal."""
 
-    The directory belongs to Vault's group. Its owner is Vault's user if `owned_by_vault` is set, and root otherwise.
+    path: FilePath
+    mode: str = "0750"
+    user_owned: bool = False
+
+
+@dataclass(frozen=True, repr=False)
+class Certificate:
+    """A certificate or a key in PEM, owned by root and Vault's group. Without `content`, the file stays.
+
+    `name` is its file name in the temporary directory, and `mode` is octal.
     """
 
-    path: str
-    mode: int
-    owned_by_vault: bool
-
-
-class Certificate(NamedTuple):
-    """A file owned by root and Vault's group. `name` is its file name in the temporary directory."""
-
+    path: FilePath
     name: str
-    path: str
-    content: str
-    mode: int
+    mode: str = "0640"
+    content: Private[str] = ""
 
 
-class TextFile(NamedTuple):
-    """The path and content of a text file."""
-
-    path: str
-    content: str
-
-
-class DesiredState(NamedTuple):
+@dataclass(frozen=True, repr=False)
+class DesiredState:
     """The desired files and directories.
 
     Attributes:
         program: path to the Vault binary. If it does not exist, validation is skipped.
-        user: the user that runs Vault.
+        user: the user that runs Vault. Its group has the same name.
         directories: directories to create, in this order.
         certificates: the CA certificate, the server's certificate and its private key.
-        environment: environment file for systemd, with secrets. Only root can read it.
-        config: configuration of Vault.
+        environment_file, environment_content: environment file for systemd, with secrets. Only root can read it.
+        config_file, config: configuration of Vault.
         validation_config: configuration for the validation, with `STAGE` as the path of the temporary directory.
-        unit: systemd unit.
+        unit_file, unit: systemd unit.
         backup_directory: gets a private copy of each replaced file, unless it is empty.
-        former_environment: the environment file of a package or of an earlier release. It describes the installed
-            server until `environment` exists, and is removed if the role has written it.
+        former_environment_file: the environment file of a package or of an earlier release. It describes the installed
+            server until `environment_file` exists, and is removed if the role has written it.
     """
 
-    program: str
-    user: Account
-    directories: Sequence[Directory]
-    certificates: Sequence[Certificate]
-    environment: TextFile
-    config: TextFile
+    program: FilePath
+    user: str
+    config_file: FilePath
+    config: str
     validation_config: str
-    unit: TextFile
-    backup_directory: str = ""
-    former_environment: str = ""
+    environment_file: FilePath
+    unit_file: FilePath
+    unit: str
+    environment_content: Private[str] = ""
+    certificates: Sequence[Certificate] = ()
+    directories: Sequence[Directory] = ()
+    backup_directory: FilePath = ""
+    former_environment_file: FilePath = ""
 
 
 class Outcome(NamedTuple):
@@ -133,15 +134,17 @@ class ServerFiles:
 
     Args:
         desired: the desired files and directories.
+        user: the account of `desired.user`.
         run: function that runs a program.
         root: uid and gid of root.
         check: True for check mode, which validates the files but changes nothing.
     """
 
     def __init__(
-        self, desired: DesiredState, run: Runner, root: tuple[int, int] = (0, 0), *, check: bool = False
+        self, desired: DesiredState, user: Account, run: Runner, root: tuple[int, int] = (0, 0), *, check: bool = False
     ) -> None:
-        self._desired, self._root, self._check = desired, root, check
+        self._desired, self._user, self._root, self._check = desired, user, root, check
+        self._certificates = [one for one in desired.certificates if one.content]
         self._systemd = Systemd(run, VaultConfigError)
 
     def apply(self, protect_data: bool = False) -> Outcome:
@@ -150,13 +153,13 @@ class ServerFiles:
         If `protect_data` is set, refuse changes that would harm a node with data.
         Raises VaultConfigError and FileError.
         """
-        if find_inline_secrets({"unit": self._desired.unit.content}):
+        if find_inline_secrets({"unit": self._desired.unit}):
             raise VaultConfigError(
-                f"Cannot write {self._desired.unit.path}: the unit contains a secret, and every user can read a unit. "
+                f"Cannot write {self._desired.unit_file}: the unit contains a secret, and every user can read a unit. "
                 "Nothing was changed. Move the secret to the environment_content option."
             )
-        for certificate in self._desired.certificates:
-            if certificate.mode & stat.S_IROTH and has_private_key(certificate.content):
+        for certificate in self._certificates:
+            if int(certificate.mode, 8) & stat.S_IROTH and has_private_key(certificate.content):
                 raise VaultConfigError(
                     f"Cannot write {certificate.path}: the content includes a private key, and every user can read "
                     "the file. Nothing was changed. Provide only the certificates."
@@ -165,17 +168,18 @@ class ServerFiles:
         for directory in self._desired.directories:
             self._check_exposure(directory, set(files))
         changes = [Change(path, read(path, MAX_FILE_BYTES), content) for path, content in files.items()]
-        former = read(self._desired.former_environment, MAX_FILE_BYTES) if self._desired.former_environment else None
+        former_file = self._desired.former_environment_file
+        former = read(former_file, MAX_FILE_BYTES) if former_file else None
         if protect_data:
             self._check_changes(changes, _decode(former))
         if former and former.data.startswith(_MARKER):
-            changes.append(Change(self._desired.former_environment, former, None))
+            changes.append(Change(former_file, former, None))
         # The group of a user that check mode has not created is -1, which must count as a difference here.
         pending = [change for change in changes if change.before != change.after]
-        if self._desired.user.uid >= 0 and os.path.exists(self._desired.program):
+        if self._user.uid >= 0 and os.path.exists(self._desired.program):
             with self._stage() as stage:
                 self._check_config(stage)
-                if any(change.path == self._desired.unit.path for change in pending):
+                if any(change.path == self._desired.unit_file for change in pending):
                     self._check_unit(stage)
         changed = [directory.path for directory in self._desired.directories if self._differs(directory)]
         if not self._check:
@@ -210,39 +214,39 @@ class ServerFiles:
         The timestamp of `started_file` is ignored unless root owns it. Otherwise Vault's user could prevent restarts.
         """
         desired = self._desired
-        paths = (desired.program, desired.environment.path, desired.config.path, desired.unit.path)
+        paths = (desired.program, desired.environment_file, desired.config_file, desired.unit_file)
         changed = max((status.st_ctime for status in map(_lstat, paths) if status), default=0.0)
         started = _lstat(started_file)
         return changed > (started.st_mtime if started and started.st_uid == self._root[0] else 0.0)
 
     def _files(self) -> dict[str, Content]:
         desired, (uid, gid) = self._desired, self._root
-        vault_gid = desired.user.gid
+        vault_gid = self._user.gid
         return {
-            **{one.path: Content(one.content.encode(), one.mode, uid, vault_gid) for one in desired.certificates},
-            desired.environment.path: Content(desired.environment.content.encode(), 0o600, uid, gid),
+            **{one.path: Content(one.content.encode(), int(one.mode, 8), uid, vault_gid) for one in self._certificates},
+            desired.environment_file: Content(desired.environment_content.encode(), 0o600, uid, gid),
             **self._record_key_files(),
-            desired.config.path: Content(desired.config.content.encode(), 0o640, uid, vault_gid),
-            desired.unit.path: Content(desired.unit.content.encode(), 0o644, uid, gid),
+            desired.config_file: Content(desired.config.encode(), 0o640, uid, vault_gid),
+            desired.unit_file: Content(desired.unit.encode(), 0o644, uid, gid),
         }
 
     @property
     def _key_record(self) -> str:
-        return os.path.join(os.path.dirname(self._desired.config.path), _KEY_RECORD)
+        return os.path.join(os.path.dirname(self._desired.config_file), _KEY_RECORD)
 
     def _record_key_files(self) -> dict[str, Content]:
         digests = {}
         # The validation reports an invalid configuration.
         with suppress(VaultConfigError):
-            config = Configuration.parse(self._desired.config.content)
-            digests = hash_key_files(config, self._desired.environment.content)
+            config = Configuration.parse(self._desired.config)
+            digests = hash_key_files(config, self._desired.environment_content)
         return {self._key_record: Content(json.dumps(digests).encode(), 0o600, *self._root)} if digests else {}
 
     def _diff(self, change: Change) -> dict[str, str]:
         path, old, new = change
-        if new is None or path not in (self._desired.config.path, self._desired.unit.path):
+        if new is None or path not in (self._desired.config_file, self._desired.unit_file):
             return build_diff(path, HIDDEN if old else "", f"{HIDDEN}new\n" if new else "")
-        hide = hide_secrets if path == self._desired.config.path else hide_in_text
+        hide = hide_secrets if path == self._desired.config_file else hide_in_text
         # Hide a file that this collection did not write, because it may have secrets that `hide_secrets` does not know.
         if old and (old.uid != new.uid or (_MARKER in new.data and _MARKER not in old.data)):
             return build_diff(path, NOT_OURS, hide(_decode(new)))
@@ -250,15 +254,15 @@ class ServerFiles:
 
     def _check_exposure(self, directory: Directory, managed: set[str]) -> None:
         """Raise VaultConfigError if opening a private directory would let every user read its other files."""
-        status = _lstat(directory.path)
-        if not status or not stat.S_ISDIR(status.st_mode) or not directory.mode & ~status.st_mode & stat.S_IXOTH:
+        status, mode = _lstat(directory.path), int(directory.mode, 8)
+        if not status or not stat.S_ISDIR(status.st_mode) or not mode & ~status.st_mode & stat.S_IXOTH:
             return
         managed = managed | {one.path for one in self._desired.directories}
         for name in sorted(os.listdir(directory.path)):
             entry = _lstat(path := os.path.join(directory.path, name))
             if entry and path not in managed and not stat.S_ISLNK(entry.st_mode) and entry.st_mode & 0o005:
                 raise VaultConfigError(
-                    f"Cannot set the mode of {directory.path} to {directory.mode:04o}: every user could then read "
+                    f"Cannot set the mode of {directory.path} to {mode:04o}: every user could then read "
                     f"{name!r:.100} in it. Nothing was changed. Run chmod o-rwx on the entries of this directory."
                 )
 
@@ -267,14 +271,14 @@ class ServerFiles:
         if status is None or not stat.S_ISDIR(status.st_mode):
             return True
         owner = (status.st_uid, status.st_gid)
-        return owner != self._owner(directory) or stat.S_IMODE(status.st_mode) != directory.mode
+        return owner != self._owner(directory) or stat.S_IMODE(status.st_mode) != int(directory.mode, 8)
 
     def _owner(self, directory: Directory) -> tuple[int, int]:
-        return (self._desired.user.uid if directory.owned_by_vault else self._root[0]), self._desired.user.gid
+        return (self._user.uid if directory.user_owned else self._root[0]), self._user.gid
 
     def _create_directory(self, directory: Directory) -> None:
         try:
-            set_up_directory(directory.path, directory.mode, *self._owner(directory))
+            set_up_directory(directory.path, int(directory.mode, 8), *self._owner(directory))
         except OSError as error:
             raise VaultConfigError(
                 f"Cannot create the directory {directory.path}: {explain(error)}. Fix the cause, then run this again."
@@ -283,39 +287,39 @@ class ServerFiles:
     @contextmanager
     def _stage(self) -> Iterator[str]:
         """Create the temporary directory for the validation. Root can write to it; Vault's user can only read it."""
-        desired, user = self._desired, self._desired.user
+        desired, user = self._desired, self._user
         with staging_directory("vault-check", VaultConfigError) as stage:
             set_up_directory(stage, 0o750, self._root[0], user.gid)
             set_up_directory(f"{stage}/data", 0o700, user.uid, user.gid)
-            texts = {one.name: (_prepare_for_check(one), user.gid, 0o640) for one in desired.certificates}
+            texts = {one.name: (_prepare_for_check(one), user.gid, 0o640) for one in self._certificates}
             texts["vault.hcl"] = (desired.validation_config.replace(STAGE, stage), user.gid, 0o640)
-            texts["vault.env"] = (desired.environment.content, self._root[1], 0o600)
+            texts["vault.env"] = (desired.environment_content, self._root[1], 0o600)
             for name, (text, gid, mode) in texts.items():
                 put(f"{stage}/{name}", Content(text.encode(), mode, self._root[0], gid))
             yield stage
 
     def _check_changes(self, files: Sequence[Change], former_environment: str) -> None:
-        config, environment = self._desired.config, self._desired.environment
+        desired = self._desired
         old = {file.path: _decode(file.before) for file in files}
         try:
-            before = Configuration.parse(old[config.path], "the installed file")
-            after = Configuration.parse(config.content, "the new file")
+            before = Configuration.parse(old[desired.config_file], "the installed file")
+            after = Configuration.parse(desired.config, "the new file")
             recorded = load_json(_decode(read(self._key_record, MAX_FILE_BYTES)) or "{}", {str: str})
-            installed = old[environment.path] or former_environment
-            problems = " ".join(find_harmful_changes(before, installed, after, environment.content, recorded))
+            installed = old[desired.environment_file] or former_environment
+            problems = " ".join(find_harmful_changes(before, installed, after, desired.environment_content, recorded))
         except DataError as error:
             problems = f"Cannot read {self._key_record}: {error}."
         except VaultConfigError as error:
             problems = str(error)
         if problems:
             raise VaultConfigError(
-                f"Cannot change {config.path} on a node with data. {problems} The current configuration was not "
-                "touched. If the change is intended, set vault_server_protect_data to false for one run."
+                f"Cannot change {desired.config_file} on a node with data. {problems} The current configuration was "
+                "not touched. If the change is intended, set vault_server_protect_data to false for one run."
             )
 
     def _check_config(self, stage: str) -> None:
         # This runs as Vault's user. The seal's credentials are not on the command line.
-        properties = [f"User={self._desired.user.name}", f"EnvironmentFile={stage}/vault.env"]
+        properties = [f"User={self._user.name}", f"EnvironmentFile={stage}/vault.env"]
         diagnose = [self._desired.program, "operator", "diagnose", *(f"-skip={name}" for name in _SKIPPED_CHECKS)]
         command = [*diagnose, f"-config={stage}/vault.hcl"]
         try:
@@ -332,19 +336,19 @@ class ServerFiles:
         # Exit code 2 means that there are only warnings, or that the program crashed.
         is_accepted = code in (0, 2) or lacks_only_root
         if not is_accepted or _CRASH in err or _UNKNOWN_OPTION in out:
-            for value in sorted(_list_values(self._desired.environment.content), key=len, reverse=True):
+            for value in sorted(_list_values(self._desired.environment_content), key=len, reverse=True):
                 out, err = out.replace(value, HIDDEN.strip()), err.replace(value, HIDDEN.strip())
             output = "; ".join(parse_problems(out)) or (out + err).strip()
             raise VaultConfigError(
-                f"The server rejected the new configuration {self._desired.config.path}: "
+                f"The server rejected the new configuration {self._desired.config_file}: "
                 f"{hide_in_file(output.replace(stage, 'STAGE'), is_message=True)}. "
                 "The current configuration was not touched."
             )
 
     def _check_unit(self, stage: str) -> None:
         # Keep the file name, because systemd derives the unit type from its suffix.
-        name = os.path.basename(self._desired.unit.path)
-        put(f"{stage}/{name}", Content(self._desired.unit.content.encode(), 0o644, *self._root))
+        name = os.path.basename(self._desired.unit_file)
+        put(f"{stage}/{name}", Content(self._desired.unit.encode(), 0o644, *self._root))
         self._systemd.verify(stage, [name])
 
 
@@ -374,13 +378,6 @@ def account(name: str, *, check: bool = False) -> Account:
         raise VaultConfigError(
             f"The user {name} or the group {name} does not exist on this host. Nothing was changed. Create both."
         ) from None
-
-
-def parse_mode(mode: str) -> int:
-    """Convert an octal mode to a number. Raises VaultConfigError."""
-    if not re.fullmatch("0?[0-7]{3}", mode):
-        raise VaultConfigError(f"{mode!r} is not a valid mode. Nothing was changed. Use octal digits, such as '0640'.")
-    return int(mode, 8)
 
 
 def parse_problems(output: str) -> list[str]:

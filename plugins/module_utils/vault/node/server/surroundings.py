@@ -11,13 +11,12 @@ import re
 import stat
 from collections.abc import Iterator
 from contextlib import suppress
-from pathlib import Path, PurePath
+from pathlib import Path
 
 from ....base.host.units import Unit
+from ....logs.host import logrotate
 from .paths import Reference, Use
-from .texts import list_lines
 
-_LOGROTATE_FILES = ("/etc/logrotate.conf", "/etc/logrotate.d/*")
 _LOCAL_UNITS = "/etc/systemd/system"
 _SYSTEM_LIBRARY = re.compile(r"(?:/usr)?/lib(?:64)?(?:/\w+-linux-\w+)?/(?:[^/]+|(?:gconv|locale)/.+)")
 _SYSTEM_UNITS = ("systemd-", "custodes-", "dbus", "network", "NetworkManager")
@@ -67,13 +66,6 @@ def is_rotated(log: str) -> bool:
     """Return whether logrotate names a file, or whether an earlier part is beside it."""
     if glob.glob(f"{glob.escape(log)}[.-][0-9]*"):
         return True
-    return any(map(PurePath(log).match, _iter_logrotate_patterns()))
-
-
-def _iter_logrotate_patterns() -> Iterator[str]:
-    for path in (path for pattern in _LOGROTATE_FILES for path in glob.glob(pattern)):
-        with suppress(OSError):
-            text = "\n".join(list_lines(Path(path).read_text(encoding="utf-8", errors="replace")))
-            # The script in a block can name the PID file.
-            headers = re.sub(r"(?ms)\{.*?(?:^\}|\Z)", "", text)
-            yield from re.findall(r"""/[^\s"']+""", headers)
+    configuration = logrotate.Configuration("")
+    configuration.include_directory()
+    return any(rule.covers(log) for rule in configuration.rules)

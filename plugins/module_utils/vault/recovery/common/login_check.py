@@ -18,11 +18,11 @@ def login_problems(method: str, options: Mapping[str, Any]) -> list[str]:
 
     Args:
         method: value of ``auth_method``.
-        options: value of each option, or only whether it has a value. Empty if there is no login.
+        options: value of each option. Empty if there is no login.
     """
     if not options:
         return []
-    if empty := [name for name, has_value in options.items() if not has_value and name != "namespace"]:
+    if empty := [name for name, value in options.items() if not value and name != "namespace"]:
         return [f"vault_recovery_auth has no value for {', '.join(empty)}. Set a value, or remove the option."]
     if method == "token":
         if options.keys() & {"auth_method", "token", "token_path", "token_file"}:
@@ -37,8 +37,6 @@ def login_problems(method: str, options: Mapping[str, Any]) -> list[str]:
 
 
 def _value_problems(method: str, options: Mapping[str, Any]) -> list[str]:
-    if all(isinstance(value, bool) for value in options.values()):
-        return []
     values = {name: str(value) for name, value in options.items() if value}
     if "token_path" in values:
         # Ansible does the same for the option of the modules that log in.

@@ -119,7 +119,7 @@ def _inspect_pod(statefulset: StatefulSet, pod: str, path: str) -> dict[str, Any
     try:
         lines = statefulset.execute(pod, _INSPECT, path)
         names = re.findall(r"(?m)^entry (.*)$", lines)
-        index, peers, applied = _read_database(statefulset, pod, path) if DATABASE in names else (0, [], None)
+        index, peers, applied = read_database(statefulset, pod, path) if DATABASE in names else (0, [], None)
     except KubectlError as error:
         return {"msg": str(error), "volume": statefulset.describe_volume(pod)}
     return {
@@ -136,13 +136,7 @@ def _inspect_pod(statefulset: StatefulSet, pod: str, path: str) -> dict[str, Any
     }
 
 
-def read_peers(statefulset: StatefulSet, pod: str, path: str) -> tuple[int, list[dict[str, Any]]]:
-    """Return the Raft index and the peers in a pod's database. Raises KubectlError, QuorumError."""
-    index, peers, _applied = _read_database(statefulset, pod, path)
-    return index, peers
-
-
-def _read_database(statefulset: StatefulSet, pod: str, path: str) -> tuple[int, list[dict[str, Any]], Position | None]:
+def read_database(statefulset: StatefulSet, pod: str, path: str) -> tuple[int, list[dict[str, Any]], Position | None]:
     """Return the result of `find_peers`, and the last applied entry. Raises KubectlError, QuorumError."""
     try:
         with _download(statefulset, pod, path, DATABASE) as file:

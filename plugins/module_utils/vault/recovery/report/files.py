@@ -16,7 +16,6 @@ from ....base.playbooks import playbook_lock
 from ....report.markdown import render_markdown
 from ....report.model import Report
 from ....report.page import render_page
-from ....report.terminal import render_lines
 from ..engine.journal import Journal
 from .builder import RunResult, build_record
 from .record import CANARY_STEP, RECOVERED
@@ -34,7 +33,7 @@ def write_record(journal: Journal, run_result: RunResult, now: datetime) -> dict
     """
     record = build_record(journal, run_result, now)
     report = build_report(record)
-    result: dict[str, Any] = {"record": record, "summary": [line.text for line in render_lines(report)]}
+    result: dict[str, Any] = {"record": record}
     if not journal.writes:
         return result
     stem = journal.directory / f"recovery-{now:%Y%m%dT%H%M%SZ}"

@@ -21,7 +21,7 @@ from ....vault_api.pods.restart import plan_restart, restart_statefulset
 from ....vault_api.pods.statefulset import NOT_CREATED, StatefulSet
 from ..common.join_steps import get_join_pause, unseal_node
 from ..engine.context import Context
-from ..quorum.pods import read_peers
+from ..quorum.pods import read_database
 from .planning.action import INITIALIZE, REPLACE
 from .progress import RestoreRun
 
@@ -134,7 +134,7 @@ def _has_own_data(context: Context, url: str, leader: str) -> bool:
         return False
     # With retry_join, an empty node reports that it is initialized as soon as it has found a leader.
     statefulset = context.statefulset
-    index, peers = read_peers(statefulset, statefulset.find_pod(url), statefulset.data_path)
+    index, peers, _applied = read_database(statefulset, statefulset.find_pod(url), statefulset.data_path)
     return bool(index or peers)
 
 

@@ -22,9 +22,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.se
     Directory,
     Outcome,
     ServerFiles,
-    TextFile,
     account,
-    parse_mode,
     parse_problems,
 )
 from unit.fake_systemd import FakeSystemd
@@ -67,26 +65,30 @@ class Host(FakeSystemd):
         return Completed(code, out.replace("STAGE", str(stage)), err)
 
     def files(self, *, check: bool = False, **overrides: str) -> ServerFiles:
-        directories = [Directory(self.path("etc"), 0o755, False), Directory(self.path("etc/tls"), 0o750, False)]
-        certificates = [
-            Certificate("ca.pem", self.path("etc/ca.pem"), overrides.get("ca", "authority\n"), 0o644),
-            Certificate("server.key", self.path("etc/tls/server.key"), overrides.get("key", KEY), 0o640),
-        ]
-        if chain := overrides.get("chain"):
-            certificates.append(Certificate("server.pem", self.path("etc/tls/server.pem"), chain, 0o640))
         desired = DesiredState(
             program=self.path("vault"),
-            user=self.user,
-            directories=[*directories, Directory(self.path("data"), 0o700, True)],
-            certificates=certificates,
-            environment=TextFile(self.path("etc/vault.env"), overrides.get("environment", SECRET)),
-            config=TextFile(self.path("etc/vault.hcl"), overrides.get("config", "ui = false\n")),
+            user=self.user.name,
+            directories=[
+                Directory(self.path("etc"), "0755"),
+                Directory(self.path("etc/tls")),
+                Directory(self.path("data"), "0700", user_owned=True),
+            ],
+            certificates=[
+                Certificate(self.path("etc/ca.pem"), "ca.pem", "0644", overrides.get("ca", "authority\n")),
+                Certificate(self.path("etc/tls/server.key"), "server.key", content=overrides.get("key", KEY)),
+                Certificate(self.path("etc/tls/server.pem"), "server.pem", content=overrides.get("chain", "")),
+            ],
+            environment_file=self.path("etc/vault.env"),
+            environment_content=overrides.get("environment", SECRET),
+            config_file=self.path("etc/vault.hcl"),
+            config=overrides.get("config", "ui = false\n"),
             validation_config=f'path = "{STAGE}/data"\n',
-            unit=TextFile(self.path("vault.service"), "[Unit]\n"),
+            unit_file=self.path("vault.service"),
+            unit="[Unit]\n",
             backup_directory=overrides.get("backups", ""),
-            former_environment=self.path("former.env"),
+            former_environment_file=self.path("former.env"),
         )
-        return ServerFiles(desired, self, (os.geteuid(), os.getegid()), check=check)
+        return ServerFiles(desired, self.user, self, (os.geteuid(), os.getegid()), check=check)
 
     def apply(self, *, check: bool = False, **overrides: str) -> Outcome:
         return self.files(check=check, **overrides).apply()
@@ -319,17 +321,6 @@ def test_new_certificates_do_not_require_a_restart(host: Host) -> None:
     assert not files.newer_than(str(started_file))
 
 
-@pytest.mark.parametrize(("mode", "bits"), [("0640", 0o640), ("755", 0o755)])
-def test_reads_octal_modes(mode: str, bits: int) -> None:
-    assert parse_mode(mode) == bits
-
-
-@pytest.mark.parametrize("mode", ["", "u=rw", "0999", "4755", "-1", "0o640"])
-def test_refuses_invalid_modes(mode: str) -> None:
-    with pytest.raises(VaultConfigError, match="Use octal digits"):
-        parse_mode(mode)
-
-
 def test_missing_account_fails_except_in_check_mode() -> None:
     assert account("no-such-user", check=True) == Account("no-such-user", -1, -1)
     with pytest.raises(VaultConfigError, match="The user no-such-user or the group no-such-user does not exist"):
@@ -342,8 +333,7 @@ def test_valid_configuration_has_no_problems() -> None:
 
 def test_error_hides_the_values_of_the_environment(host: Host) -> None:
     host.diagnosed = (1, "", 'parse "u:a "s3cret@proxy": invalid userinfo')
-    files = host.files()
-    files._desired = files._desired._replace(environment=TextFile(host.path("env"), 'A="u:a \\"s3cret@proxy"\n'))
+    files = host.files(environment='A="u:a \\"s3cret@proxy"\n')
     with pytest.raises(VaultConfigError, match=r'parse "\(hidden\)": invalid'):
         files.apply()
 

@@ -64,7 +64,7 @@ def assess(
         node_checks: results of `node_checks.inspect_server`, each with its host in ``item``.
         restored: whether the snapshot is already restored, so that its leases are no longer a risk.
     """
-    hosts = {result["item"]: result for result in node_checks if not result.get("skipped")}
+    hosts = {result["item"]: result for result in node_checks}
     if len(node_checks) < len(nodes):
         hosts["the other nodes" if hosts else "the nodes"] = {"msg": "not in the inventory"}
     clocks, servers = {}, set()
