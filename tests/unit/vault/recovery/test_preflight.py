@@ -569,7 +569,7 @@ def test_summary_has_no_negative_age(replay: bool) -> None:
     tomorrow = (NOW + timedelta(days=1)).isoformat()
     dates = {"replay": {"recovered_to": tomorrow}} if replay else {"taken_at": tomorrow}
     inputs = replace(BASE_INPUTS, snapshot={**SNAPSHOT, **dates})
-    assert f"{tomorrow}, 1 d 0 h in the future." in "\n".join(describe_plan(inputs, plan(BASE_INPUTS), NOW))
+    assert f"{tomorrow}, 1 d in the future." in "\n".join(describe_plan(inputs, plan(BASE_INPUTS), NOW))
 
 
 @pytest.mark.parametrize("facts", [{"confirm": "O'Hare"}, {"offers_replacement": True}])
