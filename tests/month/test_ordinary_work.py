@@ -3,6 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Play a month of ordinary administration on a Debian host with the real role. No step may cause an alert.
 
+The month runs by hand, and in plays that declare their changes. The plays also do what would page by hand.
 The packages, services, dpkg and Go are real. An upgrade reinstalls the same version, and the container and the
 AppImage are simulated with namespaces and squashfuse.
 """
@@ -44,8 +45,8 @@ STEPS = {
         sed -i 's/^bind .*/bind * -::*/' /etc/redis/redis.conf
         systemctl restart postgresql redis-server
         await 'ss -Hltn | grep -q 0.0.0.0:5432'""",
-    "move sshd to port 2222": """
-        echo 'Port 2222' > /etc/ssh/sshd_config.d/port.conf
+    "let sshd listen on port 2222 too": """
+        printf 'Port 22\\nPort 2222\\n' > /etc/ssh/sshd_config.d/port.conf
         systemctl restart ssh
         await 'ss -Hltn | grep -q :2222'""",
     "add a user": "adduser --disabled-password --gecos '' alice; usermod -p '$6$salt$invalid' alice",
@@ -95,13 +96,27 @@ STEPS = {
     "purge packages": "apt purge nginx nginx-common redis-server at cron cron-daemon-common postfix",
     "delete the user": "pkill -KILL -u alice; await '! pgrep -u alice'; deluser alice; rm -r /home/alice",
 }
-DEPLOYMENT = """
-echo '@daily root /bin/true' > /etc/cron.d/app
-useradd --groups sudo deployer
-systemd-run --quiet python3 -m http.server 8001
-await 'ss -Hltn | grep -q :8001'
-systemctl start custodes-detection.service
+DEPLOYMENTS = {
+    "deploy an application": """
+        echo '@daily root /bin/true' > /etc/cron.d/app
+        printf '[Service]\\nExecStart=python3 -m http.server 8001\\n[Install]\\nWantedBy=multi-user.target\\n' \\
+            > /etc/systemd/system/app.service
+        systemctl enable --now app
+        await 'ss -Hltn | grep -q :8001'""",
+    "add an administrator": """
+        useradd --create-home --groups sudo deployer; install -d /home/deployer/.ssh
+        echo 'ssh-ed25519 AAAA deployer' > /home/deployer/.ssh/authorized_keys
+        echo 'deployer ALL=(ALL) NOPASSWD: ALL' > /etc/sudoers.d/deployer""",
+    "change the job, the key and the password": """
+        echo '@hourly root /bin/true' > /etc/cron.d/app
+        echo 'ssh-ed25519 BBBB deployer' > /home/deployer/.ssh/authorized_keys
+        usermod -p '$6$salt$other' deployer""",
+}
+REMOVAL = """
+systemctl disable --now app; userdel --remove deployer
+rm /etc/cron.d/app /etc/systemd/system/app.service /etc/sudoers.d/deployer
 """
+SCAN = "systemctl start custodes-detection.service"
 
 
 class Host:
@@ -117,18 +132,23 @@ class Host:
         variables = {"host_detection_rollout_directory": str(self._directory / "rollout")}
         # The path of ssh's control socket would be too long in tmp_path.
         run = Playbook(variables, self._directory / "run", self._inventory, str(playbook)).run(
-            ansible_ssh_args="-o ControlMaster=no"
+            ansible_ssh_args="-o ControlMaster=no", timeout=3600
         )
         assert run.rc == 0, run.output
         return run.output
 
-    def deploy(self, script: str) -> str:
-        """Run a script in a play that declares its changes, and return the output."""
+    def deploy(self, steps: dict[str, str]) -> str:
+        """Run each script in a play that declares its changes, with a scan before its end. Return the output."""
         role = {"name": "custodes.security_dr.host_detection"}
         begin, end = ({"import_role": {**role, "tasks_from": f"{name}_changes"}} for name in ("begin", "end"))
-        tasks = [begin, {"shell": {"cmd": PRELUDE + script, "executable": "/bin/bash"}}, end]
+        plays = []
+        for name, script in steps.items():
+            # The programs in the background must outlive the SSH session.
+            command = ["setsid", "--wait", "timeout", "600", "bash", "-ec", f"{PRELUDE}{script}\n{SCAN}"]
+            tasks = [begin, {"command": {"argv": command, "expand_argument_vars": False}}, end]
+            plays.append({"name": name, "hosts": "host", "become": True, "gather_facts": False, "tasks": tasks})
         playbook = self._directory / "deploy.json"
-        playbook.write_text(json.dumps([{"hosts": "host", "become": True, "gather_facts": False, "tasks": tasks}]))
+        playbook.write_text(json.dumps(plays))
         return self.play(playbook)
 
     def run(self, script: str) -> str:
@@ -136,13 +156,13 @@ class Host:
 
     def scan(self) -> list[dict[str, Any]]:
         """Run the service, and return the findings."""
-        report = json.loads(self.run("systemctl start custodes-detection.service; custodes detect --last --json"))
+        report = json.loads(self.run(f"{SCAN}; custodes detect --last --json"))
         findings: list[dict[str, Any]] = report["findings"]
         return findings
 
     def list_logged_alerts(self) -> list[dict[str, Any]]:
         """Run the service, and return all events so far that could have notified someone."""
-        events = self.run("systemctl start custodes-detection.service; cat /var/log/security/alerts.log")
+        events = self.run(f"{SCAN}; cat /var/log/security/alerts.log")
         opening = (one for one in map(json.loads, events.splitlines()) if one["state"] != "resolved")
         return [one for one in opening if one["severity"] not in ("info", "low")]
 
@@ -168,8 +188,6 @@ def host(tmp_path: Path) -> Iterator[Host]:
 def test_a_month_of_ordinary_work_causes_no_alert(host: Host) -> None:
     resident = "systemctl show --value --property=MainPID custodes-resident.service"
     first_pid = host.run(resident)
-    assert "/etc/cron.d/app" in host.deploy(DEPLOYMENT)
-    assert host.list_logged_alerts() == []
     alerts: dict[tuple[str, str, str], str] = {}
     for name, script in STEPS.items():
         print(name, flush=True)
@@ -178,6 +196,17 @@ def test_a_month_of_ordinary_work_causes_no_alert(host: Host) -> None:
             alerts.setdefault(alert, name)
     assert not alerts, "\n".join(f"{name}: {alert}" for alert, name in alerts.items())
     assert int(host.run(resident)) == int(first_pid) > 0
+    assert_sees_an_intruder(host)
 
+
+def test_a_month_of_plays_that_declare_their_changes_causes_no_alert(host: Host) -> None:
+    output = host.deploy({**DEPLOYMENTS, **STEPS, "remove the application and its administrator": REMOVAL})
+    assert host.list_logged_alerts() == []
+    for subject in ("/etc/cron.d/app", "/etc/sudoers.d/deployer", "/home/deployer/.ssh/authorized_keys", ":8001"):
+        assert subject in output.rpartition("PLAY RECAP")[2]
+    assert_sees_an_intruder(host)
+
+
+def assert_sees_an_intruder(host: Host) -> None:
     host.run("echo >> /usr/bin/who; install /bin/sleep /var/tmp/implant; systemd-run /var/tmp/implant 600")
     assert {alert[0] for alert in host.list_alerts()} == {"file.modified", "process.temporary_executable"}
