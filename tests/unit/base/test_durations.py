@@ -26,7 +26,7 @@ from unit.planted_secrets import MODULES
 NOT_TIME_SPANS = (
     r"\w*(bytes|port|percent(age)?|per_second|mib|keep|candidates|limit|every)|retries|attempts|min_count|"
     r"hourly|daily|weekly|monthly|"
-    r"(logins_)?since|priority|[pug]id|logged_at|parallel|key_(shares|threshold)|through|maximum|at_most|measured|spool_max|"
+    r"(logins_)?since|priority|[pug]id|logged_at|parallel|key_shares|\w*threshold|through|maximum|at_most|measured|spool_max|"
     r"network_namespaces|index|\w+_(open_files|nice)"
 )
 """Every other option that is a number must take a duration. ``since`` and ``logged_at`` are points in time."""

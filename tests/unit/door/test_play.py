@@ -13,7 +13,7 @@ def require(strategy, hosts, remaining):
     """`remaining` are the hosts that have not failed."""
     task = build_task(
         {"ansible_play_hosts_all": hosts, "ansible_play_batch": remaining},
-        templar=SimpleNamespace(template={"{{ strategy }}": strategy}.__getitem__),
+        templar=SimpleNamespace(template=lambda values: [{"{{ strategy }}": strategy}[values[0]]]),
         get_play=lambda: SimpleNamespace(strategy="{{ strategy }}"),
     )
     return run_task(task, "hosts.play.require_linear_strategy")

@@ -32,7 +32,7 @@ TIME = datetime(2026, 12, 29, 18, 9, tzinfo=timezone.utc)
 )
 def test_every_option_takes_a_printed_time(text):
     assert Request.parse(text).time == retention._read_time(text) == TIME
-    assert job._parse_option("start", text) == Selection(["kv/a"], text)._since == TIME.timestamp()
+    assert job._parse_option("start", text) == Selection(["kv/a"], text).since == TIME.timestamp()
 
 
 @pytest.fixture

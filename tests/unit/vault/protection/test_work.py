@@ -36,15 +36,16 @@ def run_step(step, plan, host="a", **installed):
         "__vault_protect_host_plan": carry(plan),
     }
     task = build_task(variables, templar=SimpleNamespace(template=lambda value: value))
-    task.call = lambda _name, arguments: arguments
-    fed = {}
+    sent = {}
 
-    def execute(command, in_data):
-        fed.update(command=command, stdin=in_data.decode())
-        return {"rc": 0, "stdout": "", "stderr": ""}
+    def call(name, arguments, **_options):
+        if not name.endswith(".make_escrow"):
+            return arguments
+        sent["escrow_job"] = json.dumps(arguments)
+        return {"failed": True, "msg": "The simulated host has no sandbox."}
 
-    task.run_command = execute
-    return {**run_task(task, f"protection.agent_steps.{step}"), **fed}
+    task.call = call
+    return {**run_task(task, f"protection.agent_steps.{step}"), **sent}
 
 
 def test_a_host_installs_only_the_parts_of_its_plan():
@@ -66,7 +67,7 @@ def test_a_host_installs_only_the_parts_of_its_plan():
 def test_the_provers_run_the_test_and_only_one_gets_the_key_shares(proof, installed, provers, escrow_host):
     plan = HostPlan(restore_test=TEST, proof=HostProof(["a", "b"], escrow=ESCROW, **proof))
     results = {host: run_step("verify", plan, host, **installed) for host in "ab"}
-    inputs = {host: result.pop("stdin", "") for host, result in results.items()}
+    inputs = {host: result.pop("escrow_job", "") for host, result in results.items()}
     assert [host for host, result in results.items() if result.get("job", {}).get("proves")] == provers
     assert [host for host, text in inputs.items() if SHARE in text] == [escrow_host]
     assert SHARE not in json.dumps(results)

@@ -9,11 +9,12 @@ from unittest.mock import Mock
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild import host_steps
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery import early_packages
+from lab.stores import specs
 
 
 @pytest.mark.parametrize("takes_over", [True, False, None])
 def test_only_a_takeover_requests_them(monkeypatch, takes_over):
-    context = Mock(takes_over=takes_over, settings=SimpleNamespace(ca_cert="", stores=[{}]))
+    context = Mock(takes_over=takes_over, settings=SimpleNamespace(ca_cert="", stores=specs(["/backups"])))
     context.journal.get().plans = {"new-1": {}}
     monkeypatch.setattr(host_steps.certificate_steps, "describe_certificate", lambda *_: {})
     monkeypatch.setattr(host_steps, "on_hosts", lambda *_, **options: [options])

@@ -101,7 +101,7 @@ def test_the_filters_keep_changes_of_unknown_time() -> None:
 
 def test_a_path_from_the_manifest_is_no_argument_of_bwrap(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sandbox, "Network", mock.MagicMock())
-    monkeypatch.setattr(sandbox, "subprocess", mock.MagicMock())
+    monkeypatch.setattr(sandbox, "run_program", lambda _command: mock.Mock(status=0))
     monkeypatch.setattr(sandbox.shutil, "which", str)
     with ExitStack() as stack:
         box = sandbox.Sandbox(stack, tmp_path / "node", (), ())

@@ -6,6 +6,7 @@
 import base64
 import hashlib
 import json
+from dataclasses import replace
 from unittest.mock import Mock
 
 import pytest
@@ -74,7 +75,7 @@ def test_each_form_gives_the_same_shares(form):
 
 
 def test_the_prompt_takes_the_same_forms():
-    assert read(typed={"key_shares": FORMS["text on one line"]}).shares == SHARES
+    assert replace(read(), typed={"key_shares": FORMS["text on one line"]}).shares == SHARES
 
 
 @pytest.mark.parametrize("bad", [B[:-1], B[:-4], B[:20], f"{B[:9]}!{B[10:]}", RAW[1].hex()[:-1], TOKEN, B * 8])
@@ -86,7 +87,7 @@ def test_an_invalid_share_is_named_by_position_and_not_shown(form, bad):
     with pytest.raises(RecoveryError, match=r"vault_key_shares.* position 2 ") as variable:
         read(key_shares=text).check_shares()
     with pytest.raises(RecoveryError, match="position 2 ") as prompt:
-        read(typed={"key_shares": text}).check_shares()
+        replace(read(), typed={"key_shares": text}).check_shares()
     assert not any(share[:8] in str(caught.value) for caught in (module, variable, prompt) for share in (A, bad, C))
 
 
