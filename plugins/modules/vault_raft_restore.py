@@ -161,7 +161,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import OpenPoint
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Risk
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.upload import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.api_restore.upload import (
     check_audit_stanzas,
     gather_peers,
     inspect_target,
@@ -169,7 +169,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.
     verify_expected,
     wait_for_nodes,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.verified_upload import before_upload
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.api_restore.verified_upload import (
+    before_upload,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.health import read_health
 

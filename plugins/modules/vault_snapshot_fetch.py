@@ -230,7 +230,7 @@ key_counts:
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.download import prepare_dest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import LATEST, Request
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.retrieval import fetch_state
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state.download import fetch_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import STORES_SPEC, StoreSpec
 

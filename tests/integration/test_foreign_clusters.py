@@ -16,7 +16,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.download import take_snapshot
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.job import run_job
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.upload import inspect_target
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.api_restore.upload import (
+    inspect_target,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.mounts import canaries

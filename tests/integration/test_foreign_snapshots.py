@@ -11,8 +11,8 @@ import time
 from datetime import datetime, timezone
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.upload import restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.fetch import find
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.api_restore.upload import restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.identity import has_mount_of
 from integration.test_vault_restore import _client, _read_marker, _write_marker, origin, other  # noqa: F401 - fixtures
 from lab.backup import RECOVERY_ROLE, back_up

@@ -19,7 +19,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import Request
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.retrieval import fetch_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import exposure
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations.bucket_setup import (
     format_iam_policy,
@@ -27,6 +26,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.cluster_lock import (
     lock_cluster,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state.download import fetch_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.lock_probe import read_probe
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import StoreSpec
 from integration.test_protect import User

@@ -16,7 +16,7 @@ from pathlib import Path
 import pytest
 import requests
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import Code, VaultMissedRestoreError
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import upload
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.api_restore import upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import write_steps
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.steps import Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient

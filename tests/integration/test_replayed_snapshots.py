@@ -10,18 +10,20 @@ from contextlib import nullcontext
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import Code, VaultApiError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import format_exact_time, parse_time
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.seal_check import check_seal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST, Request
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.retrieval import fetch_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects import single_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.secrets_compare import Selection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import restore_test
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log.archive import open_archive
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log.chain import Member
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log.files import NodeLog
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.api_restore.seal_check import (
+    check_seal,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.steps import Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state.download import fetch_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from lab import archives
 from lab.disasters import start_worlds

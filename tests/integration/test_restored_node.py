@@ -21,11 +21,14 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RestoredNodeError, VaultError
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog import diff
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import restore_test
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.workspace import workspace
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot import manifest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.rewrite import (
+    encode_entry,
+    open_snapshot,
+)
 from integration.run_ansible import Ansible
 from lab import Lab, archives
 from lab.pki import write_private
@@ -119,12 +122,11 @@ def test_a_damaged_snapshot_fails_the_test_and_is_passed_over(
     assert (passed["problem"], passed["secrets"]["secret/"]) == (None, 4)
 
     # One flipped bit in the encrypted mount tables, from before the checksums were computed.
-    entries = (
-        key_size + key + (rest[:-1] + bytes([rest[-1] ^ 1]) if key.startswith(b"core/mounts") else rest)
-        for key, rest in diff.read_entries(good)
-        for key_size in [b"\x0a" + archives.uvarint(len(key))]
-    )
-    state = b"".join(archives.uvarint(len(entry)) + entry for entry in entries)
+    with open_snapshot(good) as opened:
+        state = b"".join(
+            encode_entry(key, value[:-1] + bytes([value[-1] ^ 1]) if key.startswith(b"core/mounts") else value)
+            for key, value, _size in opened.iter_entries()
+        )
     with tarfile.open(good) as archive:
         meta = next(file.read() for item in archive if (file := archive.extractfile(item)))
     now = datetime.now(timezone.utc) + timedelta(seconds=1)

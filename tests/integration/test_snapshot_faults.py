@@ -24,7 +24,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     VaultUnreachableError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import download
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import upload as restore
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.api_restore import upload as restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot import archive
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection

@@ -16,7 +16,7 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import errors
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import download
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import upload as restore
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.api_restore import upload as restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from integration.run_ansible import Ansible, task

@@ -19,10 +19,10 @@ import multiprocessing
 import time
 from dataclasses import dataclass, replace
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.verified_upload import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery import procedures
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.api_restore.verified_upload import (
     VerifiedUpload,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery import procedures
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.step import BaseStep
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import data_steps as restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient

@@ -27,8 +27,8 @@ from ..vault.catalog.choice import CANDIDATES
 from ..vault.catalog.fetch import FetchResult, describe_foreign, fetch
 from ..vault.catalog.listing import summarize_stores
 from ..vault.catalog.request import LATEST, PREVIOUS, Request
-from ..vault.catalog.retrieval import fetch_state
 from ..vault.snapshot.names import cluster_in_name
+from ..vault.state.download import fetch_state
 from ..vault.stores import open_store
 from ..vault.stores.base import Store
 from ..vault.stores.installed import read_destinations

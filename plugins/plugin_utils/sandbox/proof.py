@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import os
 import shutil
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import asdict, replace
 from pathlib import Path
@@ -93,14 +93,16 @@ def prove_kit(task: Task, servers: Mapping[str, Any] = EMPTY, for_drill: bool = 
             *map(list_login_secrets, request.recovery.previous_auth),
         ]
         caller = caller.send(stack, [request.new_program] if "/" in request.new_program else [])
-        record = _prove(caller, request)
-        while may_correct and _has_refused_shares(record):
-            corrected = correct_key_shares(request.key_shares, record["wrong_shares"])
-            if corrected == request.key_shares:
-                break
-            secrets.append(corrected)
-            request = replace(request, key_shares=corrected)
+        record: Record = {}
+
+        def find_wrong(entered: Sequence[str]) -> Sequence[int] | None:
+            nonlocal request, record
+            secrets.append(entered)
+            request = replace(request, key_shares=entered)
             record = _prove(caller, request)
+            return record["wrong_shares"] if may_correct and _has_refused_shares(record) else None
+
+        correct_key_shares(shares, find_wrong)
         del record["wrong_shares"]
         if not for_drill:
             record["checks"].append(check_controller(request, record))

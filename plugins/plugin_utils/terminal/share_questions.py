@@ -7,9 +7,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from functools import partial
-from itertools import combinations
 
 from ...module_utils.base.errors import Code, VaultConfigError
+from ...module_utils.vault.proof.checks import FAILED
+from ...module_utils.vault.proof.shares import check_shares
 from ...module_utils.vault.state.expected_shares import ExpectedShares
 from ...module_utils.vault_api.login.key_shares import (
     SHARES_REFUSED,
@@ -48,45 +49,36 @@ def ask_all_key_shares(expected: ExpectedShares) -> list[str]:
     """Return the share of each holder, for a proof. A wrong one stays if its holder does not correct it."""
     if not (threshold := expected.threshold):
         return ask_key_shares(expected)
-    shares = collect_shares(_ask_hidden, f"{_PURPOSE} It needs {threshold}, and each further one is tested too.")
-    if not shares:
-        return []
-    while (quorum := _find_quorum(shares, threshold, expected)) is None:
-        more = collect_shares(_ask_hidden, f"No {threshold} of these shares fit. Enter a corrected or another one.")
-        if not more:
-            return shares
-        shares = drop_repeated([*shares, *more])
-    return drop_repeated(_correct(share, number, quorum, expected) for number, share in enumerate(shares, 1))
+
+    def find_wrong(shares: Sequence[str]) -> Sequence[int] | None:
+        result = check_shares(shares, threshold, lambda choice: expected.are_right(choice) is not False)
+        return result.wrong if result.check.result == FAILED else None
+
+    entered = collect_shares(_ask_hidden, f"{_PURPOSE} It needs {threshold}, and each further one is tested too.")
+    return correct_key_shares(entered, find_wrong)
 
 
-def correct_key_shares(shares: Sequence[str], wrong: Sequence[int]) -> list[str]:
-    """Return the shares with the holders' corrections, after a node has refused some.
+def correct_key_shares(
+    entered: Sequence[str], find_wrong: Callable[[Sequence[str]], Sequence[int] | None]
+) -> list[str]:
+    """Return the shares after their holders have corrected the wrong ones, or have declined to.
 
     Args:
-        wrong: the positions of the wrong shares, from 1. There are none if too few are right to find them.
+        find_wrong: returns None if no share is wrong, and else the positions of the wrong ones, from 1. There are no
+            positions if too few shares are right to find them.
     """
-    if not wrong:
-        more = collect_shares(_ask_hidden, "Too few of these shares fit. Enter a corrected or another one.")
-        return drop_repeated([*shares, *more])
-    corrected = list(shares)
-    for number in wrong:
-        corrected[number - 1] = _ask_correction(shares[number - 1], number, lambda _candidates: None)
-    return drop_repeated(corrected)
-
-
-def _find_quorum(shares: Sequence[str], threshold: int, expected: ExpectedShares) -> Sequence[str] | None:
-    return next((choice for choice in combinations(shares, threshold) if expected.are_right(choice) is not False), None)
-
-
-def _correct(share: str, number: int, quorum: Sequence[str], expected: ExpectedShares) -> str:
-    def fits(candidates: Sequence[str]) -> bool:
-        return candidates[0] in quorum or expected.are_right([*quorum[1:], candidates[0]]) is not False
-
-    if fits([share]):
-        return share
-    return _ask_correction(share, number, fits)
-
-
-def _ask_correction(share: str, number: int, fits: Callable[[Sequence[str]], bool | None]) -> str:
-    purpose = f"Key share {number} is wrong. Unless its holder corrects it, the check of the shares fails."
-    return next(iter(collect_shares(_ask_hidden, purpose, 1, fits)), share)
+    shares, declined = list(entered), set[str]()
+    while (wrong := find_wrong(shares)) is not None:
+        corrected = list(shares)
+        if not wrong:
+            corrected += collect_shares(_ask_hidden, "Too few of these shares fit. Enter a corrected or another one.")
+        for number in (number for number in wrong if shares[number - 1] not in declined):
+            purpose = f"Key share {number} is wrong. Unless its holder corrects it, the check of the shares fails."
+            if answer := collect_shares(_ask_hidden, purpose, 1):
+                corrected[number - 1] = answer[0]
+            else:
+                declined.add(shares[number - 1])
+        if corrected == shares:
+            break
+        shares = drop_repeated(corrected)
+    return shares

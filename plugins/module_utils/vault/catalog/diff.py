@@ -3,28 +3,23 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Compare the storage entries of two snapshots, without a key and without a server.
 
-The names of the entries are not encrypted, and an entry that was not written keeps its ciphertext. Both snapshots list
-their entries in the same order, so one pass over both is enough. For the format, see counts.py.
+The names of the entries are not encrypted, and an entry that was not written keeps its ciphertext.
 """
 
 from __future__ import annotations
 
-import gzip
 import re
-import tarfile
-import zlib
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import closing
 from datetime import datetime, timezone
 from pathlib import Path
-from typing import Any, Optional
+from typing import Any
 
-from ...base.disk.files import explain
-from ...base.disk.paths import open_for_reading
-from ...base.errors import SnapshotCorruptError
 from ...base.text import escape_line
-from ...formats.protobuf import read_next, read_varint
 from ..snapshot.manifest import known_dependencies
+from ..snapshot.reader.changes import OpenState, compare_states
+from ..snapshot.reader.storage import Storage
 from ..stores.base import Store
 from .fetch import fetch
 from .request import Request
@@ -33,8 +28,6 @@ from .roll_forward import Goal, roll_forward
 
 MAX_DIFFERENCES = 10_000
 """Further differences are only counted."""
-MAX_ENTRY_BYTES = 64 * 2**20
-_CHUNK = 2**20
 _UUID = "[0-9a-f-]{36}"
 _KINDS = (
     ("policy", r"sys/policy/(?P<name>.+)"),
@@ -57,57 +50,14 @@ _KINDS = (
 """The kind of an entry by its name. Entries with the same mount and name are counted together."""
 
 
-def read_entries(path: Path) -> Iterator[tuple[bytes, bytes]]:
-    """Yield the key and the rest of each entry of a verified snapshot. Raises SnapshotCorruptError."""
-    try:
-        with open_for_reading(path) as file, tarfile.open(fileobj=gzip.GzipFile(fileobj=file), mode="r:") as archive:
-            state = next((archive.extractfile(member) for member in archive if member.name == "state.bin"), None)
-            data, position, previous = b"", 0, b""
-            while state and (chunk := state.read(_CHUNK)):
-                data, position = data[position:] + chunk, 0
-                while entry := _parse_entry(data, position):
-                    key, rest, position = entry
-                    if key <= previous:
-                        raise ValueError("its entries are not sorted")  # noqa: TRY301
-                    previous = key
-                    yield key, rest
-    except (OSError, EOFError, ValueError, zlib.error, tarfile.TarError) as error:
-        reason = explain(error) if isinstance(error, OSError) else error
-        raise SnapshotCorruptError(f"Cannot read the entries of {path.name}: {reason}.") from error
-
-
-def _parse_entry(data: bytes, position: int) -> Optional[tuple[bytes, bytes, int]]:
-    """Return the key, the rest and the end of the entry at a position, or None if it is incomplete."""
-    try:
-        size, start = read_varint(data, position)
-    except IndexError:
-        return None
-    if size > MAX_ENTRY_BYTES:
-        raise ValueError(f"an entry has more than {MAX_ENTRY_BYTES} bytes")
-    end = start + size
-    if end > len(data):
-        return None
-    _number, key, key_end = read_next(data, start)
-    if not isinstance(key, bytes) or key_end > end:
-        raise ValueError("an entry does not begin with a key")
-    return key, data[key_end:end], end
-
-
 def diff_entries(old: Path, new: Path) -> Iterator[tuple[str, str]]:
-    """Yield the name of each entry that differs, and ``added``, ``removed`` or ``rewritten``."""
-    olds, news = read_entries(old), read_entries(new)
-    before, after = next(olds, None), next(news, None)
-    while before or after:
-        if before and after and before[0] == after[0]:
-            if before[1] != after[1]:
-                yield before[0].decode(), "rewritten"
-            before, after = next(olds, None), next(news, None)
-        elif before and (not after or before[0] < after[0]):
-            yield before[0].decode(), "removed"
-            before = next(olds, None)
-        elif after:
-            yield after[0].decode(), "added"
-            after = next(news, None)
+    """Yield the name of each entry that differs, and ``added``, ``removed`` or ``rewritten``. Raises SnapshotError."""
+    with closing(Storage(old)) as before, closing(Storage(new)) as after:
+        for change in compare_states(OpenState(before, "", []), OpenState(after, "", [])):
+            if change.old:
+                yield change.old.name, "rewritten" if change.new else "removed"
+            elif change.new:
+                yield change.new.name, "added"
 
 
 def classify(key: str, mounts: Mapping[str, str]) -> tuple[str, str]:

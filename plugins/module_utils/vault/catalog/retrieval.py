@@ -1,55 +1,25 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Get a state as a recovery does: from one cluster, despite tampering, and with its archived log."""
+"""Choose a snapshot as a recovery does: from one cluster, and despite tampering."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from contextlib import suppress
-from datetime import datetime, timezone
-from pathlib import Path
 
-from ...base.errors import CustodesError, MixedClustersError, SnapshotError
+from ...base.errors import MixedClustersError, SnapshotError
 from ...base.times import format_time
-from ..snapshot.manifest import read_manifest, verify
 from ..stores.base import Store
 from .clusters import Neighbors, Seen, add_passport, advise, describe_rivals, is_same_line, read_sample
-from .fetch import FetchResult, fetch
+from .fetch import FetchResult
 from .log_offers import check_rival_log
 from .passed_over import omit_described
-from .request import Request
-from .roll_forward import Goal, roll_forward
 from .tampering import Fetch, fetch_despite_tampering
 
 
 def choose_in_stores(stores: Sequence[Store], candidates: int, fetch_from: Fetch) -> FetchResult:
     """Return the chosen snapshot. Raises the errors of `fetch_from` and of `require_one_cluster`."""
     return require_one_cluster(fetch_despite_tampering(stores, fetch_from), candidates)
-
-
-def fetch_state(
-    stores: Sequence[Store],
-    request: Request,
-    dest: Path,
-    candidates: int,
-    check: bool = False,
-    seal_type: str | None = None,
-) -> FetchResult:
-    """Download a snapshot for the operator, and apply its archived log. See `fetch`."""
-    before = None
-    with suppress(CustodesError, OSError):
-        if dest.is_file() and (read_manifest(dest) or {}).get("replayed_to"):
-            before = verify(dest).sha256
-
-    def fetch_from(sources: Sequence[Store]) -> FetchResult:
-        return fetch(sources, request, dest, candidates, datetime.now(timezone.utc), check, seal_type)
-
-    found = choose_in_stores(stores, candidates, fetch_from)
-    found = roll_forward(found, stores, Goal(None if found.path == dest else dest, check))
-    if found.replay and found.replay["sha256"] == before:
-        found.changed = False
-    return found
 
 
 def describe_compared(*snapshots: FetchResult) -> list[str]:

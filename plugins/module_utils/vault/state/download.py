@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from datetime import datetime, timezone
 from pathlib import Path
 
-from ...base.errors import FileError, SecretsError
+from ...base.errors import CustodesError, FileError, SecretsError
 from ..catalog.choice import CANDIDATES, Reason
 from ..catalog.clusters import is_same_line
 from ..catalog.escrows import list_escrows, locate_escrow
@@ -20,6 +20,7 @@ from ..catalog.request import Request
 from ..catalog.retrieval import choose_in_stores
 from ..catalog.roll_forward import Goal, roll_forward
 from ..snapshot.chosen import Replay
+from ..snapshot.manifest import read_manifest, verify
 from ..snapshot.names import SUFFIX
 from ..snapshot.passport import get_passport
 from ..stores import open_store
@@ -64,7 +65,7 @@ class Downloads:
 
     def add_log(self, found: FetchResult, repeats: Replay | None = None, opens: Opens | None = None) -> FetchResult:
         """Return a snapshot with its log. See `Goal`."""
-        directory = None if self.dest.suffix == SUFFIX else self.dest
+        directory = None if found.path == self.dest else self.dest
         goal = Goal(directory, self.check_mode, self.accepts_unauthenticated_log, repeats, opens)
         return roll_forward(found, self.stores, goal)
 
@@ -79,6 +80,25 @@ def download(
 ) -> FetchResult:
     """Write one state to a work directory. See `Downloads`."""
     return Downloads(stores, directory / f"restore{SUFFIX}", candidates, seal).get_state(request, repeats)
+
+
+def fetch_state(
+    stores: Sequence[Store],
+    request: Request,
+    dest: Path,
+    candidates: int,
+    check: bool = False,
+    seal_type: str | None = None,
+) -> FetchResult:
+    """Download a snapshot for the operator, and apply its archived log. See `fetch`."""
+    before = None
+    with suppress(CustodesError, OSError):
+        if dest.is_file() and (read_manifest(dest) or {}).get("replayed_to"):
+            before = verify(dest).sha256
+    found = Downloads(stores, dest, candidates, seal_type or "", check).get_state(request)
+    if found.replay and found.replay["sha256"] == before:
+        found.changed = False
+    return found
 
 
 def pass_over_escrows(found: FetchResult, stores: Sequence[StoreSpec]) -> None:

@@ -18,10 +18,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
     select_kept,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import Request
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.retrieval import fetch_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log.archive import open_archive
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log.chain import Member
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state.download import fetch_state
 from lab import archives
 from lab.stores import open_store
 from pyrage import x25519

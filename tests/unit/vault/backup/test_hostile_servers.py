@@ -26,13 +26,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.download import file_name
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.retention import Retention
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.settings import Destination
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.upload import restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.copies import (
     affects_one_item,
     list_store,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST, Request
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.api_restore.upload import restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import cluster_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.manifest import (
     Origin,

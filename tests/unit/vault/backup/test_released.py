@@ -43,7 +43,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.fetch import fetch as fetch_snapshot
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.lineage import Identity, Line
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import Request
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.retrieval import fetch_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.trials.evidence import (
     read_record,
     read_trials,
@@ -52,6 +51,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import export
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import restore_test
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.cluster_lock import lock_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state.download import fetch_state
 from lab.stores import open_store, specs
 from tools.checkout import ROOT
 from unit.modules.runner import Runner

@@ -23,15 +23,15 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     SnapshotMismatchError,
     StoreError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.verified_upload import (
-    VerifiedUpload,
-)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.diff import compare
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.fetch import fetch, find
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.inventory import take_inventory
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.listing import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST, Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.restore_test import _find_newest
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.api_restore.verified_upload import (
+    VerifiedUpload,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.compression import unwrap
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.filesystem import FilesystemStore

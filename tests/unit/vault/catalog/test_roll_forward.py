@@ -21,7 +21,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.times im
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import OpenPoint
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog import diff, roll_forward
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST, Request
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.retrieval import fetch_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window import job as lost_window
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window import kinds
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window.changes import Timeline
@@ -46,7 +45,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapsho
     manifest_path,
     verify,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state.download import Downloads
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state.download import Downloads, fetch_state
 from lab.recovery_settings import make_settings
 from lab.stores import open_store
 from unit.fake_systemd import answer

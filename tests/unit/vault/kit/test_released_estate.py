@@ -21,7 +21,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.times im
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import restore_note
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.kit_record import read_kit_record
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.retrieval import fetch_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.trials.evidence import read_record
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit import directory as kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import Request
@@ -34,6 +33,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     NewHost,
     plan_hosts,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state.download import fetch_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.files import (
     read_kit,
     read_kit_hosts,

@@ -11,7 +11,7 @@ from unittest.mock import Mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultConfigError
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import upload
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.api_restore import upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.planning.requirements import (
     find_missing_stanzas,
 )

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import SnapshotMismatchError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import Redactor
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.upload import restore
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.api_restore.upload import restore
 from lab import archives
 from unit.vault_api.fake import URL, FakeVault, errors, node
 

@@ -22,8 +22,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     VaultUnreachableError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.download import SNAPSHOT_API
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.seal_check import check_seal
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.upload import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.api_restore.seal_check import (
+    check_seal,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.api_restore.upload import (
     RestoreResult,
     inspect_target,
     restore,

@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.upload import restore
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.api_restore.upload import restore
 from unit.modules.runner import for_vault
 from unit.vault.recovery.test_replaced_files import CHOSEN
 from unit.vault_api.fake import URL, FakeVault, errors, node

@@ -14,9 +14,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     RecoveryError,
     VaultApiError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.verified_upload import (
-    mark_unchanged,
-)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.copies import Copy
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.fetch import FetchResult
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import Request
@@ -24,6 +21,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
     PROOF,
     RESTORE,
     make_trial,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.api_restore.verified_upload import (
+    mark_unchanged,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common import canary_steps, join_steps
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common.one_plan import OnePlan

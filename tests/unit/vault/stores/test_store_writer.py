@@ -26,7 +26,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     StoreError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import state, take
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.upload import restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.copies import (
     affects_one_item,
     list_store,
@@ -39,6 +38,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.generations import read_generations
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.listing import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST, Request
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.api_restore.upload import restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.base import is_valid_name
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.filesystem import FilesystemStore
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.s3 import S3Store

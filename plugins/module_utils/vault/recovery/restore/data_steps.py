@@ -18,11 +18,11 @@ from ....vault_api.client import VaultClient
 from ....vault_api.login import generate_root
 from ....vault_api.nodes import operator
 from ....vault_api.nodes.cluster import read_cluster, wait_for
-from ...backup import upload
 from ...backup.download import SNAPSHOT_API, take_snapshot
-from ...backup.seal_check import check_seal
-from ...backup.verified_upload import before_upload
 from ...snapshot.passport import get_passport
+from ..api_restore import upload
+from ..api_restore.seal_check import check_seal
+from ..api_restore.verified_upload import before_upload
 from ..common.address_check import check_addresses
 from ..engine.context import Context
 from ..engine.journal import INIT_FILE, IS_TEMPORARY, check_lock

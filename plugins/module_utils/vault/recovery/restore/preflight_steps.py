@@ -25,7 +25,6 @@ from ....vault_api.nodes.addresses import spelled_as
 from ....vault_api.nodes.cluster import read_cluster
 from ....vault_api.products import common_product, has_declarative_audit
 from ....vault_api.route import open_socket
-from ...backup.upload import compare_stanzas
 from ...catalog import passed_over
 from ...catalog.copies import Copy
 from ...catalog.fetch import FetchResult
@@ -36,6 +35,7 @@ from ...snapshot.chosen import ChosenSnapshot
 from ...snapshot.manifest import Manifest, known_dependencies
 from ...snapshot.passport import describe_rotation, get_passport
 from ...stores.prefixes import describe_stray_character
+from ..api_restore.upload import compare_stanzas
 from ..common import lock_steps, one_plan
 from ..common.address_check import check_addresses
 from ..engine.context import Context

@@ -16,11 +16,11 @@ import io
 import tarfile
 from pathlib import Path
 
-from ...base.errors import CustodesError, RecoveryError, VaultApiError, VaultUnreachableError
-from ...vault_api.client import VaultClient
-from ...vault_api.nodes.health import read_health
-from ..snapshot.archive import SUMS
-from .download import SNAPSHOT_API
+from ....base.errors import CustodesError, RecoveryError, VaultApiError, VaultUnreachableError
+from ....vault_api.client import VaultClient
+from ....vault_api.nodes.health import read_health
+from ...backup.download import SNAPSHOT_API
+from ...snapshot.archive import SUMS
 from .upload import explain_refusal, verify_expected
 from .verified_upload import VerifiedUpload, before_upload, mark_unchanged
 

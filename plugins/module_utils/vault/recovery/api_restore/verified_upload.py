@@ -13,10 +13,10 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from ...base.disk.files import explain
-from ...base.errors import CustodesError, FileError, SnapshotMismatchError
-from ..snapshot.archive import SnapshotInfo
-from ..snapshot.compression import GZIP_ERRORS, is_wrapped
+from ....base.disk.files import explain
+from ....base.errors import CustodesError, FileError, SnapshotMismatchError
+from ...snapshot.archive import SnapshotInfo
+from ...snapshot.compression import GZIP_ERRORS, is_wrapped
 
 _BLOCK_SIZE = 1024 * 1024
 

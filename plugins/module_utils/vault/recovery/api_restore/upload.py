@@ -11,8 +11,8 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from ...base import activity
-from ...base.errors import (
+from ....base import activity
+from ....base.errors import (
     Code,
     CustodesError,
     SnapshotMismatchError,
@@ -25,16 +25,16 @@ from ...base.errors import (
     VaultSealedError,
     VaultUnreachableError,
 )
-from ...vault_api.client import VaultClient
-from ...vault_api.failures import check_raft
-from ...vault_api.mounts.audit import SERVER_CONFIG, read_declared_devices
-from ...vault_api.nodes.cluster import read_settled_cluster, wait_for, wait_for_peers
-from ...vault_api.nodes.health import NodeHealth, read_health
-from ...vault_api.nodes.join import join_empty_nodes
-from ...vault_api.products import VAULT, has_declarative_audit
-from ..snapshot.archive import SnapshotInfo
-from ..snapshot.manifest import Manifest, known_product, read_manifest, verify
-from .download import SNAPSHOT_API
+from ....vault_api.client import VaultClient
+from ....vault_api.failures import check_raft
+from ....vault_api.mounts.audit import SERVER_CONFIG, read_declared_devices
+from ....vault_api.nodes.cluster import read_settled_cluster, wait_for, wait_for_peers
+from ....vault_api.nodes.health import NodeHealth, read_health
+from ....vault_api.nodes.join import join_empty_nodes
+from ....vault_api.products import VAULT, has_declarative_audit
+from ...backup.download import SNAPSHOT_API
+from ...snapshot.archive import SnapshotInfo
+from ...snapshot.manifest import Manifest, known_product, read_manifest, verify
 from .verified_upload import VerifiedUpload, before_upload, mark_unchanged
 
 
