@@ -1,6 +1,6 @@
 ---
 bugfixes:
-  - "Vault: the comparison, the restore and the read of single secrets and the escrow snapshot accept the key shares from both sides of a rekey, in any order."
+  - "Vault: every job that unseals a snapshot accepts the key shares from both sides of a rekey in ``vault_key_shares``, in any order."
   - "Vault: the escrow snapshot checks the free disk space and memory on the controller and on ``vault_escrow_host`` too."
 security_fixes:
   - "Vault: on a host that runs the sandbox for the controller, sudo's ``log_input`` no longer records the key shares, the token or the store's keys."

@@ -143,3 +143,11 @@ def test_the_jobs_without_a_server(world, is_new, tmp_path):
         assert "secret/" in [mount.path for mount in state.mounts]
     assert [found.value for found in source.find(CANARY)] == [world.origin.seed.value]
     assert [found.value for found in source.find("secret/added")] == [{"a": "b"}] * is_new
+
+
+def test_the_recovery(world):
+    """This destroys the cluster, and its seal key."""
+    if world.cluster.auto_unseal:
+        world.cluster.configure(seal=None)
+    assert world.recover(world.store, world.login, key_shares=world.mixed)
+    assert world.cluster.client(token=world.origin.root_token).read("secret/data/added")

@@ -39,7 +39,7 @@ from ..values import hide
 
 
 @on_controller
-def prove(task: Task, request: Private[Mapping[str, Any]]) -> dict[str, Any]:
+def prove(task: Task, request: Private[proof.Request]) -> dict[str, Any]:
     """Restore the newest snapshot in a sandbox. The task needs no_log.
 
     Delegate it to the host that took the snapshot. `request` is the field ``proof`` of the plan.
@@ -56,7 +56,7 @@ def prove(task: Task, request: Private[Mapping[str, Any]]) -> dict[str, Any]:
     }
 
 
-def _restore(task: Task, request: Mapping[str, Any]) -> proof.Verdict:
+def _restore(task: Task, request: proof.Request) -> proof.Verdict:
     if request.get("pods"):
         return _restore_like_pod(task, request)
     if not request.get("runs_on_host"):
@@ -72,7 +72,7 @@ def _restore(task: Task, request: Mapping[str, Any]) -> proof.Verdict:
         return proof.Verdict(f"Not proven: {error}")
 
 
-def _restore_like_pod(task: Task, request: Mapping[str, Any]) -> proof.Verdict:
+def _restore_like_pod(task: Task, request: proof.Request) -> proof.Verdict:
     """Return the verdict with a pod's program and seal in the controller's sandbox, followed by that of the escrow."""
     with ExitStack() as stack:
         try:

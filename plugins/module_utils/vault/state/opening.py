@@ -10,9 +10,11 @@ from contextlib import ExitStack
 from dataclasses import dataclass, field
 
 from ...base.errors import SecretsError, UnknownFormatError
-from ...vault_api.login.key_shares import check_key_shares, drop_repeated
+from ...vault_api.login.key_shares import check_key_shares, describe_invalid, drop_repeated, iter_choices
 from ..catalog.fetch import FetchResult
+from ..snapshot.key_check import shares_match
 from ..snapshot.keys import Keys
+from ..snapshot.passport import Passport
 from ..snapshot.reader.changes import OpenState, open_state
 from ..stores import open_store
 from ..stores.spec import StoreSpec
@@ -93,3 +95,12 @@ def require_root_key(keys: Keys, shares: Sequence[str], name: str) -> bytes:
         f"Cannot unseal {name}: no {threshold} of the key shares decrypt its root key. Nothing was written. Enter the "
         "shares that were valid when it was taken."
     )
+
+
+def select_shares(shares: Sequence[str], passport: Passport) -> Sequence[str]:
+    """Return those that unseal a snapshot with a Shamir seal, if the others do not belong to them, or else all."""
+    key_check = passport["key_check"]
+    if describe_invalid(shares, "") or shares_match(shares, key_check) is not False:
+        return shares
+    choices = iter_choices(drop_repeated(shares), passport["threshold"] or 1)
+    return next((choice for choice in choices if shares_match(choice, key_check)), shares)

@@ -14,7 +14,7 @@ import shutil
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Any, NamedTuple, Optional, Protocol
+from typing import Any, NamedTuple, Optional, Protocol, TypedDict
 
 from ....base.disk.paths import make_directory
 from ....base.door.marks import Secret
@@ -60,6 +60,32 @@ class Verdict(NamedTuple):
     is_proven: bool = False
     has_failed: bool = False
     remarks: Sequence[Mapping[str, str]] = ()
+
+
+class Request(TypedDict, total=False):
+    """The part of the plan of protect_vault that is about this proof.
+
+    Attributes:
+        host: the inventory host that has taken the snapshot, or that runs the sandbox if `runs_on_host`.
+        login: ``role_id`` and ``secret_id`` of the restore test, which only snapshots after `logins_since` have.
+        programs: the path of the server's program on `host`, or "", and its name on the controller.
+        missing: why the run has no `key_shares`, or "".
+        again: an earlier proof does not count.
+        pods: the option ``kubernetes`` of the pods that lend their program and their seal.
+        escrow: with `pods`, the fields of a `FirstEscrow`, or {}.
+    """
+
+    host: str
+    runs_on_host: bool
+    store: Mapping[str, Any]
+    login: Mapping[str, str]
+    logins_since: int
+    programs: Sequence[str]
+    key_shares: Sequence[str]
+    missing: str
+    again: bool
+    pods: Mapping[str, Any]
+    escrow: Mapping[str, Any]
 
 
 @dataclass(frozen=True, repr=False)
@@ -109,8 +135,8 @@ def observe_pod(pods: Mapping[str, Any], product: str | None, environ: Mapping[s
     return settings, obstacle and f"the controller {obstacle}"
 
 
-def prove(request: Mapping[str, Any], node: Optional[Node], environ: Mapping[str, str], place: Place = HERE) -> Verdict:
-    """Return the verdict. Restore the newest snapshot if the `request` from `prepare` has key shares.
+def prove(request: Request, node: Optional[Node], environ: Mapping[str, str], place: Place = HERE) -> Verdict:
+    """Return the verdict. Restore the newest snapshot if the request has key shares.
 
     `node` is None on a host that has the store and the program itself.
     """
@@ -150,14 +176,14 @@ def prove(request: Mapping[str, Any], node: Optional[Node], environ: Mapping[str
 
 
 def _restore(
-    request: Mapping[str, Any],
+    request: Request,
     node: Optional[Node],
     history: History,
     directory: Path,
     environ: Mapping[str, str],
     lent: NodeOptions,
 ) -> restore_test.Report:
-    store, login, copy = request["store"], request["login"], directory / "store"
+    store, login, copy = StoreSpec(request["store"]), request["login"], directory / "store"
     name = history["newest"]
     is_remote = node is not None and store.is_directory
     stores = [open_store(store | {"path": str(copy)} if is_remote else store)]

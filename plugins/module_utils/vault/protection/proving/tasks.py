@@ -49,7 +49,7 @@ def equip(task: HostTask, place: Place) -> dict[str, bool]:
 
 
 @on_host
-def prove(request: dict[str, Any], place: Place) -> dict[str, Any]:
+def prove(request: proof.Request, place: Place) -> dict[str, Any]:
     """Return the ``verdict`` of `proof.prove`. The caller masks the secrets of the request."""
     return {"verdict": proof.prove(request, None, os.environ, place)._asdict()}
 

@@ -32,6 +32,8 @@ from ....vault_api.nodes.operator import revoke
 from ....vault_api.pods.statefulset import StatefulSet, open_statefulset
 from ...snapshot.chosen import ChosenSnapshot
 from ...snapshot.manifest import Manifest
+from ...snapshot.passport import get_passport
+from ...state.opening import select_shares
 from . import manifest_defaults
 from .facts import State
 from .inventory import Inventory
@@ -113,6 +115,7 @@ class Context:
     decrypt: Callable[[str], str | None] = field(default=lambda _content: None, repr=False)
     parse: Callable[[str], list[dict[str, Any]]] = field(default=lambda _text: [], repr=False)
     check_cronjob: Callable[[], tuple[bool | None, str]] | None = None
+    _given_shares: Sequence[str] = field(default=(), init=False, repr=False)
 
     def use_facts(self) -> None:
         """Replace the settings that this recovery has outdated: the CA of the nodes, their token, and the snapshot."""
@@ -131,9 +134,14 @@ class Context:
             self.settings = replace(self.settings, snapshot=restored)
 
     def use_manifest(self) -> None:
-        """Complete the settings from the manifest of the chosen snapshot."""
+        """Complete the settings from the manifest of the chosen snapshot, and keep only that snapshot's key shares."""
         chosen = self.state.get("chosen") or ChosenSnapshot()
         self.settings = manifest_defaults.apply(self.settings, chosen.get("manifest") or Manifest())
+        # The operator may still choose a state on the other side of a rekey.
+        self._given_shares = self._given_shares or self.settings.key_shares
+        if self._given_shares:
+            fitting = select_shares(self._given_shares, get_passport(chosen))
+            self.settings = replace(self.settings, key_shares=list(fitting))
 
     @property
     def state(self) -> State:

@@ -93,6 +93,7 @@ def combine(context: Context) -> None:
         sha256=found.to_dict().get("sha256"),
         escrow=chosen["escrow"],
     )
+    context.use_manifest()
 
 
 def _unseal(context: Context, wanted: FetchResult) -> list[Usable]:
