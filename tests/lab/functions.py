@@ -6,9 +6,9 @@
 import sys
 from pathlib import Path
 
-_DOOR = "ansible_collections.custodes.security_dr.plugins.module_utils.base.door"
+_UTILS = "ansible_collections.custodes.security_dr.plugins.module_utils"
 
 
 def build_command(function: str, arguments: Path) -> list[str]:
     """Return the command. The file `arguments` is JSON with the key ANSIBLE_MODULE_ARGS."""
-    return [sys.executable, "-c", f"from {_DOOR} import host; host.run(host.load({function!r}))", str(arguments)]
+    return [sys.executable, "-c", f"from {_UTILS} import loader; loader.run(loader.load({function!r}))", str(arguments)]
