@@ -21,7 +21,8 @@ from .kit_record import RecordKit
 from .raft_log import RaftLog
 from .restore_test import RestoreTest
 from .server_files import ServerFiles
-from .standby import HostSnapshot, Standby
+from .snapshot import Snapshot
+from .standby import Standby
 from .watchdog import Watchdog
 
 if TYPE_CHECKING:
@@ -30,7 +31,7 @@ if TYPE_CHECKING:
 EXIT_USAGE = 2
 
 
-COMMANDS = (Canary, DeadLetters, Detect, RaftLog, RecordKit, RestoreTest, ServerFiles, HostSnapshot, Standby, Watchdog)
+COMMANDS = (Canary, DeadLetters, Detect, RaftLog, RecordKit, RestoreTest, ServerFiles, Snapshot, Standby, Watchdog)
 
 
 def main(

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import json
+import os
 import signal
 import sys
 import time
@@ -13,8 +14,9 @@ from collections.abc import Mapping
 from types import FrameType
 from typing import TYPE_CHECKING, Any, Optional, TextIO
 
-from ..base.errors import ConfigError, CustodesError
+from ..base.errors import BusyError, ConfigError, CustodesError
 from ..base.text import escape_line
+from ..base.waiting import attempts
 from ..services.config import enable_site_packages, read_config, switch_to_directory_owner
 
 if TYPE_CHECKING:
@@ -26,6 +28,7 @@ if TYPE_CHECKING:
     from ..vault.snapshot.manifest import Manifest
 
 CONFIG = "/etc/custodes/snapshot.json"
+_ARCHIVE_START_SECONDS = 300
 
 
 class Snapshot:
@@ -63,24 +66,7 @@ class Snapshot:
         )
 
     @staticmethod
-    def back_up(config: Mapping[str, Any], environ: Mapping[str, str]) -> Report:
-        """Run the backup job."""
-        from ..vault.backup import job  # noqa: PLC0415
-
-        return job.run_job(config, environ)
-
-    @staticmethod
-    def check_archive(config: Mapping[str, Any], path: str) -> Optional[str]:  # noqa: ARG004 - a subclass needs them
-        """Return None, because a pod archives no log."""
-        return None
-
-    @staticmethod
-    def expects_server(config: Mapping[str, Any]) -> bool:  # noqa: ARG004 - a subclass needs it
-        """Return True, because a pod has no standby site."""
-        return True
-
-    @classmethod
-    def run(cls, options: argparse.Namespace, environ: Mapping[str, str], out: TextIO) -> int:
+    def run(options: argparse.Namespace, environ: Mapping[str, str], out: TextIO) -> int:
         """Run this command. Return the exit code. Raises ConfigError."""
         enable_site_packages()
         # Each command imports its own dependencies: detection must run without hvac.
@@ -110,7 +96,7 @@ class Snapshot:
             except CustodesError as error:
                 raise ConfigError(f"{options.config}: {error}") from error
             if options.check_access:
-                return _check_access(settings, config, out, logs_in=cls.expects_server(config))
+                return _check_access(settings, config, out)
             if options.check_lock:
                 return _check_lock(settings, config, out)
             if options.check_login:
@@ -123,20 +109,44 @@ class Snapshot:
         # systemd sends SIGTERM when a run takes too long. Record such a run as failed, with metrics.
         signal.signal(signal.SIGTERM, _handle_sigterm)
         try:
-            report = cls.back_up(config, environ)
+            report = _back_up(config, environ)
         except BaseException as error:
             for line in format_remarks(heartbeat.send(heartbeat_options, Outcome(failure=type(error).__name__))):
                 sys.stderr.write(f"{line}\n")
             raise
         if heartbeat_options and report.result == "success" and report.snapshot:
             settings = Settings.from_config(config, environ)
-            report.remarks += _check_other_jobs(settings, report.snapshot, cls.check_archive(config, options.config))
+            report.remarks += _check_other_jobs(settings, report.snapshot, _check_archive(config, options.config))
         # A standby skips the run. Its ping would hide a leader that takes no snapshot.
         if not report.skipped:
             report.remarks += heartbeat.send(heartbeat_options, report.outcome)
         result = report.to_dict()
         out.write(json.dumps(result, sort_keys=True) + "\n" if options.json else format_report(result))
         return report.outcome.exit_code
+
+
+def _back_up(config: Mapping[str, Any], environ: Mapping[str, str]) -> Report:
+    """Run the backup job for this host's site. Wait for a snapshot with which the log archive begins a chain."""
+    from ..vault.backup import job  # noqa: PLC0415 - detection must run without hvac
+    from ..vault.backup.sites.own_site import OwnSite  # noqa: PLC0415
+
+    for _attempt in attempts(_ARCHIVE_START_SECONDS if config.get("raft_log") else 0, 2):
+        report = job.run_job(config, environ, site=OwnSite(config))
+        if report.error_type != BusyError.__name__:
+            break
+    return report
+
+
+def _check_archive(config: Mapping[str, Any], path: str) -> Optional[str]:
+    """Return the problem of the log archive, if the configuration at `path` has one."""
+    from ..vault.raft_log.status import Mailbox  # noqa: PLC0415
+
+    if not config.get("raft_log"):
+        return None
+    mailbox, now = Mailbox(config["state_directory"]), time.time()
+    # An installation takes its first snapshot before it starts the service.
+    is_new = not mailbox.read("status") and now - os.path.getmtime(path) < _ARCHIVE_START_SECONDS
+    return None if is_new else mailbox.find_problem(now)
 
 
 def _check_other_jobs(settings: Settings, newest: Manifest, archive_problem: Optional[str]) -> list[Remark]:
@@ -161,12 +171,14 @@ def _check_login(settings: Settings) -> None:
         raise ConfigError(f"{LOGIN_FAILED}: {error}") from error
 
 
-def _check_access(settings: Settings, config: Mapping[str, Any], out: TextIO, *, logs_in: bool) -> int:
+def _check_access(settings: Settings, config: Mapping[str, Any], out: TextIO) -> int:
     """Test as the agent's user, and print the problems. Return the exit code."""
     from ..base.hiding.redaction import Redactor  # noqa: PLC0415
     from ..report.outcome import Outcome  # noqa: PLC0415
     from ..vault.backup.readiness import iter_problems  # noqa: PLC0415
+    from ..vault.backup.sites.own_site import OwnSite  # noqa: PLC0415
 
+    logs_in = not OwnSite(config).get_skip_reason()
     switch_to_directory_owner(config.get("state_directory"))
     problems = " ".join(iter_problems(settings, logs_in=logs_in))
     out.write(f"{escape_line(Redactor(config).text(problems)) or 'The agent can take a snapshot.'}\n")

@@ -136,14 +136,14 @@ def _make_shebang(interpreter: str) -> bytes:
     return f"#!{interpreter} -IS\n".encode()
 
 
-def _pack(files: Mapping[str, bytes], prefix: bytes = b"", compression: int = zipfile.ZIP_STORED) -> bytes:
+def _pack(files: Mapping[str, bytes], prefix: bytes = b"") -> bytes:
     buffer = io.BytesIO()
     buffer.write(prefix)
     with zipfile.ZipFile(buffer, "a") as archive:
         for path, code in sorted(files.items()):
             entry = zipfile.ZipInfo(path, EPOCH)
             entry.external_attr = 0o644 << 16
-            archive.writestr(entry, code, compression, compresslevel=9)
+            archive.writestr(entry, code)
     return buffer.getvalue()
 
 

@@ -108,7 +108,6 @@ class Facts(TypedDict, total=False):
         addresses: the IP addresses from which a connection to that same address comes.
         python: None if it does not run.
         sandbox_obstacle: see `sandbox.find_obstacle`.
-        timeout: the time limit of the installed snapshot service.
         timer_problem, archiver_problem: see vault/node/agent/status.py. Only a host with a snapshot agent has them.
         access_problem: the same, and only on request.
         data_free_bytes: the free disk space in the data directory of the running server, or None.
@@ -134,7 +133,6 @@ class Facts(TypedDict, total=False):
     shippers: Shippers
     configs: dict[str, dict[str, Any]]
     credentials: dict[str, str]
-    timeout: str
     timer_problem: str
     archiver_problem: str
     access_problem: str | None
@@ -186,7 +184,6 @@ def inspect_host(options: Mapping[str, Any], run: Runner) -> Facts:
         "shippers": inspect_shippers(Service(run, "/")),
         "configs": {"snapshot": {}, "restore-test": {}},
         "credentials": {},
-        "timeout": units.get("TimeoutStartSec", ""),
         "units": {"snapshot": units, "restore-test": _read_units(RESTORE_TEST)},
         "files": save_files() if os.geteuid() == 0 else {},
         "site_record": _read_text(RECORD_FILE),

@@ -22,6 +22,7 @@ from typing import IO, Any, Final, Optional
 from ...base.errors import Code, ManifestError, StoreError
 from ...net.deadline import start_in_thread
 from ..snapshot.manifest import Manifest, parse_manifest
+from ..streams import hash_chunks
 from .base import MANIFEST_SUFFIX, Store, limit_size, make_import_error
 
 FIELD: Final = "age"
@@ -123,11 +124,8 @@ class EncryptedStore:
         sha256, size = self._written[name]
         if (matches := None if read_back else self._store.checksum_matches(name, sha256)) is not None:
             return "checksum" if matches else None
-        digest = hashlib.sha256()
         with self._store.reader(name) as chunks:
-            for chunk in limit_size(chunks, name, size):
-                digest.update(chunk)
-        return "read back" if digest.hexdigest() == sha256 else None
+            return "read back" if hash_chunks(limit_size(chunks, name, size)) == sha256 else None
 
     def has_written(self, name: str) -> bool:
         """Return whether `verify_ciphertext` knows the copy."""

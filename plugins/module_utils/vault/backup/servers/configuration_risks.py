@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import hashlib
 import re
 import shlex
 from collections.abc import Iterator, Sequence
@@ -16,6 +15,7 @@ from ....base.text import shorten_output
 from ....report.commands import format_variable
 from ....report.model import Fix, RepeatedFix
 from ....report.risks import Risk
+from ...streams import hash_chunks, iter_chunks
 from .configuration_snapshots import Fetched, SavedHost
 
 MAX_LINES, MAX_LINE_LENGTH = 60, 240
@@ -76,11 +76,9 @@ def _describe_options(saved: SavedHost, _files: Path) -> Iterator[str]:
 
 def _describe_plugins(saved: SavedHost, _files: Path) -> Iterator[str]:
     for plugin in saved["plugins"]:
-        digest = hashlib.sha256()
         with open(plugin["src"], "rb") as file:
-            while chunk := file.read(2**20):
-                digest.update(chunk)
-        yield f"program {plugin['dest']} has the SHA-256 {digest.hexdigest()}"
+            sha256 = hash_chunks(iter_chunks(file))
+        yield f"program {plugin['dest']} has the SHA-256 {sha256}"
 
 
 def _describe_units(_saved: SavedHost, files: Path) -> Iterator[str]:

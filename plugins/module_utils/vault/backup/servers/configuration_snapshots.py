@@ -35,6 +35,7 @@ from ...snapshot.names import UNKNOWN_TIME
 from ...stores import open_store
 from ...stores.base import Store, limit_size
 from ...stores.spec import StoreSpec
+from ...streams import hash_chunks, iter_chunks
 from ..take import verify_new_copy
 from .configuration_files import INDEX, VARIABLES
 
@@ -143,16 +144,14 @@ def save(
                 f"Cannot merge the archives in {directory}: {error}. Nothing was stored. Check the free space there, "
                 "and run this again."
             ) from error
-        size, digest = file.tell(), hashlib.sha256()
-        file.seek(0)
-        for chunk in iter(lambda: file.read(_CHUNK), b""):
-            digest.update(chunk)
+        size = file.tell()
+        sha256 = hash_chunks(iter_chunks(file))
         manifest: Manifest = {
             "format": FORMAT,
             "name": name,
             "taken_at": now.isoformat(),
             "size": size,
-            "sha256": digest.hexdigest(),
+            "sha256": sha256,
         }
         for options, store in zip(stores, opened):
             # After a change of the keys, the same content is stored again.
@@ -171,7 +170,7 @@ def save(
                 file.seek(0)
                 with store.writer(name) as writer:
                     shutil.copyfileobj(file, writer, _CHUNK)
-                verify_new_copy(store, name, digest.hexdigest(), True, report)
+                verify_new_copy(store, name, sha256, True, report)
                 store.write_manifest(name, keyring.authenticate(manifest, Record.CONFIGURATION))
     return {"changed": changed, "copies": copies}
 
@@ -203,12 +202,10 @@ def fetch(stores: Sequence[StoreSpec], name: str, directory: Path) -> Fetched:
             make_directory(directory)
             # Not through base/: the file has no name.
             with tempfile.TemporaryFile(dir=directory) as file:
-                manifest, digest = copy.manifest() or {}, hashlib.sha256()
+                manifest = copy.manifest() or {}
                 with copy.store.reader(copy.entry.name) as chunks:
-                    for chunk in limit_size(chunks, copy.entry.name, manifest.get("size") or 0):
-                        digest.update(chunk)
-                        file.write(chunk)
-                if manifest.get("flagged") or manifest.get("sha256") != digest.hexdigest():
+                    sha256 = hash_chunks(limit_size(chunks, copy.entry.name, manifest.get("size") or 0), file.write)
+                if manifest.get("flagged") or manifest.get("sha256") != sha256:
                     raise FileError(f"{copy.entry.name} in {copy.store.label} does not match its manifest.")  # noqa: TRY301
                 file.seek(0)
                 target = Path(make_temporary_directory(directory, copy.entry.name.replace(".snap", "-")))
@@ -232,7 +229,7 @@ def fetch(stores: Sequence[StoreSpec], name: str, directory: Path) -> Fetched:
             store=copy.store.label,
             path=str(target),
             hosts=hosts,
-            sha256=digest.hexdigest(),
+            sha256=sha256,
             authentic=_is_authentic(copy, manifest, keyring),
             newer=skipped,
             names=names,

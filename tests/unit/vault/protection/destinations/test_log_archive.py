@@ -54,7 +54,7 @@ def make_host(name="a", job=None, variables=None, **server):
     job = job or {"config": {}, "credentials": {}}
     facts = {"configs": {"snapshot": job["config"], "restore-test": {}}, "credentials": job["credentials"]}
     facts["server"] = {"data_path": "/opt/vault/data", "node_id": name, **server}
-    return Host(name, variables or {}, {**facts, "timeout": "", "added_stores": []})
+    return Host(name, variables or {}, {**facts, "added_stores": []})
 
 
 def make_run(nodes, rpo="10s", admin=None, with_agent=None, kit=None):
