@@ -172,13 +172,16 @@ def _check_login(settings: Settings) -> None:
 
 
 def _check_access(settings: Settings, config: Mapping[str, Any], out: TextIO) -> int:
-    """Test as the agent's user, and print the problems. Return the exit code."""
+    """Test as the agent's user, and print the problems. Return the exit code. Raises ConfigError."""
     from ..base.hiding.redaction import Redactor  # noqa: PLC0415
     from ..report.outcome import Outcome  # noqa: PLC0415
     from ..vault.backup.readiness import iter_problems  # noqa: PLC0415
     from ..vault.backup.sites.own_site import OwnSite  # noqa: PLC0415
 
-    logs_in = not OwnSite(config).get_skip_reason()
+    try:
+        logs_in = not OwnSite(config).get_skip_reason()
+    except CustodesError as error:
+        raise ConfigError(str(error)) from error
     switch_to_directory_owner(config.get("state_directory"))
     problems = " ".join(iter_problems(settings, logs_in=logs_in))
     out.write(f"{escape_line(Redactor(config).text(problems)) or 'The agent can take a snapshot.'}\n")

@@ -114,6 +114,17 @@ class TestStoppedStandby:
         assert cli.main(["standby", "--config", str(path)], {}, out) == 0
         assert estate.staged() == files(name)
 
+    def test_access_check_skips_the_login_and_names_a_damaged_record(self, estate):
+        estate.become("b", follows=False)
+        path, out, err = estate.root / "snapshot.json", io.StringIO(), io.StringIO()
+        path.write_text(json.dumps(estate.config(vault={"url": URL, "auth_method": "approle"})))
+        path.chmod(0o600)
+        command = ["snapshot", "--check-access", "--config", str(path)]
+        assert cli.main(command, {}, out, err) == 0
+        Path(sites.RECORD_FILE).write_text("{")
+        assert cli.main(command, {}, out, err) == 2
+        assert sites.RECORD_FILE in err.getvalue()
+
     def test_keeps_the_newest_two(self, estate):
         names = []
         for _run in range(3):
