@@ -298,7 +298,7 @@ def test_the_backup_survives_its_heartbeat_and_a_flooded_store(disk: Disk, world
 
     monkeypatch.setattr(transport, "fetch", fetch)
     monkeypatch.setattr(signal, "signal", lambda *_arguments: None)
-    monkeypatch.setattr(snapshot.Snapshot, "back_up", lambda *_arguments: world.run(state_directory=str(directory)))
+    monkeypatch.setattr(snapshot, "_back_up", lambda *_arguments: world.run(state_directory=str(directory)))
     back_up()
     world.store("a").data.update({f"upload-{number}": b"" for number in range(5000)})
     break_disk(disk, directory, seed, chance)
