@@ -54,6 +54,12 @@ def test_a_playbook_has_its_hosts_after_one_that_the_tags_leave_out(tmp_path: Pa
     assert re.search(r"(?s)Declare the changes.*ok: \[app-1\]", finished.output), finished.output
 
 
+def test_the_first_task_of_a_playbook_sees_its_hosts_after_one_that_the_tags_leave_out(tmp_path: Path) -> None:
+    plays = [import_playbook("schedule_dr_drill"), {**import_playbook("deploy_monitoring"), "tags": "monitoring"}]
+    finished = run(tmp_path, "site.yml", plays, "--tags=monitoring")
+    assert "Find the hosts that need node_exporter" in finished.output
+
+
 def test_the_tag_of_an_import_selects_the_playbook_which_still_needs_all_its_hosts(tmp_path: Path) -> None:
     plays = [{**import_playbook("protect_vault"), "tags": "backup"}]
     finished = run(tmp_path, "site.yml", plays, "--tags=backup", "--limit=vault")

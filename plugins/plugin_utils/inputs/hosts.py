@@ -22,7 +22,9 @@ gather facts and validate the arguments of roles. Ansible removes the directory 
 @as_filter
 def patterns(terms: object, *, variables: Mapping[str, Any]) -> list[str]:
     """Return host patterns in which Ansible cannot read the name of a host as a pattern."""
-    if LEFT_OUT.exists():
+    # The arguments of the next playbook's first task are rendered before that task has removed the mark.
+    is_for_play = "inventory_hostname" not in variables
+    if is_for_play and LEFT_OUT.exists():
         return ["!all"]
     listed = terms if isinstance(terms, Iterable) and not isinstance(terms, str) else [terms]
     return protect_names(map(str, listed), variables["groups"]["all"])
