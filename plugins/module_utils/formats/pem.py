@@ -68,8 +68,8 @@ def find_blocks(text: str, *labels: str) -> list[Block]:
 
 
 def find_complete(text: str, *labels: str) -> list[Block]:
-    """Return the results of `find_blocks` that have their END line."""
-    return [block for block in find_blocks(text, *labels) if block.is_complete]
+    """Return the results of `find_blocks` that have their END line, and are not commented out."""
+    return [block for block in find_blocks(text, *labels) if block.is_complete and "#" not in block.body]
 
 
 def find_like_a_client(data: bytes, *labels: str) -> list[Block]:

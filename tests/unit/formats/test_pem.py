@@ -5,6 +5,7 @@
 
 import re
 import ssl
+import textwrap
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.formats import pem
@@ -30,6 +31,10 @@ def test_a_truncated_block_hides_no_later_one():
     blocks = pem.find_blocks(ONE[:50] + TWO)
     assert [block.normalize() for block in blocks] == ["", TWO]
     assert pem.select_certificates(ONE[:50] + ENCRYPTED_KEY + TWO + TWO) == TWO
+
+
+def test_a_certificate_that_is_commented_out_is_no_part_of_a_chain():
+    assert pem.split_certificates(textwrap.indent(ONE, "# ") + TWO) == [TWO]
 
 
 def test_leaves_out_the_trust_settings():

@@ -57,6 +57,7 @@ def keystore(der):
         (OLD.encode(), True),
         (OLD.rstrip().encode(), True),
         (f"# ours\n{OLD}\n# end\n".replace("\n", "\r\n").encode("utf-8-sig"), True),
+        ((textwrap.indent(OTHER, "# ") + OLD).encode(), True),
         (OLD.encode("utf-16"), False),
         (to_der(OLD), False),
         (keystore(to_der(OLD)), False),
