@@ -46,7 +46,8 @@ class Estate:
 
     def use_program(self, program):
         """Set the program with which a refill sends its lines."""
-        self._write_script("systemctl", f"echo 'ExecStart={{ argv[]={program} -c {self.pipeline.config} ; }}'")
+        start = f"{{ path={program} ; argv[]={program} -c {self.pipeline.config} ; ignore_errors=no }}"
+        self._write_script("systemctl", f"echo 'ExecStart={start}'")
 
     def account(self, **variables):
         inventory = self.directory / "hosts.json"
