@@ -5,25 +5,34 @@
 #   ansible-playbook -i inventory custodes.security_dr.rebuild_vault -e @recovery.yml -e @secrets.yml --ask-vault-pass
 #
 # The inventory needs the group `vault`, with any host names. Before it changes a host, the playbook lists the keys that you
-# must bring. --check ends after that list. If the playbook fails, run it again. See docs/guides/backups.md#rebuild.
+# must bring. --check ends after that list. If the playbook fails, run it again. With a second site, it rebuilds the active
+# site, and the other site must be stopped. See docs/guides/backups.md#rebuild.
 #
 # Its variables are in docs/reference/playbook-variables.md#rebuild_vault.
 
-- name: Fetch the saved configuration
+- name: Check that --limit includes all required hosts
   hosts: all:localhost
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
+    - name: Find the active site
+      ansible.builtin.import_tasks: tasks/active_site.yml
+      vars:
+        __active_site_strict: true
+        __active_site_alone: true
+
     - name: Check the hosts and the variables
       custodes.security_dr._call:
         on_controller: inputs.selection.check
         playbook: rebuild_vault
-        any_host_in: [localhost, vault]
-        all_hosts_in: [vault]
+        any_host_in: [localhost, "{{ __rebuild_group }}"]
+        all_hosts_in: ["{{ __rebuild_group }}"]
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
       register: __custodes_start
       tags: always
+      vars:
+        __rebuild_group: "{{ hostvars['localhost'].__vault_sites.group | default('vault') }}"
 
     - name: Choose the store in a recovery kit
       ansible.builtin.import_tasks: tasks/kit_store.yml
@@ -61,7 +70,7 @@
       no_log: true
 
 - name: Convert the configuration to saved servers
-  hosts: vault
+  hosts: "{{ hostvars['localhost'].__vault_sites.group | default('vault') | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false
@@ -73,16 +82,35 @@
       ansible.builtin.debug:
         msg: "{{ {'old node': __rebuild_host.source.name, 'bring': __rebuild_host.bring} }}"
 
-    - name: Fail if the program has no source
-      ansible.builtin.fail:
-        msg: "Cannot install the program on {{ inventory_hostname }}. No host was changed. Set vault_binary, or {{ __rebuild_host.missing | join('. ') }}."
-      when: __rebuild_host.missing | length > 0
-
     - name: Use the saved value of each option that is not set
       ansible.builtin.set_fact:
         "{{ item.key }}": "{{ item.value }}" # noqa: var-naming[no-jinja]
       loop: "{{ __rebuild_host.variables | dict2items }}"
       no_log: true
+
+    - name: Check whether the host already has a server with data
+      ansible.builtin.stat:
+        path: "{{ vault_server_data_path }}/vault.db"
+        get_checksum: false
+      register: __vault_server_data
+
+    - name: Fail if the program has no source
+      ansible.builtin.fail:
+        msg: "Cannot install the program on {{ inventory_hostname }}. No host was changed. Set vault_binary, or {{ missing | map('join', ': ') | join('. ') }}."
+      vars:
+        # Such a server has its program, but the configuration needs the options of the plugin.
+        installed: "{{ ['vault_server_archive', 'vault_server_binary'] if __vault_server_data.stat.exists else [] }}"
+        missing: "{{ __rebuild_host.missing | dictsort | rejectattr(0, 'in', installed) }}"
+      when: missing | length > 0
+
+    - name: Plan the site records if there are two sites
+      custodes.security_dr._call:
+        on_controller: server.sites.plan
+        # The recovery, and not this plan, refuses a host with another server.
+        sites: "{{ hostvars['localhost'].__vault_sites | combine({'deployed': ansible_play_hosts_all}) }}"
+      run_once: true # noqa: run-once[task]
+      register: __vault_server_sites
+      when: hostvars['localhost'].__vault_sites is defined
 
     - name: Install the program, and describe the server
       ansible.builtin.include_role:

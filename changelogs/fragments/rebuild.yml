@@ -5,8 +5,5 @@ minor_changes:
     saved source of the program. In a takeover, the playbook starts the backups, and without a kit it runs ``protect_vault`` for that.
 breaking_changes:
   - >-
-    Recovery: ``rebuild_vault`` builds its servers as ``recover_vault`` does, so each node gets its inventory name as its node ID. Before the next
-    ``deploy_vault``, remove ``vault_server_node_id`` and ``vault_quorum_node_id`` of the rebuilt hosts.
-  - >-
-    Recovery: ``rebuild_vault`` refuses ``vault_recovery_nodes`` and an inventory with a second site. List only the group ``vault``, and set up the
-    second site afterward.
+    Recovery: ``rebuild_vault`` omits the stanza ``service_registration`` of ``vault_server_extra_config``, so that production's clients cannot
+    find a rehearsal. To add it again, run ``deploy_vault`` after a takeover.

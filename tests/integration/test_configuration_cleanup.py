@@ -64,7 +64,7 @@ def test_the_backup_authenticates_its_snapshot(tmp_path):
 def save_node(tmp_path, files, log_key=None, **options):
     """Store a snapshot of the node `a`. Return a function that runs rebuild_vault with an inventory."""
     options |= {"product": "openbao", "seal_type": "shamir", "config_directory": "/etc/vault.d"}
-    options |= {"tls_cert_file": "/cert", "tls_key_file": "/key"}
+    options |= {"tls_cert_file": "/cert", "tls_key_file": "/key", "data_path": str(tmp_path)}
     saved = {f"vault_server_{name}": value for name, value in options.items()}
     files = {configuration_snapshots.VARIABLES: json.dumps(saved), **files}
     members = {"index.json": json.dumps({"files": files}), **{f"files{path}": text for path, text in files.items()}}
@@ -80,7 +80,8 @@ def save_node(tmp_path, files, log_key=None, **options):
 
     def rebuild(hosts, *arguments, **more):
         (inventory := tmp_path / "hosts").write_text(f"[vault]\n{hosts}\n")
-        return Playbook(variables | more, tmp_path / "run", inventory, "playbooks/rebuild_vault.yml").run(*arguments)
+        name, environment = "playbooks/rebuild_vault.yml", {"ANSIBLE_LOCAL_TEMP": str(tmp_path / "private")}
+        return Playbook(variables | more, tmp_path / "run", inventory, name, environment).run(*arguments)
 
     return rebuild
 
@@ -91,6 +92,7 @@ def test_a_rebuild_stops_at_a_forged_snapshot_and_leaves_no_decrypted_file(tmp_p
     refused = rebuild("a")
     assert (refused.rc, "vault_server_package is evil" in refused.output) == (2, True), refused.output
     assert "Show what the operator must bring" not in refused.output
+    assert list((tmp_path / "private").iterdir()) == []
     risk = re.search(r"unauthentic_configuration:\w+", refused.output)[0]
     accepted = rebuild("a", "--check", custodes_accept_risks=risk)
     assert accepted.rc == 0, accepted.output
@@ -116,3 +118,21 @@ def test_a_host_cannot_choose_a_file_of_the_controller_as_its_program(tmp_path):
     refused = rebuild("new", "--check")
     assert (refused.rc, "Set vault_binary" in refused.output) == (2, True), refused.output
     assert rebuild("new", "--check", vault_binary="/bin/true").rc == 0
+
+
+def test_a_second_run_needs_no_program_file(tmp_path):
+    rebuild = save_node(tmp_path, {}, KEY, install_method="binary", binary="/bin/true")
+    (tmp_path / "vault.db").touch()
+
+    finished = rebuild("a", "--check")
+
+    assert finished.rc == 0, finished.output
+
+
+def test_with_two_sites_only_the_active_one_is_rebuilt(tmp_path):
+    rebuild = save_node(tmp_path, {}, KEY)
+
+    finished = rebuild("a\n[vault_site_b]\nb", "--check", vault_active_site="b")
+
+    assert finished.rc == 0, finished.output
+    assert re.findall(r"(?s)ok: \[(a|b)\] =>[^(]*?old node", finished.output) == ["b"]

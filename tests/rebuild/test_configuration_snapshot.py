@@ -4,8 +4,11 @@
 """A cluster of the role vault_server comes back from its configuration snapshot, on blank hosts with new names.
 
 The first rebuild has no kit and no certificates. The second one has the kit that the first has written.
-The third one has the old name and only the old key, and nobody answers a question.
+The third one has the old name and only the old key, its inventory has a second site, and nobody answers a question.
+The fourth one finds its certificate on the host.
 """
+
+import json
 
 import pytest
 from lab.binaries import server
@@ -36,6 +39,7 @@ class RoleWorld(World):
             "tls_key": self.old_key,
             "environment": self.withheld,
             "audit_file": AUDIT_LOG,
+            "node_id": "saved-id",
             "raft": {"performance_multiplier": 1},
             "extra_config": f'plugin_directory = "{PLUGIN.rpartition("/")[0]}"',
         }
@@ -134,8 +138,10 @@ def test_in_a_kit_the_takeover_starts_the_backups(world, old_hosts):
 
 
 def test_the_old_name_needs_only_the_old_key_and_no_answer_starts_no_backups(world, old_hosts):
-    world.lose_kit_too(old_hosts[0].name)
-    (host,) = world.hosts
+    world.lose_kit_too(old_hosts[0].name, f"standby.{DOMAIN}")
+    host, standby = world.hosts
+    address = f"vault_api_addr=https://{host.name}:8200"
+    (world.home / "inventory").write_text(f"[vault]\n{host.name} {address}\n[vault_site_b]\n{standby.name}\n")
     world.server_name = host.name
     snapshots = world.list_snapshots()
 
@@ -145,7 +151,6 @@ def test_the_old_name_needs_only_the_old_key_and_no_answer_starts_no_backups(wor
         vault_recovery_age_identity=str(IDENTITY),
         vault_recovery_auth={"token": world.token},
         vault_key_shares=world.shares,
-        vault_api_addr=f"https://{host.name}:8200",
         vault_server_tls_key=world.old_key,
         vault_server_environment=world.withheld,
         vault_server_binary=str(server().path),
@@ -153,5 +158,31 @@ def test_the_old_name_needs_only_the_old_key_and_no_answer_starts_no_backups(wor
     )
 
     assert world.ask(host, "apps/first")["value"] == "first"
+    assert '"saved-id"' in world.run(host, "cat /etc/openbao/openbao.hcl")
+    assert json.loads(world.run(host, "cat /etc/custodes/site.json"))["site"] == "a"
+    world.run(standby, "test ! -e /usr/local/bin/bao")
     assert "REHEARSAL" not in finished.output
+    assert "THE NEW HOSTS HAVE NO BACKUP" in finished.output
     assert world.list_snapshots() == snapshots
+
+
+def test_a_certificate_that_another_tool_has_written_stays(world, old_hosts):
+    world.lose_kit_too(f"fourth.{DOMAIN}")
+    (host,) = world.hosts
+    world.server_name = host.name
+    pair = "".join(path.read_text() for path in world.issue(host))
+    world.run(host, 'printf %s "$1" > /etc/own.pem && chmod 644 /etc/own.pem', pair)
+
+    world.play(
+        "rebuild_vault",
+        vault_store=world.protection["vault_store"],
+        vault_recovery_auth={"token": world.token},
+        vault_server_environment=world.withheld,
+        vault_server_tls_cert="",
+        vault_server_tls_cert_file="/etc/own.pem",
+        vault_server_tls_key_file="/etc/own.pem",
+        **world.answers | {"vault_recovery_takeover": False},
+    )
+
+    assert world.ask(host, "apps/first")["value"] == "first"
+    assert world.run(host, "cat /etc/own.pem").strip() == pair.strip()

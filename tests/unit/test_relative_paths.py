@@ -37,7 +37,11 @@ CONTROLLER_ROLES = ("roles/dr_drill", "roles/ca_rotation")
 """Their playbooks run most of their tasks on localhost."""
 
 REVIEWED = {
-    "The path is on a host.": ("alertmanager_routes_ca_cert", "dr_drill_host_detection_directory"),
+    "The path is on a host.": (
+        "alertmanager_routes_ca_cert",
+        "dr_drill_host_detection_directory",
+        "vault_server_data_path",
+    ),
     "It names a file inside an archive.": ("vault_server_product", "vault_server_kms_plugin"),
     "It has no path.": ("configuration_age_recipients", "vault_recovery_age_identity", "vault_protect_previous_auth"),
     "It names a host.": ("log_pipeline_query_host",),

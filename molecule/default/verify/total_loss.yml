@@ -42,6 +42,11 @@
           rm -r /etc/vault-environment && rm -rf /var/log/vault
       changed_when: true
 
+    - name: Give the blank host a drop-in of the operator
+      ansible.builtin.raw: |
+        mkdir -p /etc/systemd/system/vault.service.d && printf '[Service]\nNice=3\n' > /etc/systemd/system/vault.service.d/local.conf
+      changed_when: true
+
 # The second inventory has only the hosts, and none of the variables of vault_server.
 - name: Rebuild the cluster from its store
   hosts: localhost
@@ -55,7 +60,9 @@
       - --inventory={{ ansible_inventory_sources | select('search', 'inventory.json') | first }}
       - --extra-vars=@{{ lab_directory }}/rebuild.json
       - "{{ playbook_dir }}/../../../playbooks/rebuild_vault.yml"
-    keys: !unsafe '{"vault_server_tls_key": "{{ lab_key_file }}", "vault_server_environment": "{{ lab_aws }}"}'
+    keys: !unsafe >-
+      {"vault_server_tls_key": "{{ lab_key_file }}", "vault_server_environment": "{{ lab_aws }}",
+      "vault_server_node_id": "new-{{ inventory_hostname }}"}
   tasks:
     - name: Write the operator's variables
       ansible.builtin.copy:
@@ -68,6 +75,7 @@
           vault_recovery_age_identity: "{{ age.stdout.split()[0] }}"
           vault_recovery_directory: "{{ lab_directory }}/recovery"
           vault_key_shares: "{{ (lookup('ansible.builtin.file', lab_directory ~ '/init.json') | from_json).recovery_keys_b64 }}"
+          vault_recovery_nodes: "{{ groups['vault'] | reverse | map('extract', hostvars, 'vault_api_addr') | list }}"
           vault_recovery_canaries: [secret/dr/canary]
 
     - name: Verify that check mode names the missing keys
@@ -81,20 +89,26 @@
       ansible.builtin.command:
         argv: "{{ command + ['--extra-vars', keys] }}"
       changed_when: true
+      register: rebuilt
 
-    - name: Verify that no download remains
+    - name: Verify that the result names the missing backups, and that no download remains
       ansible.builtin.assert:
         that:
+          - "'THE NEW HOSTS HAVE NO BACKUP' in rebuilt.stdout"
           - (lab_directory ~ '/recovery/downloads') is not exists
 
-- name: Verify the plugin
+- name: Verify the rebuilt servers
   hosts: vault
   gather_facts: false
   any_errors_fatal: true
   become: true
   tasks:
-    - name: Check the file and its setting
+    - name: Check the plugin and its setting
       ansible.builtin.raw: grep -x plugin /usr/local/lib/vault-plugins/example && grep plugin_directory /etc/vault.d/vault.hcl
+      changed_when: false
+
+    - name: Check the node ID and the drop-in
+      ansible.builtin.raw: grep 'node_id.*"new-{{ inventory_hostname }}"' /etc/vault.d/vault.hcl && systemctl show vault | grep -x Nice=3
       changed_when: false
 
 - name: Verify the recovered data

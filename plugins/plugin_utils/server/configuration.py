@@ -22,7 +22,6 @@ from ...module_utils.base.disk.paths import make_directory
 from ...module_utils.base.door.marks import Private, on_controller
 from ...module_utils.base.errors import ConfigurationError, CustodesError, TlsError
 from ...module_utils.base.untrusted import MAX_BYTES
-from ...module_utils.report.model import Note
 from ...module_utils.vault.backup.servers.configuration_risks import find_risks
 from ...module_utils.vault.backup.servers.configuration_snapshots import Fetched, SavedHost
 from ...module_utils.vault.node.server.program import read_binary
@@ -30,10 +29,12 @@ from ...module_utils.vault.recovery.rebuild import conversion
 from ...module_utils.vault.recovery.rebuild.certificate_steps import CA_FILE
 from ...module_utils.vault.recovery.rebuild.rewrite import match_sources
 from ...module_utils.vault_api.login.auth import find_token
-from .. import run_state
+from ...module_utils.vault_api.sites.active import get_active_hosts
 from ..ansible_core import Result, to_plain
 from ..door.task import Task
+from ..inputs.paths import operator_path
 from ..inputs.stores import find_key, stores, with_key
+from ..inputs.texts import server_address
 from ..inputs.variables import Reader, read_set
 from ..terminal.prompts import ask
 from .node_certificates import read_operator_certificate
@@ -41,6 +42,7 @@ from .node_certificates import read_operator_certificate
 _WORK_DIRECTORY = Path(constants.DEFAULT_LOCAL_TMP, "custodes-rebuild")
 """The decrypted files can contain secrets. Ansible removes this directory, however the run ends."""
 _CERTIFICATE, _KEY, _CA = (f"vault_server_{name}" for name in ("tls_cert", "tls_key", "ca_cert"))
+_PAIR = (_CERTIFICATE, _KEY)
 _OF_CLUSTER = [f"vault_server_{name}" for name in ("product", "cluster_name", "seal_type")]
 _ENVIRONMENT = "vault_server_environment"
 
@@ -50,14 +52,14 @@ class Choice:
     """What a configuration snapshot gives to one new host.
 
     Attributes:
-        variables: the saved options of vault_server that the operator has not set.
-        missing: the options that name a file of the controller, each with a description. The program needs them.
+        variables: the saved options of vault_server that the operator has not set, and the paths of the certificates.
+        missing: a description of each unset option that names a file of the controller, by its name.
         bring: a line for each thing that the operator must bring.
     """
 
     source: conversion.Source
     variables: dict[str, Any]
-    missing: list[str]
+    missing: dict[str, str]
     bring: list[str]
 
 
@@ -87,25 +89,21 @@ def choose(task: Task) -> Plan:
 
 
 def _choose(task: Task, reader: Reader) -> Plan:
-    groups = task.variables["groups"]
-    if groups.get("vault_site_b") or reader.get("vault_recovery_nodes"):
-        raise _refuse(
-            "a recovery builds no servers with vault_site_b or vault_recovery_nodes. Use only the group vault"
-        )
+    names = get_active_hosts(task.variables)
     fetched, identity = _fetch(task, reader)
     nodes = {name: host for name, host in fetched["hosts"].items() if host["variables"]}
     clusters = {str([node["variables"].get(name) for name in _OF_CLUSTER]) for node in nodes.values()}
     if not nodes:
         raise _refuse(f"{fetched['name']} has no node of the role vault_server. Set configuration_snapshot to another")
-    if len(clusters) > 1 and not set(groups["vault"]) <= nodes.keys():
+    if len(clusters) > 1 and not set(names) <= nodes.keys():
         raise _refuse(f"the nodes {', '.join(nodes)} are of several clusters. Give each host the name of its node")
-    sources = match_sources(nodes, groups["vault"])
+    sources = match_sources(nodes, names)
     task.consent.require(*find_risks(fetched, list(dict.fromkeys(sources.values()))))
 
     hosts = {}
     for host, name in sources.items():
         hosts[host] = _choose_for_host(task, host, nodes[name], f"{fetched['path']}/{name}")
-    first = nodes[sources[groups["vault"][0]]]["variables"]
+    first = nodes[sources[names[0]]]["variables"]
     variables = {"vault_recovery_age_identity": identity, "vault_product": first["vault_product"]}
     if _CA in first:
         # The commands in the record of the recovery name this file, so it must outlast the unpacked ones.
@@ -157,42 +155,54 @@ def _choose_for_host(task: Task, host: str, node: SavedHost, directory: str) -> 
     # hostvars lacks the variables of an import_playbook.
     given = {*of_host, *task.variables}
     saved = dict(old)
-    # The recovery names each node after its host.
-    saved.pop("vault_server_node_id", None)
+    name = Path(directory).name
+    if name != host:
+        saved.pop("vault_server_node_id", None)
     binary = read_set(of_host, ["vault_binary"]).get("vault_binary")
     if binary and "vault_server_install_method" not in given:
         program = read_binary(controller_path(binary))
         saved.update(vault_server_install_method="binary", vault_server_binary_on_host=False)
         saved.update(vault_server_binary=program["path"], vault_server_checksum=f"sha256:{program['sha256']}")
         given.add("vault_server_archive")
-    if given.isdisjoint((_CERTIFICATE, _KEY)) and not _has_usable_certificate(task, host, saved):
-        saved = {name: value for name, value in saved.items() if name not in (_CERTIFICATE, _KEY)}
+    has_own_certificate = of_host.get(_CERTIFICATE) == ""
+    url = server_address(of_host.get("vault_api_addr") or "")
+    if has_own_certificate or (given.isdisjoint(_PAIR) and not _has_usable_certificate(task, host, url, saved)):
+        saved = {option: value for option, value in saved.items() if option not in _PAIR}
+    has_certificate = has_own_certificate or _KEY in {*given, *saved}
 
-    lacking = {name: f"{name}: {text}" for name, text in node["bring"].items() if name not in {*given, *saved}}
-    missing = [line for name, line in lacking.items() if name not in (_CERTIFICATE, _KEY, _ENVIRONMENT)]
+    lacking = {option: text for option, text in node["bring"].items() if option not in {*given, *saved, *_PAIR}}
     source = conversion.Source(
-        name=Path(directory).name,
+        name=name,
         directory=f"{directory}/files",
         plugins=[plugin["dest"] for plugin in node["plugins"]],
         seal_key_files=list(filter(os.path.isabs, node["seal_key_files"])),
         needs_environment=_ENVIRONMENT in lacking,
+        has_own_certificate=has_own_certificate,
+        # Only this address is known to match the certificate.
+        url=url if has_certificate else "",
     )
-    bring = [line for name, line in lacking.items() if name not in (_CERTIFICATE, _KEY)]
+    bring = [f"{option}: {text}" for option, text in lacking.items()]
     bring += [f"the seal key {path}" for path in source.seal_key_files]
     is_shamir = old.get("vault_server_seal_type") == "shamir"
     bring.append("key shares" if is_shamir else "the KMS, and a login or key shares")
-    if _KEY not in {*given, *saved}:
+    if not has_certificate:
         bring.append(f"{_KEY}, with {_CERTIFICATE} if the address is new. Without them, a temporary CA signs a new key")
-    return Choice(source, {name: value for name, value in saved.items() if name not in given}, missing, bring)
+    lacking.pop(_ENVIRONMENT, None)
+
+    variables = {option: value for option, value in saved.items() if option not in given}
+    # The role also finds a relative path beside the inventory, and the recovery does not.
+    for option, path in read_set(of_host, [*_PAIR, _CA]).items():
+        variables[option] = operator_path(path, "files", variables=task.variables)
+    return Choice(source, variables, lacking, bring)
 
 
-def _has_usable_certificate(task: Task, host: str, saved: Mapping[str, Any]) -> bool:
+def _has_usable_certificate(task: Task, host: str, url: str, saved: Mapping[str, Any]) -> bool:
     """Return whether the snapshot has the key of a certificate that is still valid, and valid for the new host."""
     of_host = read_set(
         task.variables["hostvars"][host],
-        ["vault_api_addr", "ansible_host", "vault_recovery_tls_server_name", "vault_recovery_ca_cert", _CA],
+        ["ansible_host", "vault_recovery_tls_server_name", "vault_recovery_ca_cert", _CA],
     )
-    names = [urlsplit(of_host.get("vault_api_addr", "")).hostname, host, of_host.get("ansible_host")]
+    names = [urlsplit(url).hostname] if url else [host, of_host.get("ansible_host")]
     names.append(of_host.get("vault_recovery_tls_server_name"))
     try:
         loader = task.definition.get_loader()
@@ -204,7 +214,8 @@ def _has_usable_certificate(task: Task, host: str, saved: Mapping[str, Any]) -> 
 @on_controller
 def convert(task: Task, source: conversion.Source, deployment: Private[conversion.Deployment]) -> Result:
     """Return the ``path`` of the host's `Converted`. The role has installed the program."""
-    result = task.call("vault.node.server_tasks.describe_program", {"path": deployment.program})
+    arguments = {"path": deployment.program, "unit_file": deployment.unit_file}
+    result = task.call("vault.node.server_tasks.describe_program", arguments)
     if result.get("failed"):
         return result
     path = _WORK_DIRECTORY / f"{task.host}.json"
@@ -221,7 +232,6 @@ def plan_backups(task: Task, urls: Sequence[str]) -> Result:
         question = "Token of an administrator, from before the snapshot, to start the backups. Leave it empty to skip"
         login = {"token": (ask(question, True) or "").strip()}
         if not login["token"]:
-            run_state.report(Note("THE NEW HOSTS HAVE NO BACKUP. Run protect_vault."))
             return {"variables": {}}
     # VAULT_ADDR and VAULT_CACERT may still be those of the lost cluster.
     variables: dict[str, Any] = {"vault_protect_vault": {**login, "url": urls[0]}}

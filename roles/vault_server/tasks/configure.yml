@@ -2,11 +2,7 @@
 - name: Create the user that runs Vault
   custodes.security_dr._call:
     on_host: vault.node.server_tasks.apply
-    account:
-      name: "{{ vault_server_user }}"
-      groups: ["{{ vault_server_user }}"]
-      home: "{{ vault_server_config_directory }}"
-      shell: /usr/sbin/nologin
+    account: "{{ __vault_server_account }}"
 
 # Vault validates the new configuration in a temporary directory, even in check mode. This does not affect the running
 # node.
@@ -38,13 +34,7 @@
         content: >-
           {{ lookup('ansible.builtin.file', vault_server_tls_key | custodes.security_dr._call('inputs.paths.operator_path', 'files'), rstrip=false)
           | custodes.security_dr.file_text if vault_server_tls_key else '' }}
-    directories:
-      # Other programs, such as the snapshot agent, read the CA certificate in this directory.
-      - {path: "{{ vault_server_config_directory }}", mode: "0755"}
-      - {path: "{{ vault_server_config_directory }}/tls", mode: "0750"}
-      - {path: "{{ __vault_server_environment_file | dirname }}", mode: "0700"}
-      - {path: "{{ vault_server_data_path }}", mode: "0700", user_owned: true}
-      - {path: "{{ vault_server_log_directory }}", mode: "0750", user_owned: true}
+    directories: "{{ __vault_server_directories }}"
     protect_data: "{{ vault_server_protect_data | bool and __vault_server_has_data }}"
     backup_directory: /var/backups/custodes-replaced
     started_file: "{{ __vault_server_started_file }}"

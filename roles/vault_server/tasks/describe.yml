@@ -1,11 +1,7 @@
 ---
 # For rebuild_vault: installs only the program, which no configuration snapshot contains. The recovery installs the rest.
 # __vault_server_old_node is a Source of plugins/module_utils/vault/recovery/rebuild/conversion.py.
-- name: Check whether the host already has a server with data
-  ansible.builtin.stat:
-    path: "{{ vault_server_data_path }}/vault.db"
-    get_checksum: false
-  register: __vault_server_data
+# The playbook has registered __vault_server_data, and with two sites __vault_server_sites.
 
 # The configuration needs the checksum of the plugin. Its file has a name of its own, so no running server notices it.
 - name: Install the KMS plugin for the rebuild
@@ -24,18 +20,18 @@
     service: "{{ vault_server_service }}"
   when: vault_server_audit_file is match('/(?!dev/)') and not __vault_server_has_data
 
+- name: Prepare the rebuilt host for a failover
+  ansible.builtin.include_tasks: join_site.yml
+  when: __vault_server_site | length > 0 and not __vault_server_has_data
+
 - name: Describe the server for the recovery
   custodes.security_dr._call:
     on_controller: server.configuration.convert
     source: "{{ __vault_server_old_node }}"
     deployment:
       program: "{{ __vault_server_program }}"
-      user: "{{ vault_server_user }}"
-      service: "{{ vault_server_service }}"
-      port: "{{ vault_server_listen_address | regex_search('[0-9]+$') }}"
-      config_directory: "{{ vault_server_config_directory }}"
-      data_path: "{{ vault_server_data_path }}"
-      log_directory: "{{ vault_server_log_directory }}"
+      account: "{{ __vault_server_account }}"
+      directories: "{{ __vault_server_directories }}"
       config_file: "{{ __vault_server_config_file }}"
       config: "{{ lookup('ansible.builtin.template', 'vault.hcl.j2') }}"
       unit_file: "{{ __vault_server_unit_file }}"
@@ -44,7 +40,5 @@
       environment: "{{ lookup('ansible.builtin.template', 'vault.env.j2') }}"
       ca_file: "{{ __vault_server_ca_file }}"
       ca: "{{ __vault_server_ca }}"
-      certificate_file: "{{ vault_server_tls_cert_file }}"
-      key_file: "{{ vault_server_tls_key_file }}"
       options: "{{ __vault_server_saved }}"
   register: __rebuild_converted # noqa: var-naming[no-role-prefix]

@@ -29,6 +29,18 @@ __vault_server_lacks_plugin: >-
 __vault_server_extra_settings: "{{ (vault_server_extra_config | default('', true) ~ '\n')
   | custodes.security_dr._call('server.settings.read_settings', 'vault_server_extra_config') }}"
 
+__vault_server_account:
+  name: "{{ vault_server_user }}"
+  groups: ["{{ vault_server_user }}"]
+  home: "{{ vault_server_config_directory }}"
+  shell: /usr/sbin/nologin
+__vault_server_directories:
+  # Other programs, such as the snapshot agent, read the CA certificate in this directory.
+  - {path: "{{ vault_server_config_directory }}", mode: "0755"}
+  - {path: "{{ vault_server_config_directory }}/tls", mode: "0750"}
+  - {path: "{{ __vault_server_environment_file | dirname }}", mode: "0700"}
+  - {path: "{{ vault_server_data_path }}", mode: "0700", user_owned: true}
+  - {path: "{{ vault_server_log_directory }}", mode: "0750", user_owned: true}
 __vault_server_config_file: "{{ vault_server_config_directory }}/{{ vault_server_product }}.hcl"
 # The vendor's package gives the configuration directory to Vault's user at each upgrade. That user must never choose the
 # environment, because the unit runs a command as root with it.

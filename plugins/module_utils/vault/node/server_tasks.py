@@ -54,13 +54,16 @@ def upload(task: HostTask, files: dict[str, str], reads_back: bool, agent_name: 
 
 
 @on_host
-def describe_program(task: HostTask, path: str) -> Result:
-    """Return the ``program`` that the role vault_server has installed, which belongs to root."""
+def describe_program(task: HostTask, path: str, unit_file: str) -> Result:
+    """Return the ``program`` that the role vault_server has installed, with the operator's drop-ins of its unit."""
     found = parse_version_output(task.run_program([path, "version"]).stdout)
     if not found:
         raise RecoveryError(f"Cannot use {path}: it prints no version of Vault or OpenBao. Set vault_binary.")
     tree = Tree(Account(name="root", groups=["root"], home="", shell=""), {})
     entry = tree.add_large(path)
+    for drop_in in sorted(Path(f"{unit_file}.d").glob("*.conf")):
+        if drop_in.name != "custodes-standby.conf":
+            tree.add("secret", str(drop_in))
     program = InstalledProgram(product=found[0], version=found[1], path=entry["path"], entries=[*tree.entries.values()])
     return {"program": program}
 

@@ -25,6 +25,7 @@ from .engine.step import BaseStep, OnHosts, Work, skip_passed
 from .rebuild import namespace_steps, old_machines, survey
 from .rebuild.conversion import read_converted
 from .rebuild.progress import KitRun, NamespaceRun, RebuildRun
+from .rebuild.questions import is_converted
 from .replace import survey as replace_survey
 from .replace.progress import ReplaceRun
 
@@ -62,9 +63,13 @@ def _read_servers(context: Context) -> RebuildRun:
     kit, hostvars = context.inventory.kit, context.inventory.hostvars
     converted = {host.name: one for host in context.settings.hosts if (one := read_converted(hostvars, host.name))}
     if converted:
-        servers = {host: one.server for host, one in converted.items()}
-        plugins = {sha256: path for one in converted.values() for sha256, path in one.files.items()}
-        return RebuildRun(servers, own_pki=recall_servers(kit).own_pki if kit else None, files=plugins)
+        return RebuildRun(
+            servers={host: one.server for host, one in converted.items()},
+            own_pki=recall_servers(kit).own_pki if kit else None,
+            node_ids={host: one.node_id for host, one in converted.items()},
+            urls={host: one.url for host, one in converted.items()},
+            files={sha256: path for one in converted.values() for sha256, path in one.files.items()},
+        )
     if kit is None:
         return RebuildRun()
     saved = read_servers(kit)
@@ -77,7 +82,8 @@ def _request_survey(context: Context) -> list[Operation]:
     except CustodesError as error:
         context.note(f"This recovery needs running servers, because it cannot build them. {error}")
         return []
-    if servers and survey.may_be_blank(context.settings):
+    may_build = survey.may_build(context.settings) or is_converted(context)
+    if servers and may_build and survey.may_be_blank(context.settings):
         return survey.request_survey(context.settings, servers, context.inventory.hostvars)
     return []
 

@@ -9,7 +9,10 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.servers import collect_servers
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.saved import make_root_entry
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.saved import (
+    describe_footprint,
+    make_root_entry,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild import conversion, rewrite
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild.rewrite_secrets import (
     fill_secrets,
@@ -40,16 +43,14 @@ def convert(tmp_path):
         (tmp_path / name).write_text(text)
     shutil.copy(RELEASED_OPTIONS, tmp_path / "etc/custodes")
 
-    def convert(environment):
-        source = conversion.Source("vault-1", str(tmp_path), [PLUGIN], [SEAL_KEY], needs_environment=not environment)
+    def convert(environment, installed=(), has_own_certificate=False):
+        source = conversion.Source(
+            "vault-1", str(tmp_path), [PLUGIN], [SEAL_KEY], not environment, has_own_certificate, url=""
+        )
         deployment = conversion.Deployment(
             program="/usr/bin/bao",
-            user="openbao",
-            service="openbao",
-            port=8200,
-            config_directory="/etc/openbao",
-            data_path="/opt/openbao/data",
-            log_directory="/var/log/openbao",
+            account={"name": "openbao", "groups": ["openbao"], "home": "/etc/openbao", "shell": "/usr/sbin/nologin"},
+            directories=[{"path": "/opt/openbao/data", "mode": "0700", "user_owned": True}],
             config_file="/etc/openbao/openbao.hcl",
             config=CONFIG,
             unit_file="/etc/systemd/system/openbao.service",
@@ -58,11 +59,10 @@ def convert(tmp_path):
             environment=environment,
             ca_file="/etc/openbao/ca.pem",
             ca="",
-            certificate_file="/etc/openbao/tls/server.pem",
-            key_file="/etc/openbao/tls/server.key",
-            options={"vault_server_archive": "https://user:in-the-url@example.com"},
+            options=json.loads(RELEASED_OPTIONS.read_text())
+            | {"vault_server_archive": "https://user:in-the-url@example.com"},
         )
-        program = {"product": "OpenBao", "version": "2.6.2", "path": "/usr/bin/bao", "entries": [PROGRAM]}
+        program = {"product": "OpenBao", "version": "2.6.2", "path": "/usr/bin/bao", "entries": [PROGRAM, *installed]}
         return conversion.convert(source, deployment, program)
 
     return convert
@@ -84,6 +84,28 @@ def test_the_recovery_asks_for_what_a_released_snapshot_lacks(convert):
     asked = {need["name"] for need in converted.server["needs"]} - converted.secrets.keys()
     assert asked == {"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", SEAL_KEY}
     assert ["local.conf" in gap["text"] for gap in converted.server["gaps"]] == [True]
+
+
+def test_a_drop_in_on_the_new_host_is_kept_and_not_asked_for_again(convert):
+    path = "/etc/systemd/system/openbao.service.d/local.conf"
+    server = convert("", [make_root_entry("secret", path, "0644")]).server
+    assert (path in describe_footprint([server])["secret_files"], server["gaps"]) == (True, [])
+
+
+def test_the_certificate_of_another_tool_stays_and_the_peers_have_a_ca(convert):
+    server = convert("", has_own_certificate=True).server
+    plan = rewrite.plan_hosts({"a": server}, [rewrite.NewHost("a", "192.0.2.1")], is_seal_lost=False)["a"]
+    assert plan["server"]["tls"] == []
+    assert plan["join_ca_file"] in [entry["path"] for entry in plan["server"]["entries"] if "content" in entry]
+
+
+def test_a_chosen_node_id_and_address_reach_the_configurations(convert):
+    hosts = [rewrite.NewHost("a", "a.example.com", "", "id-a", "https://a.example.com:443"), rewrite.NewHost("b", "b")]
+    plans = rewrite.plan_hosts({"a": convert("").server}, hosts, is_seal_lost=False)
+    own, other = (rewrite.read_config(plans[name]["server"]) for name in "ab")
+    assert (own.raft_options["node_id"], other.raft_options["node_id"]) == ("id-a", "b")
+    assert own.api_addr == "https://a.example.com:443"
+    assert "https://a.example.com:443" in str(plans["b"]["server"]["entries"])
 
 
 def test_the_server_is_valid_and_names_the_old_node(convert):

@@ -87,7 +87,7 @@ def list_foreign(footprint: Footprint) -> list[str]:
         paths += _list_drop_ins(unit)
     for directory in filter(os.path.isdir, footprint["config_paths"]):
         paths += sorted(list_directory(directory))
-    saved = set(map(_locate, [*footprint["config_files"], *footprint["unit_files"]]))
+    saved = set(map(_locate, [*footprint["config_files"], *footprint["unit_files"], *footprint["secret_files"]]))
     found = dict.fromkeys(_locate(path) for path in paths if os.path.lexists(path))
     return [path for path in found if path not in saved]
 

@@ -120,7 +120,7 @@ class SavedServer(_LaterFields):
 
 
 class InstalledProgram(TypedDict):
-    """A server's program on a host. `entries` has its parents, its link, and the large file with the path `path`."""
+    """A server's program on a host. `entries` has the large file `path`, its link, and each drop-in as a secret."""
 
     product: str
     version: str

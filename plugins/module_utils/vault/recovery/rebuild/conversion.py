@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Container, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path, PurePosixPath
 from typing import Any
@@ -21,21 +21,26 @@ from ....base.untrusted import MAX_BYTES, load_json
 from ....formats import hcl
 from ....formats.hcl_tokens import Scalar
 from ....formats.pem import select_certificates
+from ....pki.node_certificates import read_system_bundle
 from ....vault_api.configuration import parse_environment
 from ...backup.servers.configuration_files import VARIABLES
 from ...node.server import public_config, texts
 from ...node.server.large_files import identify
 from ...node.server.saved import (
+    Account,
     Entry,
     Gap,
     InstalledProgram,
     Kind,
+    ListenerTls,
     Need,
     SavedServer,
     format_placeholder,
     make_root_entry,
+    select,
 )
 from ...streams import open_large
+from .rewrite import JOIN_CA
 
 _RESULT = "__rebuild_converted"
 """The variable of a host whose ``path`` is the file with its `Converted`."""
@@ -54,6 +59,8 @@ class Source:
         plugins: the paths of its plugins.
         seal_key_files: the paths of its static seal keys, which no snapshot has.
         needs_environment: whether the recovery must get the values of its variables, which no snapshot has either.
+        has_own_certificate: whether another tool writes the certificate and the key on the new host.
+        url: the address that the new node must have, or "" to let the recovery choose.
     """
 
     name: str
@@ -61,6 +68,8 @@ class Source:
     plugins: Sequence[str]
     seal_key_files: Sequence[str]
     needs_environment: bool
+    has_own_certificate: bool
+    url: str
 
     def read(self, path: str) -> str:
         """Return the text of a file of the node, or "" if the snapshot lacks it. Raises OSError."""
@@ -75,18 +84,14 @@ class Deployment:
 
     Attributes:
         program: the path that the unit runs.
-        port: that of the API.
+        directories: the ``path``, ``mode`` and ``user_owned`` of each.
         config, unit, environment, ca: the text of the file with the same name. `ca` can be "".
-        options: the content of `VARIABLES`, which the next configuration snapshot needs.
+        options: the role's options, which the next configuration snapshot reads in `VARIABLES`.
     """
 
     program: str
-    user: str
-    service: str
-    port: int
-    config_directory: str
-    data_path: str
-    log_directory: str
+    account: Account
+    directories: list[dict[str, Any]]
     config_file: str
     config: str
     unit_file: str
@@ -95,9 +100,11 @@ class Deployment:
     environment: str
     ca_file: str
     ca: str
-    certificate_file: str
-    key_file: str
     options: dict[str, Any]
+
+    def get(self, option: str) -> str:
+        """Return an option by its name without the role's prefix."""
+        return str(self.options[f"vault_server_{option}"])
 
 
 @dataclass(frozen=True, repr=False)
@@ -105,11 +112,14 @@ class Converted:
     """The input of the recovery for one host.
 
     Attributes:
+        url: see `Source`.
         files: the path of each plugin on the controller, by its checksum.
         secrets: the values of the server's needs, as far as they are known. The journal must not get them.
     """
 
     server: SavedServer
+    node_id: str
+    url: str
     files: dict[str, str]
     secrets: dict[str, str]
 
@@ -129,14 +139,11 @@ def convert(source: Source, deployment: Deployment, program: InstalledProgram) -
     old = load_json(source.read(VARIABLES), dict)
     old_config = source.read(f"{old.get('vault_server_config_directory')}/{old.get('vault_server_product')}.hcl")
     unknown_names = old["environment_names"] if source.needs_environment else []
-    files = _Files(deployment.user)
-    for entry in program["entries"]:
-        files.entries[entry["path"]] = entry
-    files.add("directory", deployment.config_directory, "0755")
-    files.add("directory", f"{deployment.config_directory}/tls", "0750")
-    files.add("directory", deployment.data_path, "0700", is_users=True)
-    files.add("directory", deployment.log_directory, "0750", is_users=True)
-    files.add("directory", str(PurePosixPath(deployment.environment_file).parent), "0700")
+    files = _Files(deployment.account["name"], program["entries"])
+    for directory in deployment.directories:
+        files.add("directory", directory["path"], directory["mode"], is_users=directory.get("user_owned", False))
+    for drop_in in select(program["entries"], "secret"):
+        files.add_need(drop_in["path"], "a drop-in of the unit", is_file=True)
 
     options = texts.map_options(hcl.parse(deployment.config).items, files.withhold_option)
     files.add("config", deployment.config_file, "0640")["content"] = texts.format_config(options)
@@ -146,57 +153,59 @@ def convert(source: Source, deployment: Deployment, program: InstalledProgram) -
         files.add("certificate", deployment.ca_file, "0644")["content"] = select_certificates(deployment.ca)
     for path in source.seal_key_files:
         files.add("secret", path, "0640")["is_for_seal"] = True
-        files.needs.append(Need(name=path, description="the static seal key", is_file=True, is_for_seal=True))
+        files.add_need(path, "the static seal key", is_file=True, is_for_seal=True)
     for path in source.plugins:
         files.add_plugin(path, source.directory + path)
     names = sorted({*unknown_names, *parse_environment(deployment.environment)})
     files.add_secret_file(VARIABLES, json.dumps({**deployment.options, "environment_names": names}, indent=4))
+    tls = []
+    if source.has_own_certificate:
+        # The recovery writes this file only together with a certificate.
+        join_ca = files.add("certificate", f"{deployment.get('config_directory')}/{JOIN_CA}", "0644")
+        join_ca["content"] = select_certificates(deployment.ca) or read_system_bundle()
+    else:
+        listener = ListenerTls(
+            certificate=files.describe("certificate", deployment.get("tls_cert_file"), "0640"),
+            key=files.describe("secret", deployment.get("tls_key_file"), "0640"),
+            old_certificate=select_certificates(source.read(old.get("vault_server_tls_cert_file", ""))),
+            client_ca_file="",
+        )
+        tls.append(listener)
 
     server: SavedServer = {
         "product": program["product"],
         "version": program["version"],
-        "service": deployment.service,
+        "service": deployment.get("service"),
         "program": program["path"],
         "command": f"{deployment.program} server -config={deployment.config_file}",
         "names": sorted({source.name, *_ADVERTISED_HOST.findall(old_config)}),
-        "port": deployment.port,
-        "data_path": deployment.data_path,
-        "account": {
-            "name": deployment.user,
-            "groups": [deployment.user],
-            "home": deployment.config_directory,
-            "shell": "/usr/sbin/nologin",
-        },
-        "tls": [
-            {
-                "certificate": files.describe("certificate", deployment.certificate_file, "0640"),
-                "key": files.describe("secret", deployment.key_file, "0640"),
-                "old_certificate": select_certificates(source.read(old.get("vault_server_tls_cert_file", ""))),
-                "client_ca_file": "",
-            }
-        ],
+        "port": int(deployment.get("listen_address").rpartition(":")[2]),
+        "data_path": deployment.get("data_path"),
+        "account": deployment.account,
+        "tls": tls,
         "entries": list(files.entries.values()),
         "seal_variables": [name for name in names if "_SEAL_" in name],
         "needs": files.needs,
-        "gaps": list(_iter_drop_ins(source, deployment.unit_file)),
+        "gaps": list(_iter_drop_ins(source, deployment.unit_file, files.entries)),
         "rotated_logs": [],
     }
-    return Converted(server, files.plugins, files.secrets)
+    return Converted(server, deployment.get("node_id"), source.url, files.plugins, files.secrets)
 
 
-def _iter_drop_ins(source: Source, unit_file: str) -> Iterator[Gap]:
+def _iter_drop_ins(source: Source, unit_file: str, installed: Container[str]) -> Iterator[Gap]:
     """A drop-in can need anything of the old host, so the operator decides."""
     for file in sorted(Path(f"{source.directory}{unit_file}.d").glob("*.conf")):
-        text = f"Install {unit_file}.d/{file.name} again if you need it. configuration_snapshot_fetch unpacks it."
-        yield Gap(text=text, is_for_seal=False)
+        if (path := f"{unit_file}.d/{file.name}") not in installed:
+            text = f"Install {path} again if you need it. configuration_snapshot_fetch unpacks it."
+            yield Gap(text=text, is_for_seal=False)
 
 
 class _Files:
     """Collects the entries, each after its parents, and keeps their secrets apart. See `Converted`."""
 
-    def __init__(self, user: str) -> None:
+    def __init__(self, user: str, installed: Sequence[Entry]) -> None:
         self._user = user
-        self.entries: dict[str, Entry] = {}
+        self.entries = {entry["path"]: entry for entry in installed}
         self.needs: list[Need] = []
         self.secrets: dict[str, str] = {}
         self.plugins: dict[str, str] = {}
@@ -220,7 +229,7 @@ class _Files:
 
     def add_secret_file(self, path: str, text: str) -> None:
         self.add("secret", path, "0600")["group"] = "root"
-        self.needs.append(Need(name=path, description="a file of the role", is_file=True, is_for_seal=False))
+        self.add_need(path, "a file of the role", is_file=True)
         self.secrets[path] = text
 
     def add_environment(self, path: str, text: str, unknown_names: Sequence[str]) -> None:
@@ -231,7 +240,7 @@ class _Files:
                 if public_config.is_public_variable(name, value):
                     return value
                 self.secrets[name] = value
-            return self._add_need(name, f"the variable {name} in {path}")
+            return self.add_need(name, f"the variable {name} in {path}")
 
         text += "".join(f'{name}=""\n' for name in unknown_names)
         entry = self.add("environment", path, "0600")
@@ -242,8 +251,9 @@ class _Files:
             return value
         name = f"option.{len(self.secrets)}"
         self.secrets[name] = str(value)
-        return self._add_need(name, f"the option {keys[-1]}")
+        return self.add_need(name, f"the option {keys[-1]}")
 
-    def _add_need(self, name: str, description: str) -> str:
-        self.needs.append(Need(name=name, description=description, is_file=False, is_for_seal=False))
+    def add_need(self, name: str, description: str, *, is_file: bool = False, is_for_seal: bool = False) -> str:
+        """Return the placeholder of the new need."""
+        self.needs.append(Need(name=name, description=description, is_file=is_file, is_for_seal=is_for_seal))
         return format_placeholder(name)

@@ -114,6 +114,8 @@ def _after_restore(context: Context) -> Iterator[Step]:
         yield Step.TAKE_OVER
         if context.state.get("has_incomplete_takeover") and has_built_hosts(context):
             yield Step.LEAVE_NOTE
+    elif questions.is_converted(context) and context.takes_over is not False:
+        yield Step.NOTE_MISSING_BACKUPS
 
 
 def _checks_kit(context: Context) -> bool:

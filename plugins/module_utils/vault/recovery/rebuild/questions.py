@@ -145,7 +145,7 @@ def is_takeover(context: Context) -> bool | None:
 
 def is_converted(context: Context) -> bool:
     """Return whether the servers are from a configuration snapshot."""
-    return any(read_converted(context.inventory.hostvars, host) for host in context.run.hosts.values())
+    return any(read_converted(context.inventory.hostvars, host.name) for host in context.settings.hosts)
 
 
 def has_typed_purpose(context: Context) -> bool:

@@ -3,8 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Plan a server for each new host from the saved servers. This is pure, and a plan has no secret.
 
-A new host gets the saved server with its inventory name, or else the next one. It keeps the old ports, and its node ID
-is the inventory name. The first OpenBao node gets no retry_join, because it can hang with one.
+A new host gets the saved server with its inventory name, or else the next one. It keeps the old ports. The first
+OpenBao node gets no retry_join, because it can hang with one.
 """
 
 from __future__ import annotations
@@ -27,17 +27,22 @@ from .rewrite_config import WILDCARDS, Identity, is_omitted, read_config, rewrit
 from .rewrite_todo import iter_todo
 from .rewrite_unit import UnitRewriter, allow_temporary_files
 
-_JOIN_CA = "custodes-join-ca.pem"
+JOIN_CA = "custodes-join-ca.pem"
 _UNLISTED_KINDS = ("parent", "directory", "link", "system_ca")
 _REMOVED_VARIABLES = ("CLUSTER_INTERFACE", "RAFT_RETRY_JOIN_AS_NON_VOTER", "RAFT_NON_VOTER")
 
 
 class NewHost(NamedTuple):
-    """A host's inventory name, the name or IP address under which others reach it, and `Survey.ip`."""
+    """A host's inventory name, the name or IP address under which others reach it, and `Survey.ip`.
+
+    The default of `node_id` is the name. That of `url` has the address, and the port of the listener.
+    """
 
     name: str
     address: str
     ip: str = ""
+    node_id: str = ""
+    url: str = ""
 
 
 class HostPlan(TypedDict):
@@ -163,17 +168,18 @@ class _Node:
         self._config = read_config(server)
         self.listener = choose_api_listener(self._config, server["port"])
         scheme = "https" if self.listener.has_tls else "http"
-        self.url = f"{scheme}://{format_host(host.address)}:{self.listener.port}"
+        self._id = host.node_id or host.name
+        self.url = host.url or f"{scheme}://{format_host(host.address)}:{self.listener.port}"
         self._cluster_url = f"https://{format_host(host.address)}:{self.listener.cluster_port}"
         directory = posixpath.dirname(self._config.files[0].name)
-        self._join_ca_file = posixpath.join(directory, _JOIN_CA) if self.listener.has_tls else ""
+        self._join_ca_file = posixpath.join(directory, JOIN_CA) if self.listener.has_tls else ""
         self._notes: list[str] = []
 
     def plan(self, nodes: Sequence[_Node], old_names: list[str], shared_name: str, *, is_seal_lost: bool) -> HostPlan:
         server = self._server
         plan: HostPlan = {
             "source": self._source,
-            "node_id": self.host.name,
+            "node_id": self._id,
             "api_url": self.url,
             "server": server,
             "join_ca_file": self._join_ca_file,
@@ -185,7 +191,7 @@ class _Node:
         # OpenBao can deadlock if the node that is initialized also tries to join.
         peers = [] if server["product"] == OPENBAO and self is nodes[0] else nodes
         joins = [self._describe_join(peer, shared_name) for peer in peers if peer is not self]
-        identity = Identity(self.host.name, self.url, self._cluster_url, format_host(self.host.ip), joins)
+        identity = Identity(self._id, self.url, self._cluster_url, format_host(self.host.ip), joins)
         configs = rewrite_config(self._config, identity, is_seal_lost=is_seal_lost)
         lost_files = [entry["path"] for entry in server["entries"] if is_seal_lost and entry.get("is_for_seal")]
         server["entries"] = [entry for entry in server["entries"] if entry["path"] not in lost_files]
@@ -208,9 +214,7 @@ class _Node:
 
     def _list_variables(self, *, is_seal_lost: bool) -> dict[str, str]:
         settings = dict.fromkeys(("API_ADDR", "REDIRECT_ADDR", "ADVERTISE_ADDR"), self.url)
-        settings.update(
-            dict.fromkeys(_REMOVED_VARIABLES, ""), CLUSTER_ADDR=self._cluster_url, RAFT_NODE_ID=self.host.name
-        )
+        settings.update(dict.fromkeys(_REMOVED_VARIABLES, ""), CLUSTER_ADDR=self._cluster_url, RAFT_NODE_ID=self._id)
         variables = {name: value for suffix, value in settings.items() for name in variable_names(suffix)}
         if is_seal_lost:
             variables.update(dict.fromkeys([*self._server["seal_variables"], *variable_names("SEAL_TYPE")], ""))

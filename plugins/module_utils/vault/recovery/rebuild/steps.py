@@ -51,4 +51,5 @@ class Step(BaseStep):
         OnHosts("Load the certificates of the cluster's PKI", certificate_steps.request_replacement),
     )
     TAKE_OVER = Work(6, takeover_steps.note_takeover, takeover_steps.AFTER_RESTORE)
+    NOTE_MISSING_BACKUPS = Work(6, takeover_steps.note_missing_backups)
     LEAVE_NOTE = Work(6, need=OnHosts("Note the restore for later agents", succession.request_backups))

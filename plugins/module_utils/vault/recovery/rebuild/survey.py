@@ -15,6 +15,7 @@ from ....base.errors import RecoveryError
 from ....net.addresses import is_address, resolve_name
 from ....pki.chain import matches_host
 from ....pki.node_certificates import read_leaf
+from ....vault_api.nodes.addresses import spelled_as
 from ....vault_api.route import Route
 from ...node.new_host.blank_host import BUILDABLE_STATES, HostState
 from ...node.origin_query import query_nodes
@@ -34,7 +35,7 @@ PROBE_SECONDS = 2.0
 
 
 def may_build(settings: Settings) -> bool:
-    """Return whether this kind of recovery builds servers on blank hosts."""
+    """Return whether this kind of recovery builds the servers of a kit on blank hosts."""
     is_restore = isinstance(settings.procedure, RestoreOptions)
     uses_inventory = bool(settings.hosts) and not (settings.nodes or settings.kubernetes)
     has_one_site = len(settings.hosts) == len(settings.production)
@@ -43,8 +44,6 @@ def may_build(settings: Settings) -> bool:
 
 def may_be_blank(settings: Settings) -> bool:
     """Return whether the hosts need a survey. Raises FileError."""
-    if not may_build(settings):
-        return False
     urls = [host.url for host in settings.hosts]
     previous = Journal.load(Path(settings.directory))
     if "" in urls or (previous and "rebuild" in previous.state):
@@ -108,11 +107,14 @@ def place_hosts(
 ) -> list[Host]:
     """Return the blank hosts with their addresses and units, and plan the servers. Raises CustodesError."""
     for host in blank:
-        progress.addresses[host.name] = _choose_address(settings, progress, host, _list_names(host, hostvars))
+        given = urlsplit(progress.urls.get(host.name, "")).hostname
+        progress.addresses[host.name] = given or _choose_address(settings, progress, host, _list_names(host, hostvars))
     if len(set(progress.addresses.values())) < len(settings.hosts):
         listed = ", ".join(f"{host} has {address}" for host, address in progress.addresses.items())
         raise _refuse(f"Several hosts have the same address: {listed}. List each host once.")
-    progress.order = list(progress.addresses)
+    # The first of vault_recovery_nodes is initialized.
+    first = [host.name for host in blank if host.url in spelled_as(settings.nodes[:1], [host.url])]
+    progress.order = list(dict.fromkeys([*first, *progress.addresses]))
     progress.plans = plan_servers(progress, is_seal_lost=False)
     return [_complete(host, progress.plans[host.name]) for host in blank]
 
@@ -123,7 +125,8 @@ def plan_servers(progress: RebuildRun, *, is_seal_lost: bool) -> dict[str, HostP
     for name in progress.order:
         address, survey = progress.addresses[name], progress.reports[name]["survey"]
         own = [ip for ip in survey["resolved"].get(address, ()) if ip in survey["addresses"]]
-        hosts.append(NewHost(name, address, own[0] if own else survey["ip"]))
+        ip = own[0] if own else survey["ip"]
+        hosts.append(NewHost(name, address, ip, progress.node_ids.get(name, ""), progress.urls.get(name, "")))
     return plan_hosts(progress.servers, hosts, is_seal_lost=is_seal_lost)
 
 

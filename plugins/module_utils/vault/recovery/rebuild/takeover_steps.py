@@ -67,6 +67,13 @@ def note_takeover(context: Context) -> None:
     )
 
 
+def note_missing_backups(context: Context) -> None:
+    """Warn in the result of rebuild_vault, because an open point or a missing answer ends its run there."""
+    backups = context.state.get("backups")
+    if not (backups and backups["running"]):
+        context.note("THE NEW HOSTS HAVE NO BACKUP. Unless this run continues with protect_vault, run that playbook.")
+
+
 def _on_hosts(describe: Callable[[Context], dict[str, Any]]) -> OnHosts:
     def request(context: Context) -> list[Operation]:
         return on_hosts(context, ["localhost"], "take_over", **describe(context))
