@@ -162,14 +162,16 @@ def add_items(reader: Reader, inventory: Inventory, sudo_rules: Rules) -> None:
 
 def _find_sudo_users(host_accounts: list[Account], groups: list[list[str]], rules: Rules) -> set[str]:
     names_by_gid: dict[str, list[str]] = defaultdict(list)
-    names_by_member: dict[str, list[str]] = defaultdict(list)
+    gids_by_member: dict[str, list[str]] = defaultdict(list)
     for name, _password, gid, members, *_rest in groups:
         names_by_gid[gid].append(f"%{name}")
         for member in members.split(","):
-            names_by_member[member.strip()] += [f"%{name}", f"%#{gid}"]
+            gids_by_member[member.strip()].append(gid)
     users = set()
     for account in host_accounts:
-        group_names = [f"%#{account.gid}", *names_by_gid[account.gid], *names_by_member[account.name]]
+        # A process has only the IDs of its groups, and one ID can have several names.
+        gids = [account.gid or "0", *gids_by_member[account.name]]
+        group_names = [name for gid in gids for name in (f"%#{gid}", *names_by_gid[gid])]
         if rules.allows_root([account.name, f"#{account.uid}", *group_names]):
             users.add(account.name)
     return users

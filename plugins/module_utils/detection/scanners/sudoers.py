@@ -64,11 +64,13 @@ class Rules:
     def _matches(self, kind: str, entries: Sequence[str], names: Collection[str]) -> bool:
         """Return whether a list includes one of the names. As in sudo, the last matching entry decides."""
         pending, expanded = [(entry, True) for entry in entries], set()
+        # By default, sudo ignores the case of a user's or a group's name.
+        folded = {name.lower() for name in names}
         while pending:
             entry, is_included = pending.pop()
             name = entry.lstrip("! ")
             is_included ^= entry.count("!") % 2 == 1
-            if name in names:
+            if name.lower() in folded and (kind, name) not in self._aliases:
                 return is_included
             if name not in expanded:
                 expanded.add(name)

@@ -24,6 +24,10 @@ FILE = "/etc/sudoers.d/team"
         (FILE, '"%ops" ALL=(postgres) ALL, (root) ALL', True),
         (FILE, "%#1000 ALL=ALL", True),
         (FILE, "%ada ALL=ALL", True),
+        (FILE, "Ada ALL=ALL", True),
+        (FILE, "%Ops ALL=ALL", True),
+        (FILE, "%twin ALL=ALL", True),
+        (FILE, "User_Alias ADA = bob\nADA ALL=ALL", False),
         (FILE, r"%domain\ admins ALL=ALL", True),
         (FILE, '"%domain admins" ALL=ALL', True),
         (FILE, r"%domain\x20admins ALL=ALL", True),
@@ -43,7 +47,7 @@ FILE = "/etc/sudoers.d/team"
 def test_the_rules_decide_whose_password_is_watched(tmp_path: Path, path: str, text: str, is_administrator) -> None:
     tree = Tree(tmp_path)
     tree.file("/etc/shadow", "ada:$6$salt$one:1::::::\n", 0o600)
-    tree.file("/etc/group", "ada:x:1000:\nops:x:50:bob,ada\ndomain admins:x:51:ada\n")
+    tree.file("/etc/group", "ada:x:1000:\nops:x:50:bob,ada\ndomain admins:x:51:ada\ntwin:x:50:\n")
     tree.file(path, text)
     assert ("/etc/shadow:ada, who can become root" in tree.persistence().items) == is_administrator
 
