@@ -373,7 +373,7 @@ def test_repeated_command_has_nothing_to_do(
         "-e", f"@{kit}/recovery.yml", "-e", json.dumps(check), "custodes.security_dr.list_vault_snapshots"
     )
     assert rerun.rc == 0, rerun.output
-    assert re.search(rf"{serving.snapshot.name} 0h \d+m \d+ KiB \w+ verified", rerun.flat_output)
+    assert re.search(rf"{serving.snapshot.name} [\d.]+ (s|min)( \d+ s)? \d+ KiB \w+ verified", rerun.flat_output)
     assert rerun.flat_output.count("Nothing to do: every node still returns every canary") == 1
     assert "host pattern" not in rerun.flat_output
     assert sorted(directory.iterdir()) == before
