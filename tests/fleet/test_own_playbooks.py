@@ -31,8 +31,21 @@ def list_alerts(world):
     return [one["summary"] for one in opened if one["severity"] not in ("info", "low")]
 
 
-def test_protect_vault_pages_nobody(world):
+def test_a_play_with_inner_declarations_pages_nobody(world):
     check(world.start("-i", "inventory", ROLLOUT, cwd=world.home).finish())
+    role = {"name": "custodes.security_dr.host_detection"}
+    begin, end = ({"import_role": {**role, "tasks_from": f"{name}_changes"}} for name in ("begin", "end"))
+    outer, inner = ({"shell": f"mkdir -p /etc/cron.d; echo '@daily root true' > /etc/cron.d/{name}"} for name in "ab")
+    tasks = [begin, outer, {"block": [begin, end], "when": False}, begin, inner, end, end]
+    play = {"hosts": "vault", "become": True, "gather_facts": False, "tasks": tasks}
+    (world.home / "site.yml").write_text(json.dumps([play]))
+    check(world.start("-i", "inventory", "site.yml", cwd=world.home).finish())
+    accepted = {one["subject"] for one in list_events(world) if one.get("accepted_by")}
+    assert accepted >= {"/etc/cron.d/a", "/etc/cron.d/b"}
+    assert list_alerts(world) == []
+
+
+def test_protect_vault_pages_nobody(world):
     world.protect()
     assert list_alerts(world) == []
 

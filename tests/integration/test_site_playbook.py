@@ -82,7 +82,7 @@ def test_a_play_can_declare_its_changes_on_a_host_without_the_scanner(tmp_path: 
     play = {"hosts": "app", "gather_facts": False, "vars": {"ansible_python_interpreter": sys.executable}}
     finished = run(tmp_path, "site.yml", [{**play, "tasks": tasks}])
     assert finished.rc == 0, finished.output
-    assert re.search(r"ok=1 +changed=0 .* skipped=1", finished.output), finished.output
+    assert re.search(r"ok=3 +changed=0 .* skipped=1", finished.output), finished.output
 
 
 def test_the_playbook_of_a_kit_fails_without_a_host(tmp_path: Path) -> None:
