@@ -227,6 +227,11 @@ def test_plugins_run_on_python_3_9() -> None:
     assert [plugin for plugin in python_files("plugins") if not postpones_annotations(plugin)] == []
 
 
+def test_module_utils_have_no_bare_assignment_in_an_index() -> None:
+    """Python 3.9 needs parentheses there, which the option feature_version of `ast.parse` does not check."""
+    assert [path for path in MODULE_UTILS if re.search(r"[\w\])]\[\s*\w+ := ", path.read_text("utf-8"))] == []
+
+
 @pytest.mark.slow
 def test_execution_environment_provides_all_plugin_imports() -> None:
     requirements = (ROOT / "meta" / "ee-requirements.txt").read_text(encoding="utf-8").split()

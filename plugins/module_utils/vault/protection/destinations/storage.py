@@ -83,7 +83,8 @@ class Attachments:
         """Add the CA of that URL if it has one, and return the agent's option for it."""
         if not certificates:
             return {}
-        self.files[path := f"{self.directory}/{HEARTBEAT_CA_FILE}"] = certificates
+        path = f"{self.directory}/{HEARTBEAT_CA_FILE}"
+        self.files[path] = certificates
         return {"ca_cert": path}
 
     def select_secrets(self, config: Any, given: Mapping[str, str]) -> dict[str, str]:
