@@ -31,7 +31,7 @@ _FIELDS_OF_FAILURE = ("failed", "msg", "error_type", "exception")
 
 
 class Launcher(NamedTuple):
-    """Another way to start a function on a host. All of its arguments take the pipe, and so reach no disk.
+    """Another way to start a function on a host.
 
     Attributes:
         python: the path of the interpreter.
@@ -80,18 +80,25 @@ class Task(PipingAction):
         return self.open_consent(self.variables)
 
     def call(
-        self, function: str, arguments: Mapping[str, Any], *, check_mode: bool = False, launcher: Launcher | None = None
+        self,
+        function: str,
+        arguments: Mapping[str, Any],
+        *,
+        check_mode: bool = False,
+        launcher: Launcher | None = None,
+        needs_pipe: bool = False,
     ) -> Result:
         """Return the result of a function on `host`, also if it has failed. Raises AnsibleError.
 
         Args:
             function: the dotted name below module_utils.
             check_mode: change nothing, even if this task may.
+            needs_pipe: keep the arguments off the disks, even if they have no key shares.
         """
         functions.locate(function, Place.HOST)
         with self._checking(check_mode):
             send = partial(self._launch, launcher, function) if launcher else partial(self._send, function)
-            return self.run_with_consent(partial(self._pipe_to, send, always=bool(launcher)), arguments)
+            return self.run_with_consent(partial(self._pipe_to, send, always=needs_pipe), arguments)
 
     def run_module(self, name: str, options: Mapping[str, Any], *, check_mode: bool = False) -> Result:
         """Return the result of a module for users on `host`, by its full name. Raises AnsibleError."""

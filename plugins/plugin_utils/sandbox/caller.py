@@ -99,7 +99,9 @@ class Caller:
         host = self.place.host
         launcher = Launcher(INTERPRETER, partial(limit_command, limits=self.limits)) if host else None
         arguments = {**arguments, "place": signature.dump(self.place)}
-        result = self.task.call(function, arguments, check_mode=check_mode, launcher=launcher)
+        # A loan has the credentials of the seal, which may open each snapshot.
+        needs_pipe = bool(host or self.place.loan)
+        result = self.task.call(function, arguments, check_mode=check_mode, launcher=launcher, needs_pipe=needs_pipe)
         if host and result.get("failed"):
             advice = "" if "error_type" in result else f" {result.get('module_stderr', ''):.400} {_NEEDS_AGENT}"
             result["msg"] = f"On {host.name}: {result.get('msg')}{advice}"

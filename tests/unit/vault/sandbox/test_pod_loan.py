@@ -22,6 +22,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.server import read_pod_server
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.statefulset import StatefulSet
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.pod_program import install_program
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox.caller import Caller
+from unit.door.controller import build_task
 
 KUBECTL = r"""#!/bin/sh
 while [ "$1" != -ec ]; do shift; done
@@ -73,6 +75,16 @@ def test_a_host_gets_the_programs_and_the_seal_only_during_its_job(server, tmp_p
         assert f"{program.parent}/plugins" in node.extra_config
     assert (key.exists(), program.exists(), server.has_retry_join) == (False, False, True)
     assert {"the current key", "/the+previous+key"} <= set(loan.secrets)
+
+
+def test_the_seal_is_not_in_the_file_of_a_module_without_key_shares(server):
+    task, loan, in_file, in_pipe = build_task(), Loan.read(server), [], []
+    task.connection.has_pipelining = True
+    task._send = lambda _function, arguments: in_file.append(arguments) or {}
+    answer = {"rc": 0, "stdout": "custodes_options_pipe=/private/pipe"}
+    task._low_level_execute_command = lambda _command, in_data, **_options: in_pipe.append(in_data) or answer
+    Caller(task, Place(loan=loan, secrets=loan.secrets)).call("vault.sandbox_operations.create_escrow", {})
+    assert ("previous+key" in str(in_file), "previous+key" in str(in_pipe)) == (False, True)
 
 
 def test_output_that_kubectl_cuts_short_is_refused(server, tmp_path, monkeypatch):
