@@ -104,7 +104,7 @@ class _Comparison:
         for clue in wanted:
             if not any(clue in trace.clues for trace in traces):
                 self._report_lost(clue.path, "the live cluster nor a state that the search has read")
-        self.remarks += map(Note, search.describe())
+        self.remarks += search.describe([clue.path for clue in wanted])
 
     def add_vanished_names(self) -> None:
         """Add the objects that a wildcard selects only in an earlier state, and the deleted versions of a secret."""
@@ -126,7 +126,7 @@ class _Comparison:
         if left := traces[MAX_STATES:]:
             text = f"The run has looked back only to {traces[MAX_STATES - 1].last.title}, after {MAX_STATES} states."
             self.remarks.append(Note(f"{text} To go on, set vault_secrets_snapshot={left[0].last.request.text}."))
-        self.remarks += map(Note, search.describe())
+        self.remarks += search.describe(patterns)
 
     def _report_lost(self, path: str, places: str) -> None:
         """A secret without a current value can still have earlier versions to return."""

@@ -14,6 +14,7 @@ from typing import NamedTuple, Optional
 from ...base.errors import CustodesError, SecretsError
 from ...base.text import join_names
 from ...base.times import format_utc
+from ...report.model import Fix, Note, OpenPoint, Remark
 from ..catalog.fetch import FetchResult
 from ..catalog.inventory import take_inventory
 from ..catalog.lineage import Relation, identify, relate
@@ -121,10 +122,11 @@ class Search:
                 gone = point
         return Trace(trace.clues, last, gone)
 
-    def describe(self) -> list[str]:
-        """Return the sentences about the states that were read, and about what the search can miss."""
+    def describe(self, paths: Sequence[str]) -> list[Remark]:
+        """Return the remarks about the states that were read for the paths, and about what the search can miss."""
         read = [self._points[position] for position, found in sorted(self._contents.items()) if found is not None]
-        summary = f"The search read {len(read)} of {len(self._points)} states, back to {format_utc(read[-1].time)}"
+        summary = f"For {join_names(paths)}, the search read {len(read)} of {len(self._points)} states"
+        summary += f", back to {format_utc(read[-1].time)}"
         if len(read) < len(self._points):
             summary += f": {join_names([point.title for point in read], 20)}"
         summary += (
@@ -133,7 +135,12 @@ class Search:
         )
         if self._log_times:
             summary += f" The search also read the archived log at {', '.join(sorted(self._log_times))}."
-        return [summary, *self._failures]
+        remarks: list[Remark] = [Note(text) for text in (summary, *self._failures)]
+        gaps = (position for (lacking, having), _clues in self._group() for position in range(lacking + 1, having))
+        if unreadable := [self._points[position].title for position in gaps if position in self._contents]:
+            text = f"A later value of a vanished object may be in {join_names(unreadable)}, which cannot be read."
+            remarks.append(OpenPoint(text, Fix("Find another copy, or ask the owner whether the value is current.")))
+        return remarks
 
     def _choose(self, clue: Clue, min_reads: int) -> Optional[int]:
         """Return the position of the next state to read, or None if the search for a clue is over."""

@@ -199,11 +199,13 @@ def test_a_directory_that_neither_side_has_is_found(make_world):
     }
 
 
-def test_unreadable_snapshots_are_named_and_fail_no_comparison(make_world):
+def test_unreadable_snapshots_are_named_and_open_only_if_they_may_have_a_later_value(make_world):
     world = make_world(100, {"kv/db": (0, 96), "kv/intact": (0, 99)})
     world.live, world.unreadable = {"kv/intact"}, {97}
     result = world.compare("kv/db")
-    assert (result.hour, "cannot read 97.snap" in result.text) == (96, True)
+    assert (result.hour, "cannot read 97.snap" in result.text, result.is_open) == (96, True, True)
+    world.unreadable = {95}
+    assert not world.compare("kv/db").is_open
     assert f"between {at(96)} and {at(98)}" in result.text
     world.opened, world.unreadable = [], set(range(99))
     assert world.compare("kv/db", "kv/intact").hour == 99
