@@ -6,6 +6,7 @@
 LAB_SEED selects the losses. The ledger has what the clients have written, and only the API is its judge.
 """
 
+import json
 import random
 import time
 from contextlib import nullcontext
@@ -13,6 +14,7 @@ from dataclasses import dataclass, field
 from itertools import count
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import parse_time
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects import last_state, versioned_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.secrets_objects import Cluster
@@ -192,6 +194,57 @@ def test_a_killed_restore_continues_after_a_backup_and_hides_what_was_hidden(wor
     assert world.list_wrong() == []
 
 
+def test_the_write_of_a_client_at_the_end_of_a_replay_stays(world, monkeypatch):
+    world.create("race", 2)
+    world.back_up()
+    world.delete("secret/metadata/race")
+    write = versioned_secrets.Secret.write
+
+    def write_before_client(secret, version, value):
+        write(secret, version, value)
+        if version == 2:
+            world.write("race")
+
+    monkeypatch.setattr(versioned_secrets.Secret, "write", write_before_client)
+    world.restore("secret/race")
+    assert world.list_wrong() == []
+
+
+@pytest.mark.both_products
+def test_each_version_keeps_its_expiry_and_a_secret_without_versions_returns(world):
+    world.create("ttl/empty", 0, custom_metadata={"team": "pay"})
+    world.create("ttl/db", 1)
+    for duration in ("10h", "0s", "30m"):
+        world.live.write("secret/metadata/ttl/db", {"delete_version_after": duration})
+        world.write("ttl/db")
+    world.ledger["ttl/db"].settings["delete_version_after"] = "30m0s"
+
+    def read_expiries():
+        versions = world.live.read("secret/metadata/ttl/db")["versions"]
+        return {number: parse_time(one["deletion_time"]) for number, one in versions.items()}
+
+    before = read_expiries()
+    world.back_up()
+    for name in ("empty", "db"):
+        world.delete(f"secret/metadata/ttl/{name}")
+    world.back_up()
+    world.restore("secret/ttl/")
+    assert (read_expiries(), world.list_wrong()) == (pytest.approx(before, abs=3), [])
+
+
+def test_a_failed_replay_names_the_old_value_that_is_current(world):
+    world.create("refused", 2)
+    world.back_up()
+    world.delete("secret/metadata/refused")
+    rules = {"*": ["create", "read", "update", "list", "sudo"], "secret/data/*": ["create", "read"]}
+    policy = json.dumps({"path": {path: {"capabilities": names} for path, names in rules.items()}})
+    world.live.write("sys/policies/acl/creator", {"policy": policy})
+    token = world.client.request("POST", "auth/token/create", json={"policies": ["creator"]})["auth"]["client_token"]
+    world.client = VaultClient(world.client.connection, token)
+    assert "clients may read an old or an empty version" in world.restore("secret/refused")[1]["msg"]
+    assert world.read("refused").settings["max_versions"] == 10
+
+
 def test_a_named_secret_gets_a_version_that_was_deleted_before_the_newest_backup(world):
     world.create("named", 3)
     world.back_up()
@@ -202,6 +255,8 @@ def test_a_named_secret_gets_a_version_that_was_deleted_before_the_newest_backup
 
     world.change("destroy", "named", 2)
     assert world.compare("secret/named")["unrestorable"] == 1
+    world.change("delete", "named", 3)
+    assert [one["kind"] for one in world.compare("secret/named")["remarks"]].count("open_point") == 1
 
 
 @pytest.mark.both_products

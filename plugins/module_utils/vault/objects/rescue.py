@@ -66,6 +66,7 @@ class Finds:
         hint = " Write the path as for 'vault kv get', without data/." if "/data/" in pattern else ""
         if "," in pattern:
             hint += " After a comma, write the whole path, with its mount."
+        hint = hint or " If it was deleted, set vault_secrets_snapshot to an earlier time."
         return f"No KV secret matches {pattern}.{hint} Nearby names that the login can see: {nearest or 'none'}."
 
     def _list_nearby(self, pattern: str) -> list[str]:

@@ -92,6 +92,7 @@ class Difference(NamedTuple):
         hides_versions: the live KV secret has deleted versions, which an earlier state may show as readable.
         settings: the names of the settings of a KV secret that the restore replaces.
         undelete: the versions of a KV secret that the restore undeletes.
+        destroyed: the earlier versions of a KV secret that cannot return.
         origin: the position of its state among those of a comparison.
     """
 
@@ -114,6 +115,7 @@ class Difference(NamedTuple):
     hides_versions: bool = False
     settings: Sequence[str] = ()
     undelete: Sequence[int] = ()
+    destroyed: Sequence[int] = ()
     origin: int = 0
 
 
@@ -353,13 +355,15 @@ def _add_history(result: Difference, before: State, after: State) -> Difference:
     )
     details = [result.detail] if result.detail else []
     details += [f"version {one} was deleted" for one in deleted if one != before["version"]]
-    details += [f"version {one} was destroyed, and cannot return" for one in destroyed if one != before["version"]]
+    earlier = [one for one in destroyed if one != before["version"]]
+    details += [f"version {one} was destroyed, and cannot return" for one in earlier]
     details += [f"{one} differs" if one == CUSTOM else f"{one} is {new[one]}, and was {old[one]}" for one in settings]
     if result.status == SAME and details:
         # The time of the current version says nothing about these changes.
         result = result._replace(status=MISSING if deleted or destroyed else CHANGED, changed=0)
     action = WRITE if settings else result.action or (UNDELETE if deleted else "")
-    return result._replace(detail="; ".join(details), action=action, settings=settings, undelete=deleted)
+    result = result._replace(settings=settings, undelete=deleted, destroyed=earlier)
+    return result._replace(detail="; ".join(details), action=action)
 
 
 def _compare_current(result: Difference, before: State, after: State) -> Difference:

@@ -324,6 +324,8 @@ def publish(job: Job, compared: Compared) -> dict[str, Any]:
     write_json(job.directory / COMPARISON, {**header, "states": compared.snapshots, "differences": rows})
     unrestorable = [one for one in differences if is_unrestorable(one, counts)]
     remarks = [*compared.remarks, *map(Note, notes), *_list_left_out(counts, unrestorable)]
+    if partly := [one.path for one in restorable if one.destroyed]:
+        remarks.append(OpenPoint(f"An earlier version was destroyed, and cannot return: {join_names(partly, 100)}."))
     return {
         **header,
         REMARKS: [remark.to_dict() for remark in remarks],

@@ -29,7 +29,7 @@ class Clue(NamedTuple):
 
     Attributes:
         path: the object, or "" if only a node can tell which one it is, and whether it is selected.
-        part: the number of a deleted version, or else the entry of an object without a path.
+        part: the number from `kv.iter_lost`, or else the entry of an object without a path.
     """
 
     path: str

@@ -10,11 +10,13 @@ one. A mark in the custom metadata lets the next run see that, and continue.
 
 from __future__ import annotations
 
+import time
 from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any, Optional
 
-from ...base.errors import Code, SecretsError, VaultApiError, VaultPermissionError
+from ...base.errors import Code, CustodesError, SecretsError, VaultApiError, VaultPermissionError
+from ...base.times import parse_time
 from ...base.untrusted import dump_exact_json
 from ...report.model import Fix, OpenPoint
 from ...vault_api.cli import format_command
@@ -26,7 +28,10 @@ from .secrets_write_back import CHANGED_MEANWHILE, FAILED, RESTORED, UNCHANGED, 
 DEFAULT_MAX_VERSIONS = 10
 MAX_GAP = 1000
 """If Vault has removed more early versions than this, the numbers begin again at 1."""
+_MIN_LIFETIME = 60
+"""A restored version has at least these seconds until it expires, because it is read back."""
 _NO_VALUE = "The snapshot has no readable value for it."
+_HALF_DONE = "Its restore has stopped halfway, so clients may read an old or an empty version."
 
 
 class Secret:
@@ -43,6 +48,11 @@ class Secret:
     def read(self, version: int) -> Optional[Any]:
         """Return the fields of a version, or None if it has no value."""
         return (self._cluster.read(f"{self._mount.path}data/{self._name}", f"?version={version}") or {}).get("data")
+
+    def read_expiries(self) -> dict[int, int]:
+        """Return the Unix time of each version's deletion, or 0 if none is scheduled."""
+        versions = (self._cluster.read(self._mount.get_api_path(self._name)) or {}).get("versions") or {}
+        return {int(number): parse_time(one.get("deletion_time")) for number, one in versions.items()}
 
     def has(self, version: int, value: object) -> bool:
         """Compare as JSON, because Python takes true for 1."""
@@ -159,19 +169,37 @@ def _replay(old: Secret, live: Secret, before: State, after: Optional[State]) ->
             f"A client has written it after a restore was interrupted. Remove {RESTORE_MARK} from its custom metadata, "
             "and run this again."
         )
-    marked = {"max_versions": len(kept), "delete_version_after": "0s", CUSTOM: {RESTORE_MARK: "true"}}
-    live.configure({**settings, **marked})
-    for number in range(written + 1, last - shift + 1):
-        live.write(number, values.get(number, {}))
+    expiries = {number - shift: end for number, end in old.read_expiries().items() if number in before["live"]}
     deleted = [number - shift for number in before["deleted"] if number - shift in values]
-    empty = [number for number in (live.describe() or {})["live"] if number not in values]
-    point = _hide(live, {"delete": deleted, "destroy": empty})
+    # A lower limit would cost a client its versions while the restore is interrupted.
+    marked = {**settings, "max_versions": max(len(kept), live.count_kept(settings)), CUSTOM: {RESTORE_MARK: "true"}}
+    live.configure({**marked, "delete_version_after": "0s"})
+    try:
+        for number in range(written + 1, last - shift + 1):
+            if number in values or number - 1 in values:
+                live.configure({**marked, "delete_version_after": _format_lifetime(expiries.get(number, 0))})
+            live.write(number, values.get(number, {}))
+        # A higher number is a client's.
+        ours = [number for number in (live.describe() or {}).get("live", ()) if number <= last - shift]
+        point = _hide(live, {"delete": deleted, "destroy": [number for number in ours if number not in values]})
+    except CustodesError as error:
+        error.args = (f"{_HALF_DONE} {error}",)
+        raise
     live.configure(settings)
     lost = [str(number) for number in (*before["live"], *before["deleted"]) if number - shift not in values]
     advice = [f"It was version {last}, and is now version {last - shift}. Update pinned versions."] if shift else []
     if lost:
         advice.append(f"Version {', '.join(lost)} was deleted or has expired, and has returned without its value.")
     return Outcome(RESTORED, last - shift, Fix(" ".join(advice)), open_point=point)
+
+
+def _format_lifetime(expiry: int) -> str:
+    """Return the delete_version_after that lets a new version expire at a Unix time, spelled as Vault returns it."""
+    if not expiry:
+        return "0s"
+    minutes, seconds = divmod(max(expiry - int(time.time()), _MIN_LIFETIME), 60)
+    hours, minutes = divmod(minutes, 60)
+    return f"{hours}h{minutes}m{seconds}s".removeprefix("0h")
 
 
 def _hide(live: Secret, versions: Mapping[str, list[int]]) -> Optional[OpenPoint]:

@@ -108,6 +108,7 @@ def compare_secret(change: Change) -> tuple[str, Mark, Mark] | None:
 def iter_lost(change: Change, *, has_key: bool) -> Iterator[tuple[str, int]]:
     """Yield the path of a secret with 0 if it has lost its value, and with each version that was deleted.
 
+    A secret that had only metadata, and has lost that, comes with -1.
     Without a key, each change of KV version 2 may be a loss, and its path is "". Raises SnapshotError.
     """
     part = _OF_VERSION_2.match(change.place.name)
@@ -124,6 +125,8 @@ def iter_lost(change: Change, *, has_key: bool) -> Iterator[tuple[str, int]]:
         path, versions = change.place.path + old.get_text(_KEY), _read_versions(new)
         if _find_live_version(old) and not _find_live_version(new):
             yield path, 0
+        elif old.get_text(_KEY) and not (old.get_number(_CURRENT_VERSION) or new.get_text(_KEY)):
+            yield path, -1
         for number, version in _read_versions(old).items():
             later = versions.get(number)
             if later and _is_live(version) and not (_is_live(later) or later.get_number(_DESTROYED)):
