@@ -210,6 +210,16 @@ def test_closing_the_logins_of_a_client_leaves_the_other_tokens_of_its_path_open
     assert review(world, "closed", close=[first], reason="Our CI.")[1] == [row for row in rows if row["name"] != first]
 
 
+def test_a_damaged_newest_snapshot_is_an_open_point(world):
+    time.sleep(1.05)  # The name of a snapshot has whole seconds.
+    newest = take_snapshot(world.origin.cluster, world.directory / "store")
+    newest.write_bytes(newest.read_bytes()[:-300])
+    report = review(world, "damaged")[0]
+    for file in newest.parent.glob(f"{newest.name}*"):
+        file.unlink()
+    assert any(newest.name in one.text for one in report.remarks if one.kind == "open_point")
+
+
 def list_paths(rows, prefix):
     return {row["path"].removeprefix(prefix) for row in rows if row["path"].startswith(prefix)}
 
@@ -221,7 +231,7 @@ def test_a_value_that_is_gone_stays_open_and_one_that_the_team_has_changed_is_na
     roles = ["database/static-roles/retired"] if world.has_static_role else []
     assert replaced == {*versioned, "kv1/purged", "kv1/retired", *keys, *roles}
     changed = (world.directory / "replaced/open.txt").read_text().partition("### Changed in Vault")[2]
-    assert changed.splitlines()[1:] == ["# kv1/web", "# secret/app/old"]
+    assert changed.splitlines()[1:] == ["# kv1/web", "# secret/app/old", "# transit/keys/trimmed"]
 
 
 def test_kv_settings_that_could_end_a_new_value_are_open(world):

@@ -217,7 +217,9 @@ def _format_state(fields: Mapping[str, Any]) -> str:
     """Return an object without its secrets, and without what the server changes itself."""
     values = dict(iter_leaves(fields))
     leaves = (leaf for leaf in _list_open({}, fields, fields) if leaf[0] != "keys")
-    return repr([(leaf, normalize(values[leaf])) for leaf in leaves if not is_named_as_secret(leaf, values[leaf])])
+    public = [(leaf, normalize(values[leaf])) for leaf in leaves if not is_named_as_secret(leaf, values[leaf])]
+    # A user's new password must open a closed row. Without the salt in this hash, a mark allows no guessing.
+    return repr((public, fields.get("PasswordHash")))
 
 
 def _join(leaves: list[Leaf]) -> str:

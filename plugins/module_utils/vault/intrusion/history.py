@@ -63,7 +63,7 @@ class History:
         later_changed: the same as `changed` for the time from the end of the period until now.
         current: the objects of the newest state, by their paths. Of the identities, it has only those of OIDC.
         replaced: the paths whose readable value was overwritten in the period, or deleted at any time since its start.
-        rotated: the KV secrets that have got a new value after the period.
+        rotated: the KV secrets and the transit keys that have got a new value after the period.
         retuned: the KV mounts and secrets whose settings have changed since its start, each with the `Row.state`.
         revoked: the paths of the certificates that were revoked in the period or later.
     """
@@ -152,6 +152,8 @@ class History:
         if old and self.values.covers(place):
             before, end = (parse_objects(place, entry and entry.read()).get(place.path) for entry in (old, new))
             if is_later and before and end and FIRST_VERSION in end:
+                if end[FIRST_VERSION] > before[FIRST_VERSION]:
+                    self.rotated.add(get_path(place))
                 # The commands of the key's own row end its old versions in this way.
                 before = {**before, FIRST_VERSION: max(before[FIRST_VERSION], end[FIRST_VERSION])}
             if before and self.values.has_lost_secret(place, before, end):

@@ -14,10 +14,12 @@ from pathlib import Path
 
 from ...base.disk.paths import make_directory
 from ...base.errors import SecretsError
+from ...base.text import join_names
 from ...base.times import format_now, format_utc
 from ...report.commands import format_playbooks
-from ...report.model import Remark, Report
+from ...report.model import Fix, OpenPoint, Remark, Report
 from ...vault_api.cli import is_exact_name
+from ..catalog import passed_over
 from ..catalog.fetch import FetchResult
 from ..catalog.inventory import take_inventory
 from ..catalog.request import Request
@@ -81,13 +83,21 @@ def run(review: Review, holders: KeyHolders, work: Path, *, check_mode: bool) ->
     changed, rotated = history.values.count_changed(), sorted(history.rotated)
     result = report.Result(review.period, snapshots, rows, changed, rotated, reads, product, holders.namespace)
     remarks: list[Remark] = [remark for one in snapshots for remark in one.list_remarks()]
-    remarks += decisions.record()
+    remarks += [*decisions.record(), *_list_unreviewed(now)]
     if not check_mode:
         record.runs.append({"time": format_now(), "states": [one.title for one in snapshots], **result.count_rows()})
         make_directory(review.directory)
         report.write_lists(result, review.directory)
         record.save(review.directory)
     return report.build(result, None if check_mode else review.directory, remarks, _list_stopped_devices(history))
+
+
+def _list_unreviewed(now: FetchResult) -> list[OpenPoint]:
+    """The intruder can damage the snapshot that shows a new token. A stray file without a time is no snapshot."""
+    states = passed_over.list_left_behind(now.to_dict())
+    names = [passed_over.name_state(one) for one in states if not one["is_log"] and (one["until"] or not one["name"])]
+    text = f"The rows may be incomplete, because a newer state was skipped: {join_names(names)}."
+    return [OpenPoint(text, Fix("Take a snapshot, and repeat this."))] if names else []
 
 
 def _list_rows(

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The record of one period: the operator's decisions, and the counts of each run. It has no secret, and no hash of one.
+"""The record of one period: the operator's decisions, and the counts of each run. It allows no guessing of a secret.
 
 A decision stores the marks of what it has closed, and its pattern is never applied again. A pattern would also close
 the token that the intruder creates tomorrow.
