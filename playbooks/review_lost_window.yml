@@ -67,7 +67,7 @@
       ansible.builtin.fail:
         msg: "Cannot review: vault_lost_window_options accepts only {{ known | join(', ') }}. Nothing was changed."
       vars:
-        known: [protect, overlap, look_back_days, max_requests_per_second]
+        known: [protect, checked, overlap, look_back_days, max_requests_per_second]
       when: __vault_lost_window_options | difference(known) | length > 0
 
     - name: Find the pods
@@ -111,6 +111,7 @@
         until: "{{ vault_lost_window_until | default(omit) }}"
         exclude_actors: "{{ vault_lost_window_exclude_actors | default([]) }}"
         protect: "{{ __vault_lost_window_options.protect | default(omit) }}"
+        checked: "{{ __vault_lost_window_options.checked | default(omit) }}"
         overlap: "{{ __vault_lost_window_options.overlap | default(omit) }}"
         look_back_days: "{{ __vault_lost_window_options.look_back_days | default(omit) }}"
         max_requests_per_second: "{{ __vault_lost_window_options.max_requests_per_second | default(omit) }}"

@@ -1,7 +1,7 @@
 ---
 breaking_changes:
   - >-
-    Lost window - ``review_lost_window`` fails while a changed password, a narrowed policy or role, a removed group member or a rotated key may work again.
+    Lost window - ``review_lost_window`` fails while a changed password, a narrowed policy or role, a removed group member, a destroyed version or a rotated key may work again.
     It passes once the restored cluster or the later audit log shows the repair, also of a deletion. Add the reads of the guide's policy to your login, and
     the audit files of the restored nodes to your sources. With a kit, run ``protect_vault`` again, which lets its login read policies, users and roles.
     ``lost-window.json`` has format 2, with these objects in ``withdrawals``.

@@ -68,6 +68,7 @@ class Incident(NamedTuple):
             "end": None,
             "overlap": 300,
             "look_back_days": 32,
+            "checked": [],
             "max_requests_per_second": 0,
             "until": "end",
             "exclude_actors": INTRUDER,

@@ -33,6 +33,7 @@ WITHDRAWALS = {
     "identity/entity/name/eve": ("POST", "identity/entity/name/eve", {"policies": [], "disabled": False}),
     "transit/keys/orders": ("POST", "transit/keys/orders/rotate", {}),
     "transit/keys/old": ("POST", "transit/keys/old/config", {"min_decryption_version": 2}),
+    "secret/metadata/leak": ("POST", "secret/destroy/leak", {"versions": ["1"]}),
     "sys/auth/door": ("DELETE", "sys/auth/door", {}),
     "sys/leases/revoke-prefix/auth/approle": ("POST", "sys/leases/revoke-prefix/auth/approle", {}),
 }
@@ -53,6 +54,11 @@ class World:
         for name, kind in (("auth/userpass", "userpass"), ("auth/door", "userpass"), ("auth/approle", "approle")):
             self.send("POST", f"sys/{name}", {"type": kind})
         self.send("POST", "sys/mounts/transit", {"type": "transit"})
+        self.send("POST", "sys/mounts/secret", {"type": "kv", "options": {"version": "2"}})
+        self.withdrawals = dict(WITHDRAWALS)
+        if cluster.server.product == "OpenBao":
+            self.send("POST", "transit/keys/soft", {})
+            self.withdrawals["transit/keys/soft"] = ("DELETE", "transit/keys/soft/soft-delete", {})
         for name in ("wide", "old", "same"):
             self.send("POST", f"sys/policies/acl/{name}", {"policy": WIDE})
         for name in ("leaked", "whole", "demoted", "left"):
@@ -65,10 +71,14 @@ class World:
             self.send("POST", f"identity/group/name/{name}", {"policies": ["wide"], "member_entity_ids": [eve]})
         self.send("POST", "sys/policies/acl/review", {"policy": read_review_policy()})
         self.token = self.send("POST", "auth/token/create-orphan", {"policies": ["review"]}).json()["auth"]
+        self.accessor = self.send("POST", "auth/token/create-orphan", {"ttl": "1h"}).json()["auth"]["accessor"]
+        for _version in range(2):
+            self.send("POST", "secret/data/leak", {"data": {"a": "b"}})
         self.start = time.time()
         snapshot = self.send("GET", "sys/storage/raft/snapshot", {}).content
-        for request in (*WITHDRAWALS.values(), *HARMLESS):
+        for request in (*self.withdrawals.values(), *HARMLESS):
             self.send(*request)
+        self.revoke_token()
         assert not self.can_log_in()
         cluster.leader().request("POST", "sys/storage/raft/snapshot", token=cluster.root_token, data=snapshot)
         wait_for("the leaked password works again", self.can_log_in)
@@ -81,15 +91,19 @@ class World:
         assert response.ok, response.text
         return response
 
+    def revoke_token(self):
+        self.send("POST", "auth/token/revoke-accessor", {"accessor": self.accessor})
+
     def can_log_in(self):
         return self.cluster.nodes[0].request("POST", "auth/userpass/login/leaked", json={"password": "old"}).ok
 
-    def review(self, log, token=None, exclude_actors=()):
+    def review(self, log, token=None, exclude_actors=(), checked=()):
         """Return the reason of each open withdrawal, and whether the run succeeds."""
         connection = Connection(self.cluster.addresses[0], str(self.cluster.ca_file), proxies={})
         options = {"start": format_exact_time(self.start), "end": format_exact_time(self.end), "overlap": 300}
         options |= {"recovery": None, "until": None, "exclude_actors": exclude_actors, "protect": []}
         options |= {"look_back_days": 1, "max_requests_per_second": 0, "directory": str(self.directory / "out")}
+        options["checked"] = checked
         options["sources"] = [{"name": "node", "type": "audit_file", "url": str(log)}]
         result = job.review(VaultClient(connection, token or self.token["client_token"]), options)
         reasons = {row["name"]: row["reason"] for row in result["record"]["withdrawals"]}
@@ -102,21 +116,34 @@ def test_each_revived_access_is_open_until_it_is_withdrawn_again(lab, tmp_path, 
     request.addfinalizer(cluster.stop)
     cluster.initialize()
     world = World(cluster, tmp_path)
-    reasons, is_success = world.review(world.log)
-    assert (reasons.keys(), is_success) == (WITHDRAWALS.keys(), False)
+    assert world.accessor in world.review(world.log)[0]
+    # No canary shows the salt of this log, so only the later entry explains the token's absence.
+    world.revoke_token()
+    reasons, is_success = world.review(world.log, checked=list(world.withdrawals))
+    assert (reasons.keys(), is_success) == (world.withdrawals.keys(), False)
     assert [name for name, reason in reasons.items() if "cannot be read" in reason] == []
     assert world.review(world.log, exclude_actors=["127.0.0.0/8"]) == ({}, True)
 
-    # Another field, a refused request and a login that cannot read repair nothing.
+    # Another field, an empty password, the old value, a refused request and a login that cannot read repair nothing.
+    world.send("POST", f"{USERS}/whole", {"password": "", "token_ttl": "1h"})
+    world.send("POST", "sys/policies/acl/wide", {"policy": WIDE})
     world.send("POST", f"{USERS}/leaked", {"token_ttl": "1h"})
     assert not cluster.leader().request("POST", f"{USERS}/leaked/password", json={"password": "new"}).ok
-    assert world.review(world.log)[0].keys() == WITHDRAWALS.keys()
+    assert world.review(world.log)[0].keys() == world.withdrawals.keys()
     blind = read_review_policy().replace("sys/policies/acl/", "none/")
     world.send("POST", "sys/policies/acl/blind", {"policy": blind})
     token = world.send("POST", "auth/token/create-orphan", {"policies": ["blind"]}).json()["auth"]["client_token"]
     assert "unknown" in world.review(world.log, token)[0]["sys/policies/acl/same"]
 
-    for one in WITHDRAWALS.values():
+    for one in world.withdrawals.values():
         world.send(*one)
-    assert world.review(world.old_log)[0].keys() == SHOWN_BY_NO_READ
+    assert world.review(world.old_log)[0].keys() == {*SHOWN_BY_NO_READ, ""}
     assert world.review(world.log) == ({}, True)
+
+    # Configuration management brings the old state back. A further new password does not.
+    world.send("POST", f"{USERS}/leaked/password", {"password": "newer"})
+    for name in ("wide", "old"):
+        world.send("POST", f"sys/policies/acl/{name}", {"policy": WIDE})
+    reasons = world.review(world.log)[0]
+    assert reasons.keys() == {"sys/policies/acl/wide", "sys/policies/acl/old"}
+    assert world.review(world.log, checked=list(reasons)) == ({}, True)

@@ -156,7 +156,7 @@ def review(client: VaultClient, options: Mapping[str, Any]) -> dict[str, Any]:
             changes = write_changes(scan, timeline, trust, file)
             withdrawals = Withdrawals(scan, timeline, trust, protected).find(options["look_back_days"])
             report("Comparing the deleted and written objects.")
-            withdrawals["withdrawals"] += Revivals(scan, timeline, trust).find()
+            withdrawals["withdrawals"] += Revivals(scan, timeline, trust, options["checked"]).find()
     except (sqlite3.Error, OSError) as error:
         raise AuditError(
             f"Cannot store the changes: {error}. Nothing was changed. Check the free space in {directory} and "

@@ -19,7 +19,8 @@ MOUNT_ENABLED, MOUNT_MOVED, AUDIT_CHANGED = "mount enabled", "mount moved", "aud
 PREFIX_REVOKED, SNAPSHOT = "leases revoked by prefix", "snapshot taken"
 MOUNT_DISABLED, NAMESPACE_DELETED = "mount disabled", "namespace deleted"
 LEASE_REVOKED, KEYRING_ROTATED = "lease revoked", "encryption key rotated"
-LATER = "access written after the recovery"
+LATER, REVOKED_LATER = "access written after the recovery", "credential revoked after the recovery"
+SECRET_DESTROYED = "secret destroyed"  # noqa: S105 - the name of a kind
 METADATA_WRITTEN, CANARY_READ = "secret metadata written", "read by the canary"
 
 _UNDECRYPTABLE = (
@@ -44,7 +45,7 @@ ADVICE = {
     LEASE_REVOKED: "The lease exists again. If it belongs to a token, that token is valid again.",
     **dict.fromkeys((ENTITY_DELETED, "policy deleted", "auth role deleted", "identity deleted"), _IS_BACK),
     **dict.fromkeys((MOUNT_DISABLED, NAMESPACE_DELETED, "secret deleted", "other deletion"), _IS_BACK),
-    "secret destroyed": "The secret can be read again. Destroy it again if it had leaked.",
+    SECRET_DESTROYED: "The secret can be read again. Destroy it again if it had leaked.",
     **dict.fromkeys(("policy written", "auth role written"), f"Withdrawn access may be granted again. {_REPEAT}"),
     **dict.fromkeys((AUDIT_CHANGED, MOUNT_ENABLED, "mount tuned", MOUNT_MOVED, "namespace written"), _REPEAT),
     SECRET_WRITTEN: "The secret has its old value, or is missing. Ask the owner to write it again.",
@@ -66,15 +67,13 @@ WITHDRAWING = (
 )
 """Kinds that can withdraw access, and that only an operator repeats."""
 SOMETIMES_WITHDRAWING = (
-    "other write",
-    "other deletion",
-    "CA changed",
-    ENTITY_DISABLED,
-    ENTITY_ENABLED,
-    ENTITY_SWITCHED,
+    *("other write", "other deletion", "CA changed", SECRET_DESTROYED),
+    *(ENTITY_DISABLED, ENTITY_ENABLED, ENTITY_SWITCHED),
 )
 """The same for an auth method, or for a path that matches _GRANTING."""
-_GRANTING = re.compile(r"entity.*|(static-)?roles?/.+|keys?/[^/]+(/config)?|issuer/[^/]+(/revoke)?|root|config/ca")
+_GRANTING = re.compile(
+    r"entity.*|(static-)?roles?/.+|keys?/[^/]+(/config|/soft-delete.*)?|issuer/[^/]+(/revoke)?|root|config/ca|destroy/.+"
+)
 
 _WRITE, _DELETE, _ANY = "(create|update|patch) ", "delete ", "(create|update|patch|delete) "
 _ENTITY = "entity(/(id|name)/.+)?"
@@ -85,7 +84,7 @@ _RULES: dict[str, list[tuple[str, Optional[str]]]] = {
     "kv": [
         (_WRITE + "data/.+", SECRET_WRITTEN),
         (f"{_DELETE}data/.+|{_WRITE}delete/.+", "secret deleted"),
-        (f"{_DELETE}metadata/.+|{_WRITE}destroy/.+", "secret destroyed"),
+        (f"{_DELETE}metadata/.+|{_WRITE}destroy/.+", SECRET_DESTROYED),
         (_WRITE + "undelete/.+", "secret undeleted"),
         (_WRITE + "metadata/.+", METADATA_WRITTEN),
         (_WRITE + "config", "mount tuned"),

@@ -4,24 +4,25 @@
 """Find the access that was withdrawn with a deletion or a write, and that the recovery has brought back.
 
 The log has the name of each written field, and the HMAC of its value. A field is repaired if the live object has that
-value, or if a request after the recovery has set it. Only the second test exists for a password, which no read shows.
+value, or if the last request after the recovery has set it. Another value may be the old one, or an empty password,
+which Vault ignores.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import islice
 from typing import Any, Optional
 
-from ...base.times import format_exact_time
+from ...base.times import format_exact_time, parse_time
 from ...base.untrusted import load_json
 from ...report.model import OpenPoint
 from . import kinds
 from .changes import LOST, Timeline, Trust, build_command, name_actor
 from .cluster import REFUSED
-from .entries import is_unaltered
+from .entries import digest, get_object, is_unaltered
 from .events import Event, list_texts
 from .record import Withdrawal
 from .scan import Scan
@@ -35,6 +36,7 @@ Values = dict[str, list[str]]
 
 # Such as users/ada/password or keys/orders/rotate, which change users/ada and keys/orders.
 _BELOW_OBJECT = re.compile(r"((?:oidc/)?(?:users|keys?|issuer)/[^/]+)/(password|policies|config|rotate|revoke)")
+_SOFT_DELETION = re.compile(r"(keys/[^/]+)/soft-delete(-restore)?")
 _NAMED_IN_BODY = re.compile(r"(entity|group)(-alias|/batch-delete|/merge)?|(leases/)?revoke")
 _GUARD = re.compile(r".*/(crls|mfa/login-enforcement)/.+")
 """These objects withdraw access by their existence."""
@@ -44,16 +46,19 @@ _UNITS = {"s": 1, "m": 60, "h": 3600, "d": 86_400}
 _NOT_COMPARED = ("id", "name", "username", "role_name", "disabled")
 """They only select the object. `Withdrawals` judges a disabled entity."""
 _NOT_REPEATED = "no confirmed audit entry shows that it was repeated after the recovery"
+_REWRITTEN = ". A request after the recovery has written it differently. If that is right, add it to the option checked"
 
 
 @dataclass
 class _Object:
-    """What the window has done to an object, and what no later request has repeated.
+    """What the window has done to an object, and what the requests after the recovery have done.
 
     Attributes:
         last: the last lost change.
-        actions: ``delete``, ``rotate``, ``revoke``, or the digests of a request whose object is unknown.
+        actions: ``delete``, ``rotate``, ``revoke``, ``destroy``, or the digests of a request whose object is unknown.
         key_version: the version that a rotation has made, or 0.
+        destroyed: the digests of the numbers of a secret's destroyed versions.
+        later: for an action or a field, whether the last request for it has repeated the lost one.
     """
 
     last: Change
@@ -61,12 +66,19 @@ class _Object:
     actions: set[str] = field(default_factory=set)
     values: Values = field(default_factory=dict)
     key_version: int = 0
+    destroyed: set[str] = field(default_factory=set)
+    later: dict[str, bool] = field(default_factory=dict)
 
 
 class Revivals:
-    """Compares the lost deletions and writes with the restored cluster. Raises VaultError and sqlite3.Error."""
+    """Compares the lost deletions and writes with the restored cluster. Raises VaultError and sqlite3.Error.
 
-    def __init__(self, scan: Scan, timeline: Timeline, trust: Trust) -> None:
+    Args:
+        checked: the paths of the objects for which a later write with another value counts as the repair.
+    """
+
+    def __init__(self, scan: Scan, timeline: Timeline, trust: Trust, checked: Sequence[str]) -> None:
+        self._checked = checked
         self._scan, self._cluster, self._timeline, self._trust = scan, scan.cluster, timeline, trust
         self._objects: dict[str, _Object] = {}
         self._names: dict[str, dict[str, str]] = {}
@@ -77,9 +89,12 @@ class Revivals:
         if len(changes) == MAX_CHANGES:
             self._cluster.note(OpenPoint(f"Only {MAX_CHANGES} deletions and writes of access were checked."))
         for change in sorted(changes, key=lambda one: one.event.time):
-            self._add(change)
+            if change.event.kind == kinds.LATER:
+                self._add_later(change)
+            else:
+                self._add(change)
         reasons = ((path, one, self._inspect(path, one)) for path, one in sorted(self._objects.items()))
-        return [self._describe(path, one.last, reason) for path, one, reason in reasons if reason]
+        return [self._describe(path, one, reason) for path, one, reason in reasons if reason]
 
     def _list_changes(self) -> Iterator[Change]:
         for change in self._scan.spool.list_changes([*kinds.WITHDRAWING, *kinds.SOMETIMES_WITHDRAWING, kinds.LATER]):
@@ -87,20 +102,32 @@ class Revivals:
             if not (event.values and self._timeline.locate(event)) or self._trust.is_excluded(event):
                 continue
             if event.kind == kinds.LATER:
-                yield from [change] if event.is_response and is_confirmed(change.witnesses) else []
+                yield from [change] if is_confirmed(change.witnesses) else []
             elif self._timeline.judge(change):
                 yield change
+
+    def _add_later(self, change: Change) -> None:
+        path, action, values = self._identify(change.event)
+        one = self._objects.get(path)
+        # The response to a lost request can be later than the end of the window.
+        if one is None or one.last.event.id == change.event.id:
+            return
+        if action == "delete":
+            one.later = dict.fromkeys((*one.actions, *one.values), True)
+        elif action:
+            one.later[action] = True
+        elif "delete" in one.later and not one.values:
+            one.later["delete"] = False
+        # Each audit device has its own HMACs.
+        copies = [self._identify(event)[2] for event, _witnesses in change.copies]
+        for name in values.keys() & one.values.keys():
+            is_same = any(set(copy.get(name, ())) == set(one.values[name]) for copy in copies)
+            # Only this endpoint refuses an empty password.
+            one.later[name] = is_same or change.event.path.endswith("/password")
 
     def _add(self, change: Change) -> None:
         event = change.event
         path, action, values = self._identify(event)
-        if event.kind == kinds.LATER:
-            # The response to a lost request can be later than the end of the window.
-            if (one := self._objects.get(path)) and one.last.event.id != event.id:
-                one.actions.discard(action)
-                remaining = () if action == "delete" else one.values.keys() - values.keys()
-                one.values = {name: one.values[name] for name in remaining}
-            return
         if not (action or values):
             return
         is_readable = is_unaltered(path) and not {".", ".."} & set(path.split("/"))
@@ -108,6 +135,8 @@ class Revivals:
         one = self._objects.setdefault(path, _Object(change, is_readable))
         one.last, one.key_version = change, event.version or one.key_version
         one.actions.update(filter(None, [action]))
+        if action == "destroy":
+            one.destroyed.update(values.pop("versions", ()))
         # A role that was deleted and created again has lost its other fields and its secret IDs, so "delete" stays.
         one.values = {} if action == "delete" else {**one.values, **values}
 
@@ -122,6 +151,10 @@ class Revivals:
             return (found, "", values) if found else (mount + path, event.values if values else "", {})
         if mount.endswith("sys/") and re.match("(leases/)?revoke|rotate", path):
             return mount + path, "repeat", {}
+        if event.kind == kinds.SECRET_DESTROYED:
+            return f"{mount}metadata/{path.removeprefix('destroy/')}", "destroy", values
+        if soft := _SOFT_DELETION.fullmatch(path):
+            return mount + soft[1], "", {"soft_deleted": [digest("false" if soft[2] else "true")]}
         action = "delete" if event.operation == "delete" else ""
         if below := _BELOW_OBJECT.fullmatch(path):
             path, action = below[1], below[2] if below[2] in ("rotate", "revoke") else ""
@@ -145,6 +178,9 @@ class Revivals:
 
     def _inspect(self, path: str, one: _Object) -> str:
         """Return why the access may be valid again, or ""."""
+        repaired = {name for name, is_repeated in one.later.items() if is_repeated or path in self._checked}
+        one.actions -= repaired
+        one.values = {name: digests for name, digests in one.values.items() if name not in repaired}
         if not (one.actions or one.values):
             return ""
         if not one.is_readable:
@@ -159,11 +195,20 @@ class Revivals:
             return "it is missing, so it restricts nothing" if one.values and _GUARD.fullmatch(path) else ""
         if "delete" in one.actions:
             return "it was deleted in the window, and exists again"
+        if "destroy" in one.actions:
+            return self._find_revived_versions(one.destroyed, get_object(live, "versions"))
         if "rotate" in one.actions and not 0 < one.key_version <= (live.get("latest_version") or 0):
             return "the key from before its rotation is in use again. For a transit key, see DATA LOSS first"
         if "revoke" in one.actions and not live.get("revoked"):
             return "it is no longer revoked"
         return self._compare(one.values, {name.removeprefix("token_"): live[name] for name in sorted(live)})
+
+    def _find_revived_versions(self, destroyed: set[str], versions: Mapping[str, Any]) -> str:
+        """A version from after the recovery can have the number of one that was lost."""
+        old = [name for name, one in versions.items() if parse_time(one.get("created_time")) < self._scan.window.end]
+        hashes = self._cluster.hash_values((name, name) for name in old if not versions[name].get("destroyed"))
+        revived = sorted({name for one, name in hashes if one in destroyed})
+        return f"version {', '.join(revived)} was destroyed in the window, and exists again" if revived else ""
 
     def _read(self, path: str, event: Event) -> Optional[Mapping[str, Any]]:
         if event.kind not in (kinds.MOUNT_DISABLED, kinds.NAMESPACE_DELETED):
@@ -190,8 +235,10 @@ class Revivals:
         sent = [texts.get(one) for one in digests]
         return set(sent) == set(items) or (len(sent) == 1 and sent[0] in spellings)
 
-    def _describe(self, path: str, change: Change, reason: str) -> Withdrawal:
-        event = change.event
+    def _describe(self, path: str, one: _Object, reason: str) -> Withdrawal:
+        change, event = one.last, one.last.event
+        if not all(one.later.values()):
+            reason += _REWRITTEN
         objection = self._trust.find_objection(event)
         may_repeat = not objection and self._timeline.judge(change) == LOST and is_confirmed(change.witnesses)
         may_repeat = may_repeat and self._timeline.locate(event) == event.mount

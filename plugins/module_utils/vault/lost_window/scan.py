@@ -169,8 +169,8 @@ class Scan:
         # A backend has the time at which the shipper read a line, which is later after an outage.
         records = source.read(start - self.window.overlap, end + DAY, coverage.note)
         for entry, witnesses in self._parse(len(self.coverage) - 1, records):
-            if entry.time > end and (later := to_event(entry, self.cluster)) and later.values:
-                self.spool.add_event(later._replace(kind=kinds.LATER), witnesses)
+            if entry.time > end and entry.is_response and (later := to_event(entry, self.cluster)):
+                self._add_later(later, witnesses)
             if not start <= entry.time <= end:
                 continue
             self.spool.add_entry(hash((entry.id, entry.time, entry.is_response)))
@@ -185,6 +185,13 @@ class Scan:
         if coverage.filtered and not coverage.entries:
             coverage.note(f"The option match has excluded all {coverage.filtered} entries.")
         self.report(f"{source.backend.name} has {coverage.entries} entries.")
+
+    def _add_later(self, event: Event, witnesses: int) -> None:
+        """Keep a request from after the recovery if it can show a repair."""
+        if event.kind in (kinds.TOKEN_REVOKED, kinds.SECRET_ID_DESTROYED) and "-accessor" in event.path:
+            self.spool.add_event(event._replace(kind=kinds.REVOKED_LATER), witnesses)
+        elif event.values:
+            self.spool.add_event(event._replace(kind=kinds.LATER), witnesses)
 
     def look_back(self, digests: Sequence[str], days: float) -> None:
         """Search the backends before the window for the accessors of these tokens and secret IDs."""

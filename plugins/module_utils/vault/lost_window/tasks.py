@@ -31,6 +31,7 @@ _REVIEW_SPEC: dict[str, Any] = {
     "look_back_days": {"type": DAYS, "default": 32.0},
     "until": {"type": "str"},
     "exclude_actors": {"type": "list", "elements": "str", "default": []},
+    "checked": {"type": "list", "elements": "str", "default": []},
     "protect": {"type": "list", "elements": "str", "default": ["vault-snapshot", "*custodes-*", "*fluent-bit*"]},
 }
 _REPAIR_SPEC: dict[str, Any] = {

@@ -191,6 +191,10 @@ class Withdrawals:
             self._scan.spool.was_created(name, _CREATIONS, self._timeline.after) for name in digests
         ):
             return ""
+        # A repair has logged the same HMAC, so it needs no known salt.
+        repairs = (self._scan.spool.was_created(name, [kinds.REVOKED_LATER], event.time) for name in digests)
+        if event.is_response and all(repairs):
+            return ""
         if _get_scope(event) in self._unreadable:
             return "the objects of the restored cluster cannot be listed"
         if "/" not in event.subject and not self._scan.is_comparable(change.witnesses):
