@@ -29,7 +29,8 @@ from lab.total_loss import RECOVER, REPLACE, start_world
 
 def list_playbooks():
     registry = load_registry()
-    for name in registry.playbooks:
+    # test_node_certificates.py has the PKI that this playbook needs, and watches it there.
+    for name in (name for name in registry.playbooks if name != "install_vault_certificates"):
         if any(variable.endswith(("key_shares", "unseal_keys")) for variable in registry.list_read_by(name)):
             yield name
 

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -24,6 +25,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.con
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import approle
 from lab.pki import Authority
 from lab.playbook import Playbook
+from lab.share_watch import watching
 
 HOUR = 3600
 
@@ -180,7 +182,11 @@ def test_the_playbook_lets_the_own_pki_sign(world, rehearsal, path):
 def test_without_a_valid_token_the_playbook_uses_key_shares_or_shows_the_login(world, rehearsal):
     cluster = world.cluster
     before = list_accessors(world)
-    run = rehearsal.run("-vvv", vault_recovery_pki_token="hvs.lost", vault_key_shares=cluster.keys)
+    with watching(cluster.keys) as watch:
+        watched = replace(rehearsal, env={**rehearsal.env, **watch.environment})
+        run = watched.run("-vvv", vault_recovery_pki_token="hvs.lost", vault_key_shares=cluster.keys)
+    assert watch.places
+    assert watch.leaks == set()
     assert [key for key in cluster.keys if key in run.output] == []
     if cluster.server.product == "OpenBao":
         assert (run.rc, f"bao login -address={world.node.address} -ca-cert=" in run.flat_output) == (2, True), (
