@@ -56,6 +56,11 @@ def upload(task: HostTask, files: dict[str, str], reads_back: bool, agent_name: 
 @on_host
 def describe_program(task: HostTask, path: str, unit_file: str) -> Result:
     """Return the ``program`` that the role vault_server has installed, with the operator's drop-ins of its unit."""
+    if not Path(path).exists():
+        raise RecoveryError(
+            f"Cannot rebuild a host that has Raft data, but no {path}. The host was not changed. Use a blank host, or "
+            "move its data directory away."
+        )
     found = parse_version_output(task.run_program([path, "version"]).stdout)
     if not found:
         raise RecoveryError(f"Cannot use {path}: it prints no version of Vault or OpenBao. Set vault_binary.")

@@ -29,6 +29,8 @@ from .rebuild.questions import is_converted
 from .replace import survey as replace_survey
 from .replace.progress import ReplaceRun
 
+_HAS_PROGRAM = "Each host without data has got the server's program, and the rotation of its audit log."
+
 
 def decide(context: Context) -> FirstStep:
     """Return the next step of a run that is not open yet."""
@@ -77,6 +79,8 @@ def _read_servers(context: Context) -> RebuildRun:
 
 
 def _request_survey(context: Context) -> list[Operation]:
+    if is_converted(context):
+        context.run.preparations.append(_HAS_PROGRAM)
     try:
         servers = _read_servers(context).servers
     except CustodesError as error:

@@ -6,6 +6,7 @@
 import json
 import shutil
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.servers import collect_servers
@@ -13,7 +14,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.se
     describe_footprint,
     make_root_entry,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild import conversion, rewrite
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild import (
+    conversion,
+    rewrite,
+    survey,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild.rewrite_secrets import (
     fill_secrets,
 )
@@ -116,3 +121,10 @@ def test_the_server_is_valid_and_names_the_old_node(convert):
         "https://vault-1:8200",
     ]
     assert [Path(path).read_text() for path in converted.files.values()] == ["plugin"]
+
+
+def test_the_survey_also_looks_for_a_program_on_the_cluster_port(convert, tmp_path):
+    host = SimpleNamespace(name="new-1", url="")
+    settings = SimpleNamespace(directory=str(tmp_path), hosts=[host], tls_server_name="")
+    (operation,) = survey.request_survey(settings, {"new-1": convert("").server}, {"new-1": {}})
+    assert operation["options"]["footprint"]["ports"] == [8200, 8201]

@@ -19,8 +19,8 @@ from ....vault_api.nodes.addresses import spelled_as
 from ....vault_api.route import Route
 from ...node.new_host.blank_host import BUILDABLE_STATES, HostState
 from ...node.origin_query import query_nodes
-from ...node.server.listeners import is_loopback
-from ...node.server.saved import SavedServer, describe_footprint
+from ...node.server.listeners import is_loopback, list_tcp_listeners
+from ...node.server.saved import Footprint, SavedServer, describe_footprint
 from ..engine.journal import Journal
 from ..engine.operations import get_host, list_problems
 from ..engine.procedure_options import RestoreOptions
@@ -28,6 +28,7 @@ from ..engine.run import Operation
 from ..engine.settings import Host, Settings
 from .progress import RebuildRun, Report
 from .rewrite import HostPlan, NewHost, find_shared_name, list_old_urls, listens_everywhere, plan_hosts
+from .rewrite_config import read_config
 
 Answers = Sequence[Mapping[str, Any]]
 
@@ -59,7 +60,7 @@ def request_survey(
     names = {host.name: _list_names(host, hostvars) for host in settings.hosts}
     common = {
         "step": "survey",
-        "footprint": describe_footprint(servers.values()),
+        "footprint": _describe_needs(list(servers.values())),
         "recovery_id": previous.data.get("lock_id", "") if previous else "",
         "names": [name for own in names.values() for name in own],
         "origin_urls": list_old_urls(servers),
@@ -69,6 +70,15 @@ def request_survey(
         options = {**common, "certificate_names": list(filter(None, [*own, settings.tls_server_name]))}
         operations.append(Operation(host=host, name="rebuild", options=options, settings={}, request=""))
     return operations
+
+
+def _describe_needs(servers: Sequence[SavedServer]) -> Footprint:
+    """A server starts although its cluster port is taken, but no peer can reach it."""
+    footprint = describe_footprint(servers)
+    listeners = [listener for server in servers for listener in list_tcp_listeners(read_config(server))]
+    cluster_ports = {listener.cluster_port for listener in listeners if not is_loopback(listener.host)}
+    footprint["ports"] = sorted({*footprint["ports"], *cluster_ports})
+    return footprint
 
 
 def finds_blank_host(settings: Settings, answers: Answers) -> bool:
@@ -213,4 +223,4 @@ def _names_no_other_host(resolved: Sequence[str], own: set[str]) -> bool:
 
 
 def _refuse(problem: str) -> RecoveryError:
-    return RecoveryError(f"Cannot build the servers. {problem} This run has changed nothing.")
+    return RecoveryError(f"Cannot build the servers. {problem} Nothing was changed.")
