@@ -191,7 +191,8 @@ def test_with_half_of_the_log_the_rest_is_not_covered(incident: Incident) -> Non
     deleted = next(group for group in record["changes"] if group["kind"] == "policy deleted")["paths"]
     assert [(one["notes"], one["command"]) for one in deleted] == [(["outcome unknown"], "")]
     assert record["limits"][0].startswith("NOT COVERED")
-    assert [(one["name"], one["command"]) for one in record["withdrawals"]] == [("sys/policies/acl/old", "")]
+    withdrawals = [(one["name"], one["command"]) for one in record["withdrawals"]]
+    assert withdrawals == [("secret/metadata/gone", ""), ("sys/policies/acl/old", "")]
 
 
 @pytest.mark.both_products
