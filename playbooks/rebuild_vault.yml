@@ -15,13 +15,29 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
+    - name: Check the variables
+      custodes.security_dr._call:
+        on_controller: inputs.selection.check
+        playbook: rebuild_vault
+        any_host_in: []
+        allow_tags: true
+      delegate_to: localhost
+      run_once: true # noqa: run-once[task]
+      register: __custodes_start
+      tags: always
+
+    - name: Choose the store in a recovery kit
+      ansible.builtin.import_tasks: tasks/kit_store.yml
+      vars:
+        __kit_store_snapshot: latest
+
     - name: Find the active site
       ansible.builtin.import_tasks: tasks/active_site.yml
       vars:
         __active_site_strict: true
         __active_site_alone: true
 
-    - name: Check the hosts and the variables
+    - name: Check the selected hosts of the active site
       custodes.security_dr._call:
         on_controller: inputs.selection.check
         playbook: rebuild_vault
@@ -29,15 +45,9 @@
         all_hosts_in: ["{{ __rebuild_group }}"]
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
-      register: __custodes_start
       tags: always
       vars:
         __rebuild_group: "{{ hostvars['localhost'].__vault_sites.group | default('vault') }}"
-
-    - name: Choose the store in a recovery kit
-      ansible.builtin.import_tasks: tasks/kit_store.yml
-      vars:
-        __kit_store_snapshot: latest
 
 - name: Choose an old node for each host
   hosts: localhost
