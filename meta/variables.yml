@@ -338,7 +338,8 @@ playbooks:
       vault_lost_window_start: Time of the snapshot. With vault_lost_window_end, the playbook needs no record.
       vault_lost_window_end: Time of the recovery.
       vault_lost_window_until: Repeat only the withdrawals before this time, because later ones may be an intruder's. Set "end" if there was no intruder.
-      vault_lost_window_exclude_actors: Do not repeat the withdrawals, or check the deletions and writes, of these display names, entity IDs, roles, addresses or networks.
+      vault_lost_window_exclude_actors: >-
+        Do not repeat the withdrawals, or check the deletions and writes, of these display names, entity IDs, roles, addresses or networks.
       vault_lost_window_options: "Further options: protect, checked, overlap, look_back_days, max_requests_per_second. See docs/guides/lost-window.md."
       vault_lost_window_directory: "Directory for the record and its page. Default: ./vault-lost-window."
       vault_lost_window_confirm: The number of planned objects and the name of the cluster, for a run without a terminal.

@@ -73,7 +73,10 @@
           ansible.builtin.import_tasks: tasks/begin_changes.yml
           when: inventory_hostname in vault_recovery_result.request.operations | default([]) | map(attribute='host') | reject('eq', 'localhost')
           # The recovery must not depend on the scanner.
-          <<: &optional {become: true, timeout: 60, ignore_errors: true, ignore_unreachable: true}
+          become: true
+          timeout: 60
+          ignore_errors: true # noqa: ignore-errors
+          ignore_unreachable: true
 
         - name: Step 2 - Check the cluster and plan the recovery
           ansible.builtin.import_role:
@@ -113,7 +116,10 @@
   post_tasks:
     - name: Accept the changes
       ansible.builtin.import_tasks: tasks/end_changes.yml
-      <<: *optional
+      become: true
+      timeout: 60
+      ignore_errors: true # noqa: ignore-errors
+      ignore_unreachable: true
 
 - name: Report the open points and the notes
   ansible.builtin.import_playbook: plays/_end_job.yml

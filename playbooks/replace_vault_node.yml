@@ -41,7 +41,10 @@
       ansible.builtin.import_tasks: tasks/begin_changes.yml
       when: inventory_hostname != 'localhost'
       # The replacement must not depend on the scanner.
-      <<: &optional {become: true, timeout: 60, ignore_errors: true, ignore_unreachable: true}
+      become: true
+      timeout: 60
+      ignore_errors: true # noqa: ignore-errors
+      ignore_unreachable: true
   tasks:
     - name: Build and join the new node, and remove the lost one
       ansible.builtin.import_role:
@@ -50,7 +53,10 @@
   post_tasks:
     - name: Accept the changes
       ansible.builtin.import_tasks: tasks/end_changes.yml
-      <<: *optional
+      become: true
+      timeout: 60
+      ignore_errors: true # noqa: ignore-errors
+      ignore_unreachable: true
 
 - name: Report the open points and the notes
   ansible.builtin.import_playbook: plays/_end_job.yml
