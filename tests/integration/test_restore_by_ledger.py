@@ -232,6 +232,31 @@ def test_each_version_keeps_its_expiry_and_a_secret_without_versions_returns(wor
     assert (read_expiries(), world.list_wrong()) == (pytest.approx(before, abs=3), [])
 
 
+def test_an_earlier_expiry_is_in_the_plan_and_an_open_point(world):
+    world.live.write("sys/mounts/brief", {"type": "kv", "options": {"version": "2"}})
+    wait_until_served(world.client, "brief")
+    for name in ("gone", "gone", "hidden", "hidden", "replaced"):
+        world.live.write(f"brief/data/{name}", {"data": {"value": next(world.numbers)}})
+    world.live.write("brief/metadata/short", {"delete_version_after": "30m"})
+    world.live.write("brief/data/short", {"data": {"value": "old"}})
+    world.back_up()
+    for name in ("gone", "short"):
+        world.delete(f"brief/metadata/{name}")
+    world.live.write("brief/delete/hidden", {"versions": [1]})
+    world.live.write("brief/data/replaced", {"data": {"value": "wrong"}})
+    world.live.write("brief/config", {"delete_version_after": "1h"})
+    plan, result = world.restore("brief/gone", "brief/hidden", "brief/replaced", "brief/short")
+    warned = {one["path"] for one in plan["differences"] if "expire earlier" in one["detail"]}
+    points = {row["path"]: row["open_point"] for row in result["objects"] if row["open_point"]}
+    assert warned == set(points) == {"brief/gone", "brief/hidden", "brief/replaced"}
+    for path, versions in (("gone", "1,2"), ("hidden", "1"), ("replaced", "3")):
+        assert f"kv undelete -versions={versions} " in str(points[f"brief/{path}"])
+
+    world.live.write("brief/config", {"delete_version_after": "0s"})
+    world.live.write("brief/undelete/gone", {"versions": [1, 2]})
+    assert not any(one["deletion_time"] for one in world.live.read("brief/metadata/gone")["versions"].values())
+
+
 def test_a_failed_replay_names_the_old_value_that_is_current(world):
     world.create("refused", 2)
     world.back_up()

@@ -24,6 +24,7 @@ from ..catalog.fetch import FetchResult
 from ..catalog.inventory import take_inventory
 from ..catalog.request import Request
 from ..lost_window.sources import Source
+from ..objects import undated
 from ..snapshot.manifest import known_product
 from ..snapshot.reader.places import AUDIT
 from ..state.download import download
@@ -83,7 +84,7 @@ def run(review: Review, holders: KeyHolders, work: Path, *, check_mode: bool) ->
     changed, rotated = history.values.count_changed(), sorted(history.rotated)
     result = report.Result(review.period, snapshots, rows, changed, rotated, reads, product, holders.namespace)
     remarks: list[Remark] = [remark for one in snapshots for remark in one.list_remarks()]
-    remarks += [*decisions.record(), *_list_unreviewed(now)]
+    remarks += [*decisions.record(), *_list_unreviewed(now, review.stores)]
     if not check_mode:
         record.runs.append({"time": format_now(), "states": [one.title for one in snapshots], **result.count_rows()})
         make_directory(review.directory)
@@ -92,12 +93,13 @@ def run(review: Review, holders: KeyHolders, work: Path, *, check_mode: bool) ->
     return report.build(result, None if check_mode else review.directory, remarks, _list_stopped_devices(history))
 
 
-def _list_unreviewed(now: FetchResult) -> list[OpenPoint]:
-    """The intruder can damage the snapshot that shows a new token. A stray file without a time is no snapshot."""
+def _list_unreviewed(now: FetchResult, stores: Sequence[Store]) -> list[OpenPoint]:
+    """The intruder can damage the snapshot that shows a new token."""
     states = passed_over.list_left_behind(now.to_dict())
     names = [passed_over.name_state(one) for one in states if not one["is_log"] and (one["until"] or not one["name"])]
+    names += undated.list_newer(now, stores)
     text = f"The rows may be incomplete, because a newer state was skipped: {join_names(names)}."
-    return [OpenPoint(text, Fix("Take a snapshot, and repeat this."))] if names else []
+    return [OpenPoint(text, Fix("Take a snapshot, move an unreadable file away, and repeat this."))] if names else []
 
 
 def _list_rows(

@@ -17,13 +17,15 @@ from ...base.disk.paths import make_directory
 from ...base.errors import CustodesError, SecretsError
 from ...base.text import escape_line, join_names
 from ...base.times import format_utc
-from ...report.model import Note, OpenPoint, Remark
+from ...report.model import Fix, Note, OpenPoint, Remark
 from ...report.outcome import REMARKS
+from ..catalog import passed_over
 from ..catalog.fetch import FetchResult
 from ..catalog.request import Kind, Request
 from ..sandbox.workspace import remove_directory, workspace
 from ..snapshot.reader.storage import Storage
 from ..state.download import download, refuse_forged
+from . import undated
 from .engines.plan import Plan
 from .engines.sides import OpenStorage
 from .path_lists import is_wildcard, list_ambiguous, split_paths
@@ -53,6 +55,7 @@ class Wish(NamedTuple):
 def compare(job: Job, request: Request, wish: Wish) -> dict[str, Any]:
     """Return the result of `publish`. For ``latest``, search the earlier states. Raises CustodesError."""
     comparison = _Comparison(job, request, wish)
+    comparison.report_skipped_states()
     if request.kind is Kind.LATEST:
         comparison.add_lost_paths()
         comparison.add_vanished_names()
@@ -84,6 +87,14 @@ class _Comparison:
         # Only the open sides show that a comma belongs to a name.
         if self._paths != assumed:
             self.compared = compare_requested(self._select(self._paths))
+
+    def report_skipped_states(self) -> None:
+        """Name the unreadable files that can be newer than the state. A flagged one is left out on purpose."""
+        damaged = passed_over.list_needing_repair(self._snapshot.to_dict())
+        names = [passed_over.name_state(one) for one in damaged if one["until"] and not one["is_log"]]
+        if names := [*names, *undated.list_newer(self._snapshot, self._job.stores)]:
+            fix = Fix(f"Find another copy, or accept vault_secrets_snapshot={self._snapshot.copy.entry.name}.")
+            self.remarks.append(OpenPoint(f"A later value may be in {join_names(names)}, which cannot be read.", fix))
 
     def report_lost_paths(self) -> None:
         """Name the paths that neither side has."""
@@ -124,9 +135,18 @@ class _Comparison:
             else:
                 self._describe(trace, self.compared.add(earlier, self._has_vanished))
         if left := traces[MAX_STATES:]:
-            text = f"The run has looked back only to {traces[MAX_STATES - 1].last.title}, after {MAX_STATES} states."
-            self.remarks.append(Note(f"{text} To go on, set vault_secrets_snapshot={left[0].last.request.text}."))
+            self._report_left_out(left)
         self.remarks += search.describe(patterns)
+
+    def _report_left_out(self, traces: Sequence[Trace]) -> None:
+        paths = (clue.path or "objects of unknown names" for trace in traces for clue in sorted(trace.clues))
+        names = join_names(list(dict.fromkeys(paths)), 100)
+        text = f"The search has found more than {MAX_STATES} states to restore from, so the run leaves out {names}."
+        fix = Fix(
+            f"Run this again, or set vault_secrets_snapshot={traces[0].last.request.text} for the next state. To leave "
+            "out old deletions, set vault_secrets_since."
+        )
+        self.remarks.append(OpenPoint(text, fix))
 
     def _report_lost(self, path: str, places: str) -> None:
         """A secret without a current value can still have earlier versions to return."""

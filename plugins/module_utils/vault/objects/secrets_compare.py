@@ -93,6 +93,7 @@ class Difference(NamedTuple):
         settings: the names of the settings of a KV secret that the restore replaces.
         undelete: the versions of a KV secret that the restore undeletes.
         destroyed: the earlier versions of a KV secret that cannot return.
+        expiries: the versions that may expire earlier after the restore, each with its old Unix time or 0 for never.
         origin: the position of its state among those of a comparison.
     """
 
@@ -116,6 +117,7 @@ class Difference(NamedTuple):
     settings: Sequence[str] = ()
     undelete: Sequence[int] = ()
     destroyed: Sequence[int] = ()
+    expiries: Sequence[tuple[int, int]] = ()
     origin: int = 0
 
 

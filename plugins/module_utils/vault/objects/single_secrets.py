@@ -50,7 +50,7 @@ from ..state.download import download, refuse_forged
 from ..stores import open_store
 from ..stores.base import Store
 from ..stores.spec import STORES_SPEC
-from . import secrets_compare
+from . import expiry, secrets_compare
 from .confirmation import (
     OTHER_CLUSTER,
     format_confirmation,
@@ -247,11 +247,13 @@ class Compared:
 
 def _add_versions(known: Difference, earlier: Difference, numbers: list[int]) -> Difference:
     """Of an earlier state, a secret that exists gets neither the value nor the settings."""
-    detail = "; ".join(filter(None, [known.detail, *(f"version {number} was deleted" for number in numbers)]))
+    early = [one for one in earlier.expiries if one[0] in numbers]
+    details = [known.detail, *(f"version {number} was deleted" for number in numbers), *expiry.describe(early)]
+    known = known._replace(detail="; ".join(filter(None, details)), expiries=[*known.expiries, *early])
     if not known.action:
         known = known._replace(status=MISSING, action=UNDELETE, seen=earlier.seen)
         known = known._replace(source=earlier.source, target=earlier.target)
-    return known._replace(detail=detail, undelete=[*known.undelete, *numbers])
+    return known._replace(undelete=[*known.undelete, *numbers])
 
 
 def run_comparison(job: Job, request: Request, selection: Selection, *, allow_other_cluster: bool) -> dict[str, Any]:

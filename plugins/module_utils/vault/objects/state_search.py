@@ -8,6 +8,7 @@ A store can have thousands of states, so the search goes back with growing steps
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Sequence
 from typing import NamedTuple, Optional
 
@@ -21,6 +22,7 @@ from ..catalog.lineage import Relation, identify, relate
 from ..catalog.request import Request
 from ..catalog.search import was_flagged_by_backup
 from ..snapshot.names import UNKNOWN_TIME
+from . import undated
 from .single_secrets import Job
 from .vanished import Clue
 
@@ -137,7 +139,12 @@ class Search:
             summary += f" The search also read the archived log at {', '.join(sorted(self._log_times))}."
         remarks: list[Remark] = [Note(text) for text in (summary, *self._failures)]
         gaps = (position for (lacking, having), _clues in self._group() for position in range(lacking + 1, having))
-        if unreadable := [self._points[position].title for position in gaps if position in self._contents]:
+        unreadable = [self._points[position].title for position in gaps if position in self._contents]
+        times = undated.estimate_times(self._newest, self._job.stores)
+        for (lacking, having), _clues in self._group():
+            end = self._points[lacking].time if lacking >= 0 else math.inf
+            unreadable += undated.list_between(times, self._points[having].time, end)
+        if unreadable := list(dict.fromkeys(unreadable)):
             text = f"A later value of a vanished object may be in {join_names(unreadable)}, which cannot be read."
             remarks.append(OpenPoint(text, Fix("Find another copy, or ask the owner whether the value is current.")))
         return remarks

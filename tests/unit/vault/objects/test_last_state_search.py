@@ -4,6 +4,7 @@
 """The search for the last state that has an object. The snapshots are simulated, and so is each node."""
 
 import json
+import os
 from contextlib import contextmanager, nullcontext
 from datetime import datetime, timezone
 from functools import partial
@@ -13,7 +14,9 @@ from unittest.mock import Mock
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RestoredNodeError, SecretsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import format_utc
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.choice import State
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST, Request
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.intrusion.job import _list_unreviewed
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects import (
     last_state,
     single_secrets,
@@ -28,6 +31,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.single_secrets import Job
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.vanished import Clue
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.filesystem import FilesystemStore
 
 HOUR = 3600
 START = 1_800_000_000
@@ -40,6 +44,14 @@ class World:
         self.directory, self.count, self.lives = directory, count, lives
         self.live, self.unreadable, self.has_log = set(), set(), False
         self.opened, self.files = [], []
+        self.stores, self.timeline, self.passed_over = [FilesystemStore(str(directory))], [], []
+
+    def add_undated(self, name, modified=None):
+        """Without the hour of its modification, the store cannot describe the file."""
+        self.timeline.append(State(name, self.stores[0].label))
+        if modified is not None:
+            (self.directory / name).write_text('{"errors":["permission denied"]}')
+            os.utime(self.directory / name, (START + modified * HOUR,) * 2)
 
     def get_entry(self, hour):
         return SimpleNamespace(
@@ -53,12 +65,14 @@ class World:
             hour = self.count - 1 if request == NEWEST else int(request.text.removesuffix(".snap"))
         entry = self.get_entry(hour)
         facts = {"name": entry.name, "store": "", "taken_at": "", "sha256": "", "rejected": []}
+        facts["passed_over"] = self.passed_over
         state = {
             "title": entry.name,
             "moment": entry.taken_at,
             "replay": request.time and "log",
             "manifest": None,
             "path": hour,
+            "timeline": self.timeline,
         }
         state.update(to_dict=facts.copy, list_remarks=list, ignored=[], unauthentic="", copy=Mock(entry=entry))
         return SimpleNamespace(request=request, stores_with_log=["store"] * self.has_log, **state)
@@ -88,12 +102,13 @@ class World:
 
     def compare(self, *paths, request=NEWEST, since=None):
         """`missing` has the hour from which each path would return, and `hour` is the latest one."""
-        job = Job(None, [], Mock(), self.directory, 0, {})
+        job = Job(None, self.stores, Mock(), self.directory, 0, {})
         result = last_state.compare(job, request, last_state.Wish(paths, since, allow_other_cluster=True))
         stored = json.loads((self.directory / single_secrets.COMPARISON).read_text())
         hours = [float(state["name"].removesuffix(".snap")) for state in stored["states"]]
         return SimpleNamespace(
             text=" ".join(remark["text"] for remark in result["remarks"]),
+            table=" ".join(result["table"]),
             hour=float(result["snapshot"]["name"].removesuffix(".snap")),
             missing={row["path"]: hours[row["origin"]] for row in stored["differences"]},
             is_open=any(remark["kind"] == "open_point" for remark in result["remarks"]),
@@ -182,7 +197,8 @@ def test_a_run_names_the_state_at_which_it_stops(make_world):
     world = make_world(12, {f"kv/{hour}": (0, hour) for hour in range(12)})
     result = world.compare("kv/")
     assert sorted(result.missing.values()) == list(range(3, 12))
-    assert "vault_secrets_snapshot=2.snap" in result.text
+    assert "vault_secrets_snapshot=2.snap" in result.table
+    assert (result.is_open, "leaves out kv/2, kv/1, kv/0." in result.text) == (True, True)
 
 
 def test_a_vanished_name_in_a_state_that_no_node_opens_is_an_open_point(make_world):
@@ -210,6 +226,39 @@ def test_unreadable_snapshots_are_named_and_open_only_if_they_may_have_a_later_v
     world.opened, world.unreadable = [], set(range(99))
     assert world.compare("kv/db", "kv/intact").hour == 99
     assert len(world.opened) == 1 + state_search.MAX_FAILURES
+
+
+@pytest.mark.parametrize(
+    ("name", "modified", "may_be_newest", "may_be_last"),
+    [
+        (f"{at(2.5)}.snap", 9, False, False),
+        (f"{at(3)}.snap", 0, False, True),
+        (f"{at(5)}.snap", 9, False, False),
+        (f"{at(8)}.snap", 0, True, False),
+        ("cron.snap", 2.5, False, False),
+        ("cron.snap", 3.5, False, True),
+        ("cron.snap", 9, True, False),
+        ("cron.snap", None, True, True),
+    ],
+)
+def test_a_file_of_unknown_age_is_open_if_it_can_be_the_state_that_matters(
+    make_world, name, modified, may_be_newest, may_be_last
+):
+    world = make_world(9, {"kv/db": (0, 3), "kv/new": (0, 8)})
+    world.add_undated(name, modified)
+    assert bool(_list_unreviewed(world.download([], NEWEST), world.stores)) == may_be_newest
+    assert world.compare("kv/new").is_open == may_be_newest
+    for path in ("kv/db", "kv/"):
+        result = world.compare(path)
+        assert (result.is_open, name in result.text) == (may_be_newest or may_be_last,) * 2
+    assert not world.compare("kv/db", request=Request.named("3.snap")).is_open
+
+
+def test_a_damaged_newest_snapshot_is_open_and_a_flagged_one_is_not(make_world):
+    world = make_world(2, {"kv/db": (0, 1)})
+    for reason in ("damaged", "flagged"):
+        world.passed_over = [{"name": "2.snap", "store": "", "is_log": False, "until": at(2), "reason": reason}]
+        assert world.compare("kv/db").is_open == (reason == "damaged")
 
 
 def test_the_log_gives_the_last_minute(make_world):

@@ -8,12 +8,12 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterator
 from contextlib import suppress
-from functools import cached_property
+from functools import cache, cached_property
 from typing import Optional
 
 from ....base.errors import SecretsError
 from ...snapshot.reader.storage import parse_fields
-from .. import secrets_compare
+from .. import expiry, secrets_compare
 from ..description import Description
 from ..secrets_compare import CHANGED, ITEM_ERRORS, MISSING, SAME, UNREADABLE, WRITE, Difference, Selection
 from ..secrets_objects import (
@@ -33,6 +33,7 @@ from ..secrets_objects import (
     describe_mount,
     list_mounts,
 )
+from ..versioned_secrets import Secret
 from . import aliases, default_issuer, described, entries, identities, leftovers, mounts, pki, ssh, transit
 from .entries import Stored
 from .sides import Mounts, OpenStorage, iter_names
@@ -209,6 +210,7 @@ class Plan:
 
     def _compare_pair(self, live: _WithPlanned, pair: secrets_compare.Pair) -> Iterator[Difference]:
         source, target = pair
+        read_limit = cache(self._read_limit)
         for result in secrets_compare.compare_pair(self._snapshot, live, self._selection, pair):
             if not self._counts(result, pair):
                 continue
@@ -216,9 +218,20 @@ class Plan:
                 yield self._mark(result, [one for one in pair if one])
                 continue
             name = result.path.removeprefix(target.path)
+            if result.kind == KV2 and result.action:
+                secrets = Secret(self._snapshot, source, name), Secret(self._live, target, name)
+                yield self._mark(expiry.predict(result, *secrets, read_limit(source, target)), [source, target])
+                continue
             yield self._mark(self._add_hidden(result, source, target, name), [source, target])
             if result.status in (SAME, CHANGED):
                 yield from self._compare_logins(source, target, name)
+
+    def _read_limit(self, source: Collection, target: Collection) -> float:
+        """The same run may restore the configuration of the KV mount."""
+        sides = [] if target.uuid == PLANNED else [(self._live, target)]
+        if not sides or self._selection.matches(f"{target.path}config"):
+            sides.append((self._snapshot, source))
+        return min(expiry.read_limit(*side) for side in sides)
 
     def _add_hidden(self, result: Difference, source: Collection, target: Collection, name: str) -> Difference:
         """Return the result of the reads with what the stored entries show."""

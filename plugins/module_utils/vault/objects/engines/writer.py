@@ -10,7 +10,7 @@ from contextlib import suppress
 from functools import cached_property
 
 from ....base.errors import CustodesError, SecretsError, VaultPermissionError
-from .. import versioned_secrets
+from .. import expiry, versioned_secrets
 from ..secrets_compare import Difference
 from ..secrets_objects import ISSUER, KV2, MOUNT, PKI_ROLE, ROLE_SETTING, SETTING, SSH_ROLE, Cluster, Collection
 from ..secrets_write_back import KeepCopy, Outcome, write_back
@@ -122,7 +122,7 @@ class Writer:
             self._prepare_role(source.locate(source.type, ""), target.locate(target.type, ""))
         if difference.kind == KV2:
             old, live = Secret(self._snapshot, source, name), Secret(self._live, target, name)
-            return versioned_secrets.restore(old, live, difference, self._keep_copy)
+            return expiry.check(difference, live, versioned_secrets.restore(old, live, difference, self._keep_copy))
         if source.directory:
             return self._write_described(difference, source, target, name)
         return write_back(self._snapshot, self._live, difference, self._keep_copy)
