@@ -12,6 +12,7 @@ breaking_changes:
 bugfixes:
   - Intrusion - closing a client's tokens no longer closes the intruder's tokens of the same path, or those that appear later.
   - Intrusion - a transit key or a static role that was deleted after the period has a row, and so do KV settings that were changed after it.
+  - Intrusion - a password that was changed again after the period has a row, and so does a secret ID that was destroyed and set again.
   - Intrusion - a malformed decision in ``record.json`` is refused with its cause.
   - >-
     Reports - a command of Vault's CLI is printed only if it acts on exactly its object. The command for the mount ``"team "``, with a final blank, deleted

@@ -165,7 +165,8 @@ class Access:
         is_policy = one.path.startswith("sys/policies/acl/")
         policies = (one.path.removeprefix("sys/policies/acl/"),) if is_policy else list_policies(now)
         power = self._power.rate(policies) or int(one.place.kind is Kind.KEY or one.path.startswith("auth/"))
-        return Row(Part.ACCESS, one.path, text, commands, policies=policies, power=power, state=_format_state(now))
+        state = _format_state(now, one.stamp)
+        return Row(Part.ACCESS, one.path, text, commands, policies=policies, power=power, state=state)
 
 
 def list_policies(fields: Mapping[str, Any]) -> tuple[str, ...]:
@@ -213,13 +214,13 @@ def _list_open(before: Mapping[str, Any], end: Mapping[str, Any], now: Mapping[s
     return sorted(leaf for leaf in {*old, *planted} if is_judged(leaf) and is_open(leaf))
 
 
-def _format_state(fields: Mapping[str, Any]) -> str:
-    """Return an object without its secrets, and without what the server changes itself."""
+def _format_state(fields: Mapping[str, Any], stamp: str = "") -> str:
+    """Return an object without what the server changes itself. `stamp` stands for its secrets, if it has any."""
     values = dict(iter_leaves(fields))
-    leaves = (leaf for leaf in _list_open({}, fields, fields) if leaf[0] != "keys")
-    public = [(leaf, normalize(values[leaf])) for leaf in leaves if not is_named_as_secret(leaf, values[leaf])]
-    # A user's new password must open a closed row. Without the salt in this hash, a mark allows no guessing.
-    return repr((public, fields.get("PasswordHash")))
+    leaves = _list_open({}, fields, fields)
+    hidden = {leaf for leaf in leaves if leaf[0] == "keys" or is_named_as_secret(leaf, values[leaf])}
+    public = [(leaf, normalize(values[leaf])) for leaf in leaves if leaf not in hidden]
+    return repr((public, stamp if hidden or "role_id" in fields else None))
 
 
 def _join(leaves: list[Leaf]) -> str:

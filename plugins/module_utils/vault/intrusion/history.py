@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import hashlib
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import NamedTuple, Optional
@@ -14,7 +15,8 @@ from ..snapshot.reader import kv
 from ..snapshot.reader.changes import Change, Entry, OpenState, compare_states
 from ..snapshot.reader.mounts import Mount, list_kv_mounts
 from ..snapshot.reader.objects import Fields, parse_objects
-from ..snapshot.reader.places import Kind, Place, locate
+from ..snapshot.reader.places import AUDIT, Kind, Place, locate
+from ..snapshot.reader.storage import parse_fields
 from .values import FIRST_VERSION, Values, get_path
 
 _ISSUED = (Kind.TOKEN, Kind.SECRET_ID, Kind.LEASE, Kind.CERTIFICATE)
@@ -33,13 +35,18 @@ class States(NamedTuple):
 
 @dataclass
 class Changed:
-    """An object that has changed in the period. None means that a state lacks it."""
+    """An object that has changed in the period. None means that a state lacks it.
+
+    Attributes:
+        stamp: the hash of its newest ciphertext. Each write changes it, and it allows no guessing of a secret.
+    """
 
     place: Place
     path: str
     before: Optional[Fields]
     end: Optional[Fields]
     now: Optional[Fields]
+    stamp: str = ""
 
 
 class Issued(NamedTuple):
@@ -60,7 +67,7 @@ class History:
         issued: what was issued in the period and still exists, by its entry. With `has_keys`, it has each token.
         had_issued: the same for what has ended since.
         later: what was issued after the period.
-        later_changed: the same as `changed` for the time from the end of the period until now.
+        later_changed: the same as `changed` for the time after the period, without what was put back.
         current: the objects of the newest state, by their paths. Of the identities, it has only those of OIDC.
         replaced: the paths whose readable value was overwritten in the period, or deleted at any time since its start.
         rotated: the KV secrets and the transit keys that have got a new value after the period.
@@ -89,11 +96,25 @@ class History:
         for change in compare_states(states.end, states.now):
             self._add_later_change(change)
         for key in self.later_changed.keys() & self.changed.keys():
-            self.changed[key].now = self.later_changed.pop(key).now
+            self._join_changes(key)
         self._read_current(namespace)
 
+    def _join_changes(self, key: tuple[str, str]) -> None:
+        """A third value, such as a further password, can be a repair or the intruder's, so it stays a later change."""
+        one, later = self.changed[key], self.later_changed[key]
+        one.now, one.stamp = later.now, later.stamp
+        if one.before is not None and not one.path.startswith(f"{AUDIT}/"):
+            end, now = later.before or one.before, later.now or {}
+            put_back = {name: now.get(name) for name in {*end, *now} if now.get(name) == one.before.get(name)}
+            later.before = {**end, **put_back}
+            return
+        # What was added has a row with its newest state, unless the row of a new mount stands for it.
+        mount = one.place.mount
+        if not (one.now and mount) or any(old.uuid == mount.uuid for old in self.states.before.mounts):
+            del self.later_changed[key]
+
     def _add_change_in_period(self, change: Change) -> None:
-        place, old, new = change
+        place, _old, new = change
         self._add_old_values(change)
         self._add_former_object(change, is_later=False)
         if place.kind is Kind.KV:
@@ -101,7 +122,7 @@ class History:
             if path := kv.compare_settings(change):
                 self.retuned[path] = ""
         elif place.kind in _ISSUED:
-            if new and not old:
+            if new and _is_new_credential(change):
                 self.issued[new.name] = Issued(place, new)
         elif self._is_object(place):
             before, end = _add_objects(change, self.changed)
@@ -121,7 +142,9 @@ class History:
             if new and (path := kv.compare_settings(change)):
                 self.retuned[path] = new.ciphertext.hex()
         elif place.kind in _ISSUED:
-            if new and not old:
+            if new and name in self.issued:
+                self.issued[name] = Issued(place, new)
+            elif new and _is_new_credential(change):
                 self.later.append(Issued(place, new))
             elif not new and name in self.issued:
                 self.had_issued.append(self.issued.pop(name))
@@ -201,7 +224,17 @@ def _add_objects(
         one = changed.setdefault((name, path), Changed(place, path, None, None, None))
         one.before = old.get(path, one.before)
         one.end = one.now = new.get(path, one.end)
+        one.stamp = hashlib.sha256(change.new.ciphertext).hexdigest() if change.new else ""
     return old, new
+
+
+def _is_new_credential(change: Change) -> bool:
+    """A token or a secret ID with a chosen value gets the entry of an ended one, but another accessor."""
+    place, old, new = change
+    if not (old and new and place.kind in (Kind.TOKEN, Kind.SECRET_ID)):
+        return not old
+    name = "accessor" if place.kind is Kind.TOKEN else "secret_id_accessor"
+    return bool(parse_fields(old.read()).get(name) != parse_fields(new.read()).get(name))
 
 
 def _get_name(change: Change) -> str:

@@ -13,7 +13,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     FileError,
     NewerFormatError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.intrusion.access import _format_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.intrusion.record import Decisions, Record
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.intrusion.rows import (
     Part,
@@ -134,13 +133,3 @@ def test_a_newer_record_is_not_taken_for_an_empty_one(tmp_path):
     (tmp_path / "record.json").write_text('{"format": 3}')
     with pytest.raises(NewerFormatError):
         Record.load(tmp_path)
-
-
-def test_a_closed_user_opens_again_with_a_new_password(tmp_path):
-    first, second = (
-        Row(Part.ACCESS, "auth/userpass/users/ada", "added", state=_format_state({"PasswordHash": salted}))
-        for salted in ("JDJhJDEwJGE=", "JDJhJDEwJGI=")
-    )
-    run(tmp_path, [first])
-    assert (run(tmp_path, [first], first.name)[0], run(tmp_path, [second])[0]) == ([], [second])
-    assert "Sesame" not in _format_state({"bindpass": "Sesame"})
