@@ -192,7 +192,11 @@ def test_with_half_of_the_log_the_rest_is_not_covered(incident: Incident) -> Non
     assert [(one["notes"], one["command"]) for one in deleted] == [(["outcome unknown"], "")]
     assert record["limits"][0].startswith("NOT COVERED")
     withdrawals = [(one["name"], one["command"]) for one in record["withdrawals"]]
-    assert withdrawals == [("secret/metadata/gone", ""), ("sys/policies/acl/old", "")]
+    assert withdrawals == [
+        ("secret/metadata/gone", ""),
+        ("secret/metadata/recreated", ""),
+        ("sys/policies/acl/old", ""),
+    ]
 
 
 @pytest.mark.both_products

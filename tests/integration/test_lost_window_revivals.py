@@ -34,6 +34,7 @@ WITHDRAWALS = {
     "transit/keys/orders": ("POST", "transit/keys/orders/rotate", {}),
     "transit/keys/old": ("POST", "transit/keys/old/config", {"min_decryption_version": 2}),
     "secret/metadata/leak": ("POST", "secret/destroy/leak", {"versions": ["1"]}),
+    "secret/metadata/purged": ("DELETE", "secret/metadata/purged", {}),
     "sys/auth/door": ("DELETE", "sys/auth/door", {}),
     "sys/leases/revoke-prefix/auth/approle": ("POST", "sys/leases/revoke-prefix/auth/approle", {}),
 }
@@ -74,10 +75,16 @@ class World:
         self.accessor = self.send("POST", "auth/token/create-orphan", {"ttl": "1h"}).json()["auth"]["accessor"]
         for _version in range(2):
             self.send("POST", "secret/data/leak", {"data": {"a": "b"}})
+            self.send("POST", "secret/data/purged", {"data": {"a": "b"}})
+        self.send("POST", "sys/auth/moved", {"type": "userpass"})
         self.start = time.time()
         snapshot = self.send("GET", "sys/storage/raft/snapshot", {}).content
         for request in (*self.withdrawals.values(), *HARMLESS):
             self.send(*request)
+        self.send("POST", "sys/remount", {"from": "auth/moved", "to": "auth/away/"})
+        wait_for("the move has ended", lambda: "away/" in self.send("GET", "sys/auth", {}).json()["data"])
+        self.send("DELETE", "sys/auth/away", {})
+        self.withdrawals["sys/auth/moved"] = ("DELETE", "sys/auth/moved", {})
         self.revoke_token()
         assert not self.can_log_in()
         cluster.leader().request("POST", "sys/storage/raft/snapshot", token=cluster.root_token, data=snapshot)
@@ -140,10 +147,10 @@ def test_each_revived_access_is_open_until_it_is_withdrawn_again(lab, tmp_path, 
     assert world.review(world.old_log)[0].keys() == {*SHOWN_BY_NO_READ, ""}
     assert world.review(world.log) == ({}, True)
 
-    # Configuration management brings the old state back. A further new password does not.
-    world.send("POST", f"{USERS}/leaked/password", {"password": "newer"})
+    # Configuration management brings the old state back.
+    world.send("POST", f"{USERS}/leaked/password", {"password": "old"})
     for name in ("wide", "old"):
         world.send("POST", f"sys/policies/acl/{name}", {"policy": WIDE})
     reasons = world.review(world.log)[0]
-    assert reasons.keys() == {"sys/policies/acl/wide", "sys/policies/acl/old"}
+    assert reasons.keys() == {f"{USERS}/leaked", "sys/policies/acl/wide", "sys/policies/acl/old"}
     assert world.review(world.log, checked=list(reasons)) == ({}, True)

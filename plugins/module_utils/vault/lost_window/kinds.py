@@ -72,7 +72,8 @@ SOMETIMES_WITHDRAWING = (
 )
 """The same for an auth method, or for a path that matches _GRANTING."""
 _GRANTING = re.compile(
-    r"entity.*|(static-)?roles?/.+|keys?/[^/]+(/config|/soft-delete.*)?|issuer/[^/]+(/revoke)?|root|config/ca|destroy/.+"
+    r"entity.*|(static-)?roles?/.+|keys?/[^/]+(/config|/soft-delete.*)?|issuer/[^/]+(/revoke)?|root|config/ca"
+    r"|(destroy|metadata)/.+"
 )
 
 _WRITE, _DELETE, _ANY = "(create|update|patch) ", "delete ", "(create|update|patch|delete) "
@@ -173,6 +174,9 @@ def classify(mount_type: str, operation: str, path: str, *, is_auth: bool) -> Op
 
 
 def can_withdraw(kind: str, path: str, *, is_auth: bool) -> bool:
-    """Return whether a change can end access in a way that only an operator repeats. `path` is below the mount."""
+    """Return whether a change can end access in a way that only an operator repeats. `path` is below the mount.
+
+    A move counts, because it decides which mount a later request disables.
+    """
     is_granting = not path.startswith("tidy") if is_auth else bool(_GRANTING.fullmatch(path))
-    return kind in WITHDRAWING or (kind in SOMETIMES_WITHDRAWING and is_granting)
+    return kind in (*WITHDRAWING, MOUNT_MOVED) or (kind in SOMETIMES_WITHDRAWING and is_granting)

@@ -24,6 +24,7 @@ from .changes import LOST, Timeline, Trust, build_command, name_actor
 from .cluster import REFUSED
 from .entries import digest, get_object, is_unaltered
 from .events import Event, list_texts
+from .moves import Moves
 from .record import Withdrawal
 from .scan import Scan
 from .spool import Change, is_confirmed
@@ -82,6 +83,7 @@ class Revivals:
         self._scan, self._cluster, self._timeline, self._trust = scan, scan.cluster, timeline, trust
         self._objects: dict[str, _Object] = {}
         self._names: dict[str, dict[str, str]] = {}
+        self._moves = Moves(self._cluster)
 
     def find(self) -> list[Withdrawal]:
         """Return an open withdrawal for each object that is not shown to be repaired."""
@@ -91,13 +93,17 @@ class Revivals:
         for change in sorted(changes, key=lambda one: one.event.time):
             if change.event.kind == kinds.LATER:
                 self._add_later(change)
+            elif change.event.kind == kinds.MOUNT_MOVED:
+                self._moves.add(change)
             else:
-                self._add(change)
+                for one in (change, *self._moves.trace_back(change)):
+                    self._add(one)
         reasons = ((path, one, self._inspect(path, one)) for path, one in sorted(self._objects.items()))
         return [self._describe(path, one, reason) for path, one, reason in reasons if reason]
 
     def _list_changes(self) -> Iterator[Change]:
-        for change in self._scan.spool.list_changes([*kinds.WITHDRAWING, *kinds.SOMETIMES_WITHDRAWING, kinds.LATER]):
+        names = [*kinds.WITHDRAWING, *kinds.SOMETIMES_WITHDRAWING, kinds.MOUNT_MOVED, kinds.LATER]
+        for change in self._scan.spool.list_changes(names):
             event = change.event
             if not (event.values and self._timeline.locate(event)) or self._trust.is_excluded(event):
                 continue
@@ -121,9 +127,7 @@ class Revivals:
         # Each audit device has its own HMACs.
         copies = [self._identify(event)[2] for event, _witnesses in change.copies]
         for name in values.keys() & one.values.keys():
-            is_same = any(set(copy.get(name, ())) == set(one.values[name]) for copy in copies)
-            # Only this endpoint refuses an empty password.
-            one.later[name] = is_same or change.event.path.endswith("/password")
+            one.later[name] = any(set(copy.get(name, ())) == set(one.values[name]) for copy in copies)
 
     def _add(self, change: Change) -> None:
         event = change.event
@@ -151,7 +155,7 @@ class Revivals:
             return (found, "", values) if found else (mount + path, event.values if values else "", {})
         if mount.endswith("sys/") and re.match("(leases/)?revoke|rotate", path):
             return mount + path, "repeat", {}
-        if event.kind == kinds.SECRET_DESTROYED:
+        if event.kind == kinds.SECRET_DESTROYED and event.operation != "delete":
             return f"{mount}metadata/{path.removeprefix('destroy/')}", "destroy", values
         if soft := _SOFT_DELETION.fullmatch(path):
             return mount + soft[1], "", {"soft_deleted": [digest("false" if soft[2] else "true")]}
@@ -193,22 +197,25 @@ class Revivals:
     def _judge(self, path: str, one: _Object, live: Optional[Mapping[str, Any]]) -> str:
         if live is None:
             return "it is missing, so it restricts nothing" if one.values and _GUARD.fullmatch(path) else ""
+        if one.last.event.kind == kinds.SECRET_DESTROYED:
+            return self._find_revived_versions(one, get_object(live, "versions"))
+        if "delete" in one.actions and one.last.event.operation != "delete":
+            return "it was deleted and created again in the window. A write is not enough: delete it, then create it"
         if "delete" in one.actions:
-            return "it was deleted in the window, and exists again"
-        if "destroy" in one.actions:
-            return self._find_revived_versions(one.destroyed, get_object(live, "versions"))
+            return "it was deleted in the window, and exists again. Delete it again"
         if "rotate" in one.actions and not 0 < one.key_version <= (live.get("latest_version") or 0):
             return "the key from before its rotation is in use again. For a transit key, see DATA LOSS first"
         if "revoke" in one.actions and not live.get("revoked"):
             return "it is no longer revoked"
         return self._compare(one.values, {name.removeprefix("token_"): live[name] for name in sorted(live)})
 
-    def _find_revived_versions(self, destroyed: set[str], versions: Mapping[str, Any]) -> str:
+    def _find_revived_versions(self, secret: _Object, versions: Mapping[str, Any]) -> str:
         """A version from after the recovery can have the number of one that was lost."""
         old = [name for name, one in versions.items() if parse_time(one.get("created_time")) < self._scan.window.end]
         hashes = self._cluster.hash_values((name, name) for name in old if not versions[name].get("destroyed"))
-        revived = sorted({name for one, name in hashes if one in destroyed})
-        return f"version {', '.join(revived)} was destroyed in the window, and exists again" if revived else ""
+        revived = sorted({name for one, name in hashes if "delete" in secret.actions or one in secret.destroyed})
+        text = f"version {', '.join(revived)} was destroyed in the window, and exists again. Use kv destroy"
+        return text if revived else ""
 
     def _read(self, path: str, event: Event) -> Optional[Mapping[str, Any]]:
         if event.kind not in (kinds.MOUNT_DISABLED, kinds.NAMESPACE_DELETED):
@@ -242,6 +249,8 @@ class Revivals:
         objection = self._trust.find_objection(event)
         may_repeat = not objection and self._timeline.judge(change) == LOST and is_confirmed(change.witnesses)
         may_repeat = may_repeat and self._timeline.locate(event) == event.mount
+        # A deletion of the metadata would also destroy the versions from after the recovery.
+        may_repeat = may_repeat and event.kind != kinds.SECRET_DESTROYED
         return {
             "type": event.kind,
             "scope": event.namespace,
