@@ -45,7 +45,7 @@ def list_severities(host):
         (KEYS, ADA + BOB, ADA, "high"),
         (KEYS, ADA, BOB, "high"),
         (KEYS, ADA, None, "high"),
-        (SUDOERS, f"{RULE}ada ALL=(ALL) ALL\n", RULE, "high"),
+        (SUDOERS, f"{RULE}zoe ALL=(ALL) ALL\n", RULE, "high"),
         ("/etc/cron.d/job", "0 1 * * * root job\n", None, "high"),
         (SHADOW, "root:$y$a:1\n", "root:!$y$a:1\n", "high"),
         (SHADOW, "ada:$y$a:1\n", "ada:!$y$a:1\n", "low"),

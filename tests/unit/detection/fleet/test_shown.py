@@ -90,7 +90,7 @@ def test_a_row_says_that_it_cannot_show_everything(host):
             "ls\nnc evil 1\n",
             ["@@ before: ls", "- A=…", "@@ at the end", "+ nc evil 1"],
         ),
-        ("/etc/sudoers", "#1000 ALL=ALL\n", "", ["- #1000 ALL=ALL"]),
+        ("/etc/sudoers", "#1999 ALL=ALL\n", "", ["- #1999 ALL=ALL"]),
     ],
 )
 def test_the_row_has_the_changed_lines(host, path, before, after, lines):
@@ -189,7 +189,7 @@ ADDITIONS = {
         ["PermitRootLogin yes\n", "Match User a\nPermitRootLogin yes\n", "SetEnv A=x\n", "SetEnv A=y\n"],
     ),
     PAM: ("auth required pam_unix.so\n", ["auth optional pam_a.so key=x\n", "auth optional pam_a.so key=y\n"]),
-    "/etc/sudoers": ("root ALL=ALL\n", ["ada ALL=ALL\n", "#1000 ALL=ALL\n", "#1001 ALL=ALL\n", "#include /x\n"]),
+    "/etc/sudoers": ("root ALL=ALL\n", ["zoe ALL=ALL\n", "#1999 ALL=ALL\n", "#1001 ALL=ALL\n", "#include /x\n"]),
     "/etc/systemd/system/a.service": ("[Service]\n", ["Environment=A=x\n", "Environment=A=y\n", "# a\rExecStop=/x\n"]),
     "/etc/profile": ("umask 022\n", ["A=x\n", "A=y\n", "sh <<E\n# x\nE\n", "sh <<E\n# y\nE\n", "x\0a\n", "x\0b\n"]),
     "/etc/ld.so.conf": ("/usr/lib\n", ["/opt/a\n", "/opt/b\n", "/opt/a\n" * 21, "/opt/a\n" * 20 + "/opt/b\n"]),
