@@ -22,7 +22,7 @@ from typing import Any, TypedDict
 from ....base.disk.files import read_own_json, write_json
 from ....base.disk.service_paths import Permissions, ensure_directory, resolve
 from ....base.errors import FileError, RecoveryError, ServiceError
-from ....base.host.commands import Runner
+from ....base.host.commands import Runner, run_program
 from ....base.host.systemd import Systemd
 from ....base.waiting import attempts
 from ....net.addresses import resolve_name
@@ -224,15 +224,28 @@ def _iter_notes(state: HostState, footprint: Footprint) -> Iterator[str]:
         yield _FAPOLICYD_NOTE
 
 
+def _list_taken_ports(state: HostState, footprint: Footprint) -> list[int]:
+    """A sealed server has not opened its cluster port yet, so a resumed recovery can find that port taken."""
+    used = set(footprint["ports"]) & {one.port for one in list_tcp_sockets()}
+    if state.value in NEW_STATES:
+        return sorted(used)
+    if state is not HostState.BUILDING or not used:
+        return []
+    pids = [Systemd(run_program).find(f"{service}.service").main_pid for service in footprint["services"]]
+    own = {one.port for one in list_tcp_sockets(pids)}
+    # The main process can be a wrapper of the server, and then says nothing about the ports.
+    return sorted(used - own) if own else []
+
+
 def _iter_problems(state: HostState, footprint: Footprint) -> Iterator[str]:
     if os.geteuid():
         yield "Ansible does not become root on it"
     if not os.path.isdir("/run/systemd/system"):
         yield "it does not use systemd"
+    for port in _list_taken_ports(state, footprint):
+        yield f"another program listens on port {port}"
     if state.value not in NEW_STATES:
         return
-    for port in sorted(set(footprint["ports"]) & {one.port for one in list_tcp_sockets()}):
-        yield f"another program listens on port {port}"
     for path in filter(os.path.islink, footprint["data_paths"]):
         try:
             resolve(path)

@@ -223,4 +223,4 @@ def _names_no_other_host(resolved: Sequence[str], own: set[str]) -> bool:
 
 
 def _refuse(problem: str) -> RecoveryError:
-    return RecoveryError(f"Cannot build the servers. {problem} Nothing was changed.")
+    return RecoveryError(f"Cannot build the servers. {problem} No server was set up.")

@@ -11,6 +11,7 @@ import platform
 import shutil
 import sys
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
@@ -314,6 +315,17 @@ def test_a_data_directory_behind_a_foreign_link_is_refused_before_any_change(sav
     (root / "data").symlink_to(tmp_path / "disk")
     os.lchown(root / "data", 65534, 65534)
     assert f"{root}/data is a link" in " ".join(blank_host.survey(describe_footprint([saved]), "id", "::1")["problems"])
+
+
+@pytest.mark.parametrize(("own", "taken"), [([8200], [8201]), ([8200, 8201], []), ([], [])])
+def test_a_resumed_recovery_finds_another_program_on_the_cluster_port(monkeypatch, own, taken):
+    def list_sockets(pids=None):
+        return [SimpleNamespace(port=port) for port in (own if pids else [22, 8200, 8201])]
+
+    monkeypatch.setattr(blank_host, "list_tcp_sockets", list_sockets)
+    monkeypatch.setattr(blank_host, "run_program", FakeSystemd())
+    problems = blank_host._iter_problems(blank_host.HostState.BUILDING, {"ports": [8200, 8201], "services": ["vault"]})
+    assert [text for text in problems if "port" in text] == [f"another program listens on port {one}" for one in taken]
 
 
 def test_installation_needs_a_blank_host_and_resumes(saved, root, tmp_path, units):
