@@ -235,7 +235,7 @@ class Revivals:
         """The command line sends a list as one text with commas, and seconds with a unit."""
         items = list_texts(value)
         spellings = [",".join(items)]
-        if type(value) is int:
+        if isinstance(value, int) and not isinstance(value, bool):
             spellings += [f"{value // size}{unit}" for unit, size in _UNITS.items() if not value % size]
         # Vault refuses to hash an empty text, so such a field needs a later write.
         texts = dict(self._cluster.hash_values((text, text) for text in {*items, *spellings} if text))

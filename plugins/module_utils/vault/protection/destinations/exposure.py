@@ -139,7 +139,7 @@ def _test_key(holder: StoreSpec, others: Sequence[StoreSpec]) -> str:
 
 def find_write_refusal(store: StoreSpec) -> str:
     """Return the error if a bucket refuses an upload with its key, or "". Raises StoreError if that is not known."""
-    objects: ObjectStore = cast("Any", open_store(store.for_record()))
+    objects: ObjectStore = cast(Any, open_store(store.for_record()))
     try:
         if store["type"] == "s3":
             check_upload(store, objects.prefix)
@@ -162,7 +162,7 @@ def _name_test_object() -> str:
 
 def _find_ability(store: StoreSpec) -> str:
     """Return the change that the key may make, or "". The requests name an object that does not exist."""
-    objects: ObjectStore = cast("Any", open_store(store))
+    objects: ObjectStore = cast(Any, open_store(store))
     name = _name_test_object()
     if store["type"] == "s3":
         bucket = open_for_tests(store)

@@ -85,7 +85,7 @@ def _read_like_a_recovery(options: StoreSpec) -> None:
     """Each kind of object may have its own KMS key. Before the first snapshot, the probe of the lock replaces it."""
     for place in (options, options.in_folder(ESCROW_FOLDER), options.in_folder(SERVER_FILES_FOLDER)):
         # The wrappers of a store pass these members on.
-        store: VersionedStore = cast("Any", open_store(place))
+        store: VersionedStore = cast(Any, open_store(place))
         names = [PROBE, KIT_RECORD + MANIFEST_SUFFIX] if place is options else []
         with _raise_only_refusals():
             for newest in store.list_snapshots()[:1]:
