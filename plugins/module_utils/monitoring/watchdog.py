@@ -279,10 +279,9 @@ def evaluate_results(
 
 
 def _list_refusals(memory: ScanState, delivery_report: Mapping[str, Any]) -> list[str]:
-    """Return a message for each destination that permanently refused alerts. No other alert reports this failure.
+    """Return a message for each destination that refused alerts. No other alert reports this failure.
 
-    A refusal is reported in the run where it occurs, and in every later run until the outage ends. After the outage,
-    the refusal no longer matters, because there is nothing left to deliver.
+    A refusal is reported in each run that offers the alert in vain, and in every run until the outage ends.
     """
     if not delivery_report.get("rejected") and not delivery_report.get("dropped") and not memory.list_open_findings():
         return []

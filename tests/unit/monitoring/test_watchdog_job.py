@@ -231,16 +231,19 @@ def test_undelivered_event_is_sent_later(world: World) -> None:
     assert [event["state"] for event in world.received] == ["new"]
 
 
-def test_runs_fail_during_the_outage_if_the_webhook_refused_the_alert(world: World) -> None:
+def test_runs_fail_until_the_webhook_accepts_a_refused_alert(world: World) -> None:
     world.unreachable, world.webhook_status = "9093", 401
     reports = [world.run_watchdog() for _iteration in range(6)]
     refusal = "The webhook pager refused 1 alert (HTTP 401)."
     assert [report["problem"] for report in reports[-3:]] == [refusal] * 3
-    # The destination does not know about the outage, so it gets no resolved event either.
     world.unreachable = ""
+    assert world.run_watchdog()["problem"] == refusal
+    # The token is valid again, so the on-call engineer learns of the outage and of its end.
+    world.webhook_status = 200
+    world.received.clear()
     assert world.run_watchdog()["problem"] is None
-    # The token is valid again: the next alert is accepted, and the refusals end.
-    world.webhook_status, world.unreachable = 200, "9093"
+    assert [event["state"] for event in world.received] == ["new", "resolved"]
+    world.unreachable = "9093"
     world.run_until_notified()
     assert world.run_watchdog()["problem"] is None
 
