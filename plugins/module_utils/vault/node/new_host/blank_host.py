@@ -246,6 +246,8 @@ def _iter_problems(state: HostState, footprint: Footprint) -> Iterator[str]:
         yield f"another program listens on port {port}"
     if state.value not in NEW_STATES:
         return
+    for path in filter(_is_in_memory, footprint["data_paths"]):
+        yield f"{path} is in memory, so a reboot would erase the recovered data. Mount a disk there"
     for path in filter(os.path.islink, footprint["data_paths"]):
         try:
             resolve(path)
@@ -263,7 +265,15 @@ def _choose_ip(address: str, own: list[str]) -> str:
     return candidates[0] if len(candidates) == 1 else ""
 
 
-def _read_free_bytes(path: str) -> int:
+def _find_existing(path: str) -> str:
     while not os.path.exists(path):
         path = os.path.dirname(path)
-    return shutil.disk_usage(path).free
+    return path
+
+
+def _read_free_bytes(path: str) -> int:
+    return shutil.disk_usage(_find_existing(path)).free
+
+
+def _is_in_memory(path: str) -> bool:
+    return run_program(["stat", "-f", "-c", "%T", _find_existing(path)]).stdout.strip() in ("tmpfs", "ramfs")

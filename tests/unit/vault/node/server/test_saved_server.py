@@ -328,6 +328,12 @@ def test_a_resumed_recovery_finds_another_program_on_the_cluster_port(monkeypatc
     assert [text for text in problems if "port" in text] == [f"another program listens on port {one}" for one in taken]
 
 
+def test_a_data_directory_in_memory_is_refused():
+    footprint = {"ports": [], "data_paths": ["/dev/shm/missing/data", "/usr/missing/data"]}
+    problems = blank_host._iter_problems(blank_host.HostState.BLANK, footprint)
+    assert [text.split()[0] for text in problems if "in memory" in text] == footprint["data_paths"][:1]
+
+
 def test_installation_needs_a_blank_host_and_resumes(saved, root, tmp_path, units):
     job = make_job(saved, root)
     uploads = {one["sha256"]: shutil.copy(one["path"], tmp_path) for one in select(job["entries"], "large")}
