@@ -726,7 +726,7 @@ def test_a_takeover_names_what_the_kit_lacks_and_never_stores_the_writing_key(us
     assert (refused.hosts, refused.problem, user.kit) == ({}, takeover.Gap.WRITING_KEY.value, kit)
     agent = user.take_over(user.credentials).hosts[user.host.name].agent.settings
     assert user.credentials["secret_key"] in agent.credentials.values()
-    assert user.credentials["secret_key"] not in json.dumps(user.kit)
+    assert user.credentials["secret_key"] not in json.dumps(user.kit, default=dict)
 
     del user.kit["vault_protect_spare_auth"]
     user.kit["vault_secrets_node"] = {"seal_options": {"kms_key_id": "lost"}}
