@@ -99,7 +99,7 @@ def test_the_retention_has_freed_space(year, last_day):
 
 def test_the_bucket_has_the_size_of_the_last_plan(year, last_day):
     planned = int(re.findall(r"(?s)Expected size .*?\((\d+)\s+bytes\)", "".join(year.operator.screens))[-1])
-    # The story skips most backups, so its bucket lacks their share of the plan. test_bucket_years.py tests that share.
+    # The story skips most backups, so its bucket lacks their share of the plan. test_forecast.py tests that share.
     assert planned / 1.5 <= year.estate.s3.count_bytes(BUCKET) <= planned * 1.25
 
 
