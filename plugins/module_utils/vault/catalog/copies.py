@@ -175,6 +175,8 @@ class Authenticity:
 
     def find_objection(self, copy: Copy, manifest: Manifest | None, wanted_time: float = 0) -> str:
         """Return why a snapshot must not be trusted, or "". `wanted_time` is the Unix time that it would stand for."""
+        if wanted_time > (expiry := self.keyring.find_expiry(manifest)):
+            return f"only the log_key that was replaced at {format_time(expiry)} authenticates it"
         if not self.keyring.keys or self.keyring.authenticates(manifest):
             return ""
         self._is_authentic[copy] = False

@@ -427,11 +427,11 @@ def _run(search: Search, load: Callable[[Copy, Manifest | None], FetchResult], c
         if refusal := candidate.refusal:
             loaded.doubts = [f"{loaded.title} was not compared with its manifest, and may be flagged. {refusal}"]
         loaded.keyring = search.keyring
-        if search.keyring.authenticates(loaded.manifest):
-            loaded.vouched_by = Voucher.KEY
-        elif candidate.unauthentic:
+        if candidate.unauthentic:
             loaded.unauthentic = f"{loaded.title} may be forged: {candidate.unauthentic}. No other snapshot is usable."
             loaded.doubts.append(loaded.unauthentic)
+        elif search.keyring.authenticates(loaded.manifest):
+            loaded.vouched_by = Voucher.KEY
         _set_time(loaded)
         candidate.state = loaded.state
         return loaded

@@ -81,7 +81,7 @@ def list_offers(
     findings = findings or Findings()
     offers = []
     for store in stores:
-        archive = open_archive(store, accept_unauthenticated=True)
+        archive = open_archive(store, accept_unauthenticated=True, after=found.manifest)
         # The key also authenticates the snapshots of a backup without a log.
         expects_log = archive.is_authenticated and (found.manifest or {}).get("archives_log") is not False
         if store.label in unreachable or not (expects_log or _has_notes(archive)):
@@ -102,7 +102,7 @@ def list_offers(
 
 def check_rival_log(found: FetchResult) -> None:
     """Set `possible_copy` if only the log shows a copy. Raise MixedClustersError if the other has later writes."""
-    archive, chosen, rival = open_archive(found.copy.store), describe_chosen(found), None
+    archive, chosen, rival = open_archive(found.copy.store, after=found.manifest), describe_chosen(found), None
     if archive.is_authenticated:
         # The replay reports a log that cannot be read.
         with suppress(FileError), isolate_store(found.copy.store):

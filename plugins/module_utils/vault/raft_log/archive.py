@@ -33,9 +33,14 @@ def name_owner(cluster_name: str | None) -> str:
     return "vault" if is_generated(name) or not name else name
 
 
-def open_archive(store: Store, *, accept_unauthenticated: bool = False) -> Archive:
-    """Return the archive without sending a request. If the store has a log_key, everything is authenticated."""
-    return Archive(Segments(store), accept_unauthenticated)
+def open_archive(
+    store: Store, *, accept_unauthenticated: bool = False, after: Mapping[str, Any] | None = None
+) -> Archive:
+    """Return the archive without sending a request. If the store has a log_key, everything is authenticated.
+
+    A replay must set `after` to the manifest of its snapshot, so that a key from before that cannot continue it.
+    """
+    return Archive(Segments(store, after=after), accept_unauthenticated)
 
 
 class Archive:
@@ -82,7 +87,7 @@ class Archive:
 
     def with_hidden(self) -> Archive:
         """Return the archive with the versions that an object lock has kept from a thief of the store's key."""
-        return Archive(Segments(self.segments.store, with_hidden=True), self._may_read)
+        return Archive(Segments(self.segments.store, with_hidden=True, after=self.segments.after), self._may_read)
 
     def read_after(self, sha256: str, until: float | None = None, horizon: float = math.inf) -> Reading | None:
         """Return the entries after a snapshot, up to and including a time, or None if no chain names the snapshot.

@@ -9,6 +9,8 @@
 HASH is the SHA-256 of the content, and TAG is the HMAC-SHA256 of the name before it. Both are cut to 128 bits. So a
 listing shows which objects are authentic, an object cannot be moved, and only the key's owner knows the next name.
 The content is a line of JSON and then the entries. With age, only the entries are encrypted.
+
+All objects of a chain have one key. A former key counts only for a chain that has begun before it was replaced.
 """
 
 from __future__ import annotations
@@ -16,15 +18,17 @@ from __future__ import annotations
 import hashlib
 import hmac
 import json
+import math
 import os
 import re
 import struct
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, NamedTuple
 
 from ...base.errors import FileError, NewerFormatError
 from ...base.untrusted import load_json
+from ..snapshot.authentication import Keyring
 from ..snapshot.names import LOG_FOLDER
 from ..stores.base import Store
 from .entries import Entry
@@ -96,10 +100,17 @@ class Hour(NamedTuple):
 class Segments:
     """The objects of the archive in one store. With the key, listings omit forged names. Raises FileError."""
 
-    def __init__(self, store: Store, *, with_hidden: bool = False) -> None:
-        """`with_hidden` adds the objects that a deletion or an overwrite has hidden in a versioned bucket."""
-        self.store = store
-        self.key = bytes.fromhex(getattr(store, "log_key", None) or "")
+    def __init__(self, store: Store, *, with_hidden: bool = False, after: Mapping[str, Any] | None = None) -> None:
+        """`with_hidden` adds the objects that a deletion or an overwrite has hidden in a versioned bucket.
+
+        `after` is the manifest of a snapshot. The chains of the keys before its own are then foreign.
+        """
+        self.store, self.after = store, after
+        keyring = Keyring.of([store]).since_signer(after)
+        self.key = bytes.fromhex(next(iter(keyring.keys), ""))
+        self._former = keyring.former
+        self.former_chains: dict[str, bytes] = {}
+        """The key of each chain that `list_notes` has found to have a former one."""
         self.foreign: set[str] = set()
         """The listed names that the key does not authenticate."""
         self._open_originals = getattr(store, "open_originals", None) if with_hidden else None
@@ -116,25 +127,37 @@ class Segments:
         if len(content) > MAX_BYTES:
             raise ArchiveError(f"Cannot archive {len(content)} bytes in one segment: the limit is {MAX_BYTES}.")
         if segment.kind == ENTRIES:
-            place = self._sign(f"{LOG_FOLDER}/{segment.chain}/{int(segment.time // HOUR):07d}") + "/"
+            place = _sign(f"{LOG_FOLDER}/{segment.chain}/{int(segment.time // HOUR):07d}", self.key) + "/"
         else:
             place = f"{_NOTES}{segment.chain}."
         span = "-".join(f"{index}.{mark}" for index, mark in (segment.start, segment.end))
         name = f"{place}{int(segment.time * 1000):013d}-{segment.kind}-{span}-{_hash(content)}"
-        self.store.write_file(self._sign(name), content)
+        self.store.write_file(_sign(name, self.key), content)
 
     def list_notes(self) -> list[Segment]:
-        return self._list(_NOTES)
+        notes = self._list(_NOTES)
+        self.former_chains = self._find_former_chains(notes) if self._former else {}
+        return [note for note in notes if self._accept(note.name, note.chain)]
+
+    def _find_former_chains(self, notes: Sequence[Segment]) -> dict[str, bytes]:
+        """The newest key that has signed a note is that of the chain."""
+        found: dict[str, bytes] = {}
+        oldest_first = [(bytes.fromhex(key), until) for key, until in reversed(self._former)]
+        for key, until in (*oldest_first, (self.key, math.inf)):
+            for note in notes:
+                if int(note.chain.partition("-")[0]) <= until and _is_signed(note.name, key):
+                    found[note.chain] = key
+        return {chain: key for chain, key in found.items() if key != self.key}
 
     def list_hours(self, chain: str, since: float = 0) -> list[Hour]:
         """Return the folders of a chain from a time on, oldest first. A versioned bucket skips deleted ones slowly."""
         first = f"{int(since // HOUR):07d}" if since > 0 else ""
         parent = f"{LOG_FOLDER}/{chain}/"
         names = [name for name in self._list_names(parent, first) if re.fullmatch(_HOUR_FOLDER, name)]
-        return sorted(Hour(int(name[:7]), parent + name) for name in names if self._accept(parent + name[:-1]))
+        return sorted(Hour(int(name[:7]), parent + name) for name in names if self._accept(parent + name[:-1], chain))
 
     def list_hour(self, hour: Hour) -> list[Segment]:
-        return [segment for segment in self._list(hour.folder) if segment.kind == ENTRIES]
+        return [one for one in self._list(hour.folder) if self._accept(one.name, one.chain) and one.kind == ENTRIES]
 
     def read(self, segment: Segment) -> tuple[dict[str, Any], bytes]:
         """Return the header and the stored body."""
@@ -184,7 +207,7 @@ class Segments:
 
     def _list(self, folder: str) -> list[Segment]:
         parsed = (_parse_name(folder + name) for name in self._list_names(folder))
-        return sorted(segment for segment in parsed if segment and self._accept(segment.name))
+        return sorted(segment for segment in parsed if segment)
 
     def _list_names(self, folder: str, after: str = "") -> set[str]:
         names = set(self.store.list_folder(folder, after))
@@ -198,17 +221,22 @@ class Segments:
                 names.update(self._originals[folder].list_folder(folder, after))
         return names
 
-    def _accept(self, name: str) -> bool:
-        if self.key and not hmac.compare_digest(name, self._sign(name.rpartition("-")[0])):
+    def _accept(self, name: str, chain: str) -> bool:
+        if self.key and not _is_signed(name, self.former_chains.get(chain, self.key)):
             self.foreign.add(name)
             return False
         return True
 
-    def _sign(self, name: str) -> str:
-        return f"{name}-{hmac.digest(self.key, name.encode(), 'sha256').hex()[:32]}"
-
     def _damaged(self, segment: Segment, reason: str) -> ArchiveError:
         return ArchiveError(f"{self.store.label}/{segment.name} is damaged or forged: {reason}.")
+
+
+def _sign(name: str, key: bytes) -> str:
+    return f"{name}-{hmac.digest(key, name.encode(), 'sha256').hex()[:32]}"
+
+
+def _is_signed(name: str, key: bytes) -> bool:
+    return hmac.compare_digest(name, _sign(name.rpartition("-")[0], key))
 
 
 def _hash(content: bytes) -> str:

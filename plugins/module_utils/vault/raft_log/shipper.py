@@ -136,7 +136,10 @@ class Shipper:
         self.chain = None
         if head := self.archive.read_head(leadership.owner):
             self.distrust = head.distrust or head.details.get("distrust") or self._unstored_distrust
-            self._follow(head, leadership)
+            if head.name in self.archive.segments.former_chains:
+                self._leave("The last chain has a log_key that was replaced.")
+            else:
+                self._follow(head, leadership)
         else:
             self._leave(f"The store has no chain of the cluster {leadership.owner}.")
 

@@ -12,6 +12,9 @@ The other objects of a store, the records, have one tag. It also covers their ki
 A snapshot must be authentic if one of the 100 before it is, or if it is from after the store option
 ``authenticated_since``, or would stand for a later time, as for ``latest``. protect_vault or a takeover writes that
 time into the kit. Test results and escrow snapshots from before the key still count.
+
+After a change of the key, the option is ``KEY:FORMER@TIME``, with one such part for each former key, newest first.
+A former key signs nothing, and authenticates only what is dated up to its Unix time. It has none during the change.
 """
 
 from __future__ import annotations
@@ -25,13 +28,14 @@ from enum import Enum
 from typing import Any, NamedTuple
 
 from ...base.errors import ConfigError
-from ...base.times import parse_timestamp
-from ...base.untrusted import load_json
+from ...base.times import parse_time, parse_timestamp
+from ...base.untrusted import load_json, sanitize
 from .manifest import Manifest
+from .names import time_in_name
 
 FORMAT = 1
 KEY_OPTION = "log_key"
-KEY_PATTERN = "[0-9a-fA-F]{64}"
+KEY_PATTERN = "[0-9a-fA-F]{64}(:[0-9a-fA-F]{64}(@[0-9]{1,11})?)*"
 SINCE_OPTION = "authenticated_since"
 
 _PUBLIC_FIELDS = ("name", "taken_at", "cluster_id", "index", "term", "size", "sha256", "flagged")
@@ -55,46 +59,89 @@ class Record(Enum):
     CONFIGURATION = "configuration"
 
 
+def split_keys(option: str) -> dict[str, float]:
+    """Return each key of a valid ``log_key`` with the time until which it counts, or infinity. The first one signs."""
+    parts = (part.partition("@") for part in option.split(":") if part)
+    return {key: float(until or math.inf) for key, _at, until in parts}
+
+
+def join_keys(keys: Mapping[str, float]) -> str:
+    """Return the ``log_key`` for a result of `split_keys`."""
+    return ":".join(key if until == math.inf else f"{key}@{int(until)}" for key, until in keys.items())
+
+
 class Keyring(NamedTuple):
     """The keys of one run. A store without a key must not let a forged snapshot in, so they count for every store.
 
     Attributes:
         since: the Unix time from which the agents are known to authenticate their snapshots, or infinity.
+        former: the replaced keys, newest first, each with the Unix time until which it counts.
     """
 
     keys: tuple[str, ...] = ()
     since: float = math.inf
+    former: tuple[tuple[str, float], ...] = ()
 
     @classmethod
     def of(cls, stores: Iterable[object]) -> Keyring:
         """Return the keys of these opened stores."""
-        keys, since = [], math.inf
+        options, since = [], math.inf
         for store in stores:
             if key := getattr(store, KEY_OPTION, None):
-                keys.append(key)
+                options.append(key)
                 if time := getattr(store, SINCE_OPTION, None):
                     since = min(since, parse_timestamp(time))
-        return cls(tuple(dict.fromkeys(keys)), since)
+        return cls.join(options)._replace(since=since)
+
+    @classmethod
+    def join(cls, options: Iterable[str]) -> Keyring:
+        """Return the keys of several valid options. A key that one of them has replaced is a former key for all."""
+        current, former = [], dict[str, float]()
+        for option in options:
+            (key, _until), *replaced = split_keys(option).items()
+            current.append(key)
+            for old, until in replaced:
+                former[old] = min(until, former.get(old, math.inf))
+        keys = [key for key in current if key not in former] or current[:1]
+        return cls(tuple(dict.fromkeys(keys)), former=tuple(former.items()))
 
     @classmethod
     def parse(cls, key: str | None) -> Keyring:
         """Return the keyring of an option, which may be empty. Raises ConfigError."""
         if key and not re.fullmatch(KEY_PATTERN, key):
             raise ConfigError(f"The {KEY_OPTION} is not 64 hexadecimal digits. Copy it from the recovery kit.")
-        return cls((key,) if key else ())
+        return cls.join([key] if key else [])
 
     def __repr__(self) -> str:
         return f"Keyring({len(self.keys)} keys)"
 
     def authenticates(self, manifest: Mapping[str, Any] | None, kind: Record | None = None) -> bool:
         """Return whether the owner of one of the keys has written this manifest, or this record of a kind."""
+        return self._find_signer(manifest, kind) is not None
+
+    def since_signer(self, manifest: Mapping[str, Any] | None) -> Keyring:
+        """Return the keyring for what was written after a snapshot: it lacks the keys before that of the snapshot."""
+        signer, former = self._find_signer(manifest), [key for key, _until in self.former]
+        if signer is None:
+            return self
+        return self._replace(former=self.former[: former.index(signer) + 1] if signer in former else ())
+
+    def find_expiry(self, manifest: Mapping[str, Any] | None) -> float:
+        """Return the Unix time at which the key of an authentic snapshot was replaced, or infinity."""
+        return dict(self.former).get(self._find_signer(manifest) or "", math.inf) if self.former else math.inf
+
+    def _find_signer(self, manifest: Mapping[str, Any] | None, kind: Record | None = None) -> str | None:
         tags = (manifest or {}).get("authentication")
         if manifest is None or not isinstance(tags, dict) or tags.get("format") != FORMAT:
-            return False
+            return None
         # The snapshot of a manifest that is still encrypted cannot be restored, so its other fields do not matter.
         name = "public_tag" if "age" in manifest and not kind else "tag"
         stored = ascii(tags.get(name))
-        return any(hmac.compare_digest(stored, ascii(_compute_tags(manifest, key, kind)[name])) for key in self.keys)
+        former = [key for key, until in self.former if _find_latest_time(manifest) <= until]
+        for key in (*self.keys, *former):
+            if hmac.compare_digest(stored, ascii(_compute_tags(manifest, key, kind)[name])):
+                return key
+        return None
 
     def authenticate(self, manifest: Manifest, kind: Record | None = None) -> Manifest:
         """Return the manifest or the record with the tags of the first key. Without a key, it has no tags."""
@@ -106,6 +153,14 @@ class Keyring(NamedTuple):
 
 
 NO_KEYS = Keyring()
+
+
+def _find_latest_time(manifest: Mapping[str, Any]) -> float:
+    """Return the last time that a manifest or a record claims for itself, or infinity if it has none."""
+    fields = sanitize(manifest, {"name": str, "taken_at": str, "tested_at": str, "trials": [{"ended_at": str}]})
+    texts = [fields["taken_at"], fields["tested_at"], *(trial["ended_at"] for trial in fields["trials"])]
+    named = time_in_name(fields["name"])
+    return max(named.timestamp() if named else 0, *map(parse_time, texts)) or math.inf
 
 
 def _compute_tags(manifest: Mapping[str, Any], key: str, kind: Record | None) -> dict[str, str]:

@@ -162,7 +162,8 @@ def save(
             # The stored copy may be damaged, and cannot be verified without the private key.
             is_changed = is_changed or previous.get("stored_size") != newest[0].entry.size
             is_changed = is_changed or now - newest[0].entry.taken_at > MAX_AGE
-            keyring = Keyring.of([store, *opened])
+            # The owner of a replaced key must not be able to forge the newest snapshot.
+            keyring = Keyring.of([store, *opened])._replace(former=())
             is_changed = is_changed or (bool(keyring.keys) and not _is_authentic(newest[0], previous, keyring))
             copies.append({"store": store.label, "name": name if is_changed else newest[0].entry.name})
             changed = changed or is_changed

@@ -31,7 +31,8 @@ def read_restore_test(
         # A result that cannot be read must not keep a snapshot from being used.
         try:
             stored = store.read_manifest(get_restore_test_name(entry.name))
-            if keyring.authenticates(manifest) and not keyring.authenticates(stored, Record.RESTORE_TEST):
+            of_result = keyring.since_signer(manifest)
+            if keyring.authenticates(manifest) and not of_result.authenticates(stored, Record.RESTORE_TEST):
                 return None
             result: RestoreTest = sanitize(stored, SCHEMA)
             return result if result["result"] in RESULTS and result["sha256"] == manifest.get("sha256") else None
