@@ -150,7 +150,7 @@ class Finder:
         return Backup([store.merge(recall_kit_key(kit, store)) for store in installed.stores], installed.rpo)
 
     def _ask_password(self, path: Path, hint: str = "") -> str:
-        question = f"Password of the kit {path}, which has the store's key{hint}"
+        question = f"Password of the recovery kit {path}, which has the store's key{hint}"
         return str(self._read("vault_kit_password") or ask(question, True) or "")
 
     def _read_kit_directory(self, path: Path, kit: Mapping[str, Any]) -> Backup:

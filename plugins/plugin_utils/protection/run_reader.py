@@ -22,7 +22,7 @@ from ...module_utils.module import AUTH_SPEC, CONNECTION_SPEC
 from ...module_utils.report.risks import Consent
 from ...module_utils.settings.declaration import Basis
 from ...module_utils.vault.kit.content import VAULT_CA
-from ...module_utils.vault.protection.discovery import read_cluster_id
+from ...module_utils.vault.protection.discovery import read_cluster_id, require_own_token
 from ...module_utils.vault.protection.nodes import Host
 from ...module_utils.vault.protection.run import Run
 from ...module_utils.vault.protection.second_site import SecondSite
@@ -169,6 +169,7 @@ class RunReader:
         admin = _read_admin(variables, nodes)
         if kit.is_inside and nodes and _has_dead_shell_address(variables, admin):
             admin["url"] = nodes[0].configured_address or admin["url"]
+            require_own_token(admin, [host.configured_address for host in hosts.values()], os.environ)
         if second:
             admin["url"] = second.choose_url(admin["url"])
         if admin.get("kubernetes"):

@@ -13,12 +13,13 @@ from typing import Any, NamedTuple
 
 from ...base.disk.files import new_file
 from ...base.disk.paths import make_directory
-from ...base.errors import CustodesError
+from ...base.errors import CustodesError, VaultConfigError
 from ...base.hiding.secret_values import clean_secrets
+from ...net.addresses import normalize_address
 from ...settings.declaration import Options
 from ...vault_api.client import VaultClient
 from ...vault_api.connection import Connection
-from ...vault_api.environment import list_set, read_option
+from ...vault_api.environment import list_set, read_option, read_options
 from ...vault_api.login import auth
 from ...vault_api.nodes.health import read_health
 from ...vault_api.own_objects import RECOVERY, SNAPSHOT
@@ -32,7 +33,8 @@ from .observation import LOGINS
 KIT_CONNECTION = "vault_secrets_vault"
 """Every kit has the address and the CA of its cluster in this variable."""
 KIT_LOGINS = ("vault_protect_spare_auth", LOGINS[SNAPSHOT], LOGINS[RECOVERY])
-_LOGIN_OPTIONS = ("auth_method", "token", "token_path", "token_file")
+_TOKEN_OPTIONS = ("token", "token_path", "token_file")
+_LOGIN_OPTIONS = ("auth_method", *_TOKEN_OPTIONS)
 
 
 class Backup(NamedTuple):
@@ -56,6 +58,20 @@ def read_cluster_id(options: Mapping[str, Any]) -> str | None:
     return None
 
 
+def is_shell_elsewhere(connection: Options, addresses: Sequence[str], environ: Mapping[str, str]) -> bool:
+    """Return whether VAULT_ADDR may name another cluster than `connection`, so that the shell's token is for that one.
+
+    Args:
+        addresses: further addresses of the cluster, which need not work.
+    """
+    shell = {name: value for name, value in read_options(environ).items() if value}
+    known = [normalize_address(url).rstrip("/") for url in (connection["url"], *addresses)]
+    if "url" not in shell or connection.get("kubernetes") or normalize_address(shell["url"]).rstrip("/") in known:
+        return False
+    cluster_id = read_cluster_id({"ca_cert": connection.get("ca_cert"), **shell})
+    return not cluster_id or cluster_id != read_cluster_id(connection)
+
+
 def connect_from_kit(
     given: Options, kit: Mapping[str, Any], addresses: Sequence[str], environ: Mapping[str, str]
 ) -> Options:
@@ -67,24 +83,37 @@ def connect_from_kit(
         addresses: the API addresses of the kit's nodes. Some of them may have been replaced.
     """
     connection = {**kit[KIT_CONNECTION], **given}
+    urls = list(dict.fromkeys([connection["url"], *addresses]))
     if not given.get("url") and not connection.get("kubernetes"):
-        urls = dict.fromkeys([connection["url"], *addresses])
         serving = next((url for url in urls if read_cluster_id({**connection, "url": url}) is not None), None)
         if not serving and read_option(environ, "url"):
             # That may be another cluster, which must not get the kit's logins.
             return given
         connection["url"] = serving or connection["url"]
-    return {**_choose_login(given, kit, environ), **connection}
+    if any(map(given.get, _LOGIN_OPTIONS)):
+        return connection
+    is_elsewhere = not given.get("url") and is_shell_elsewhere(connection, urls, environ)
+    return {**_choose_login(kit, environ, may_use_shell=not is_elsewhere), **connection}
 
 
-def _choose_login(given: Options, kit: Mapping[str, Any], environ: Mapping[str, str]) -> Options:
-    if any(map(given.get, _LOGIN_OPTIONS)) or list_set(environ, ["TOKEN"]):
+def _choose_login(kit: Mapping[str, Any], environ: Mapping[str, str], *, may_use_shell: bool) -> Options:
+    if may_use_shell and list_set(environ, ["TOKEN"]):
         return {}
     spare, of_pods, of_recovery = map(kit.get, KIT_LOGINS)
     if of_backup := spare or of_pods:
         return dict(of_backup)
     # The recovery login cannot read today's keys, so the token in ~/.vault-token probably sees more.
-    return {} if auth.find_token({}, environ) else dict(of_recovery or {})
+    return {} if may_use_shell and auth.find_token({}, environ) else dict(of_recovery or {})
+
+
+def require_own_token(connection: Options, addresses: Sequence[str], environ: Mapping[str, str]) -> None:
+    """Raise VaultConfigError if a login with these options would take the shell's token to another cluster."""
+    uses_shell = connection.get("auth_method", "token") == "token" and not any(map(connection.get, _TOKEN_OPTIONS))
+    if uses_shell and auth.find_token({}, environ) and is_shell_elsewhere(connection, addresses, environ):
+        raise VaultConfigError(
+            f"Cannot send your token to {connection['url']}: VAULT_ADDR does not lead to this cluster, so the token "
+            "may be for another one. If it is for this cluster, unset VAULT_ADDR. Otherwise, log in to this cluster."
+        )
 
 
 def read_agents(hosts: Sequence[Host], directory: Path | None) -> Backup:

@@ -78,7 +78,7 @@ class Interview:
             return "", {}
         password = self.require("vault_kit_password", "Password of the recovery kit", is_secret=True)
         if password is None:
-            raise ProtectionError("There is no terminal to ask for the password of the kit. Set vault_kit_password.")
+            raise ProtectionError("There is no terminal for the password of the recovery kit. Set vault_kit_password.")
         return str(password), self._run.read_kit(str(password), cluster_id)["variables"]
 
     def choose_password(self) -> str:

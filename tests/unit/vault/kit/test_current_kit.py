@@ -7,9 +7,11 @@ from dataclasses import asdict
 
 import pytest
 import yaml
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import VARIABLES
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.servers import SavedServers
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import discovery
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.questions import ask_for_token
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.run import Run
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.second_site import describe_server
@@ -90,6 +92,18 @@ def test_the_kits_node_replaces_only_a_dead_vault_addr(read_run, monkeypatch, cl
     monkeypatch.setenv("VAULT_ADDR", "https://exported:8200")
     monkeypatch.setattr(run_reader, "read_cluster_id", lambda _options: cluster_id)
     assert read_run({"vault_protect_vault": chosen}).admin["url"] == used
+
+
+def test_the_token_for_a_dead_vault_addr_goes_only_to_the_same_cluster(read_run, monkeypatch):
+    monkeypatch.setenv("VAULT_TOKEN", "of the shell")
+    monkeypatch.setattr(run_reader, "read_cluster_id", lambda _options: None)
+    monkeypatch.setattr(discovery, "read_cluster_id", lambda _options: None)
+    monkeypatch.setenv("VAULT_ADDR", "https://vault-1:8200/")
+    assert read_run({}).admin["url"] == "https://vault-1:8200"
+    monkeypatch.setenv("VAULT_ADDR", "https://staging:8200")
+    assert read_run({"vault_protect_vault": {"token": "own"}}).admin["url"] == "https://vault-1:8200"
+    with pytest.raises(VaultConfigError, match="unset VAULT_ADDR"):
+        read_run({})
 
 
 @pytest.mark.parametrize(

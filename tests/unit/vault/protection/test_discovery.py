@@ -21,13 +21,18 @@ BUCKET = {"type": "s3", "bucket": "backups"}
         (KIT, ["up"], {"VAULT_ADDR": "other"}, {"url": "up", "role_id": "snapshot"}),
         (RELEASED, ["up"], {}, {"url": "up", "role_id": "recovery"}),
         (KIT, ["up"], {"VAULT_TOKEN": "own"}, {"url": "up"}),
+        (KIT, ["up"], {"VAULT_TOKEN": "own", "VAULT_ADDR": "lost"}, {"url": "up"}),
+        (KIT, ["up"], {"VAULT_TOKEN": "own", "VAULT_ADDR": "balancer"}, {"url": "up"}),
+        (KIT, ["up"], {"VAULT_TOKEN": "own", "VAULT_ADDR": "other"}, {"url": "up", "role_id": "snapshot"}),
+        (KIT, ["up"], {"VAULT_TOKEN": "own", "VAULT_ADDR": "staging"}, {"url": "up", "role_id": "snapshot"}),
         (KIT, [], {}, {"url": "lost", "role_id": "snapshot"}),
         (KIT, [], {"VAULT_ADDR": "other"}, {}),
     ],
 )
 def test_a_login_of_the_kit_goes_only_to_its_nodes(monkeypatch, tmp_path, kit, nodes, environ, expected):
     monkeypatch.setenv("HOME", str(tmp_path))
-    monkeypatch.setattr(discovery, "read_cluster_id", lambda options: {"up": "id"}.get(options["url"]))
+    clusters = {"up": "id", "balancer": "id", "staging": "another id"}
+    monkeypatch.setattr(discovery, "read_cluster_id", lambda options: clusters.get(options["url"]))
     assert discovery.connect_from_kit({}, kit, nodes, environ) == expected
 
 
