@@ -242,14 +242,22 @@ def test_dry_run_finds_the_refusals_of_later_steps(mount: Mount) -> None:
     assert "intermediates is incomplete" in mount.forecast(tokens["update"], retire="old")
 
 
-def test_dry_run_names_the_settings_that_the_new_root_lacks(mount: Mount) -> None:
-    urls = {"crl_distribution_points": "http://ca.test/old.crl", "ocsp_servers": "http://ca.test/ocsp"}
-    mount.write("issuer/old", issuer_name="old", leaf_not_after_behavior="truncate", **urls)
-    risk = mount.forecast()
-    assert [text for text in (*urls.values(), "truncate", "lost_issuer_settings") if text not in risk] == []
-    mount.root("new")
-    mount.write("issuer/new", issuer_name="new", leaf_not_after_behavior="truncate", **urls)
+@pytest.mark.parametrize("place", ["issuer/old", "config/urls"])
+def test_a_new_root_gets_the_settings_of_the_old_one(mount: Mount, place: str) -> None:
+    crl, ocsp = f"http://vault.test/v1/{mount.path}/issuer/%s/crl/der", "http://ca.test/ocsp"
+    pki = VaultPki(mount.connect().request, mount.path)
+    urls = {"crl_distribution_points": crl % "old", "ocsp_servers": ocsp}
+    mount.write(place, **urls, **({"issuer_name": "old"} if place == "issuer/old" else {}))
+    pki.patch("issuer/old", leaf_not_after_behavior="truncate")
     assert mount.forecast() == ""
+    root = NewRoot("new", "new", "24h", "ec")
+    new_id, _is_changed = pki.prepare(root)
+    assert pki.issuer("new").settings == {
+        "crl_distribution_points": [crl % new_id],
+        "ocsp_servers": [ocsp],
+        "leaf_not_after_behavior": "truncate",
+    }
+    assert pki.prepare(root) == (new_id, False)
 
 
 def test_dry_run_refuses_the_same_names_as_the_role(mount: Mount) -> None:

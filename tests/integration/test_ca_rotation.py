@@ -430,7 +430,10 @@ def test_a_server_with_its_own_client_cas_gets_the_new_root_first(tmp_path: Path
         assert not (tmp_path / "signs").exists()
         assert site.renewed_hosts() == []
 
-        resumed = run()
+        # Only Vault issues test certificates, so the server is an open user until the operator has tested it.
+        assert_refused(run(), "got no test certificate", "ca_rotation_leave_out")
+        assert not (tmp_path / "signs").exists()
+        resumed = run(ca_rotation_leave_out=[*NO_SEARCH["ca_rotation_leave_out"], f"127.0.0.1:{server.port}"])
         assert resumed.rc == 0, resumed.output
         assert (site.roots("here-app"), site.renewed_hosts()) == (["old root", "new root"], ["here"])
 

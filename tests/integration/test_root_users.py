@@ -27,9 +27,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.state import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.vault_cas import VaultCas
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users.found import Found
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.vault_pki import VaultPki
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent, RiskError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
+from cryptography import x509
 from integration.test_ca_rotation import HERE, NO_SEARCH, ROTATE
 from lab.mutual_tls import MutualTlsServer
 from lab.operator_shell import create_home, type_command
@@ -142,6 +144,28 @@ def test_the_printed_settings_complete_a_rotation(ca, tmp_path):
     assert [len(split_pems((host / name).read_text())) for name in ("clients.pem", in_latin_1)] == [2, 2]
     assert "1 of 1 servers" in rotated.flat_output
     assert token not in stopped.output + rotated.output
+
+
+def test_certificates_keep_their_addresses_and_the_comparison_sees_a_lost_one(ca, tmp_path):
+    pki, crl = VaultPki(ca.client.request, "pki_int"), "http://vault.test/v1/pki_int/issuer/%s/crl/der"
+    pki.patch("issuer/sub", crl_distribution_points=crl % "sub", ocsp_servers="http://vault.test/v1/pki_int/ocsp")
+    run = ca.open(tmp_path, replace_intermediates=True)
+    planning.plan(run)
+    signing.activate(run)
+    new_id = pki.default_issuer_id()
+    extension = parse(ca.issue("web")["certificate"]).extensions.get_extension_for_class(x509.CRLDistributionPoints)
+    assert (ca.read_signing_root(), extension.value[0].full_name[0].value) == ("CN=root-2", crl % new_id)
+    assert baseline.list_lost(run.checks, baseline.observe(run)) == {}
+    pki.patch(f"issuer/{new_id}", ocsp_servers=[])
+    (lost,) = baseline.list_lost(run.checks, baseline.observe(run))
+    assert "OCSP" in lost
+
+
+def test_a_role_that_stores_no_certificate_is_an_open_user(ca, tmp_path):
+    ca.write("pki_int/roles/quick", allow_any_name=True, key_type="ec", no_store=True)
+    with pytest.raises(RiskError, match="unread:pki_int/roles/quick"):
+        planning.plan(ca.open(tmp_path, replace_intermediates=True))
+    assert planning.plan(ca.open(tmp_path, replace_intermediates=True, leave_out=["unread:pki_int/roles/quick"]))
 
 
 def test_an_intermediate_gets_a_new_key_and_signs_only_after_the_activation(ca, tmp_path):

@@ -13,7 +13,7 @@ Source of paths and fields: Vault's API documentation, "PKI secrets engine" (sin
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Optional
 
 from ..base.durations import WHOLE_SECONDS, format_duration
@@ -30,6 +30,7 @@ ROOT_KEY_BITS = {"rsa": 4096, "ec": 384}
 
 _ISSUING = "issuing-certificates"
 _URL_SETTINGS = ("issuing_certificates", "crl_distribution_points", "delta_crl_distribution_points", "ocsp_servers")
+_TEMPLATING, _BEHAVIOR = "enable_aia_url_templating", "leaf_not_after_behavior"
 
 _BASIC_LIMITS = {"max_path_length", "permitted_dns_domains"}
 """The limits that every version of Vault and OpenBao can give a root."""
@@ -58,7 +59,7 @@ class Issuer:
         key_id: ID of the key, or empty if the mount does not have the key. In that case, the issuer cannot sign.
         revoked: whether the issuer is revoked.
         usage: the operations that Vault allows for the issuer.
-        settings: the name and the value of each setting that differs from that of a new issuer.
+        settings: those that shape its certificates, and differ from those of a new issuer.
     """
 
     id: str
@@ -67,12 +68,17 @@ class Issuer:
     key_id: str
     revoked: bool
     usage: tuple[str, ...]
-    settings: tuple[tuple[str, str], ...] = ()
+    settings: Mapping[str, Any] = field(default_factory=dict, hash=False)
 
     @property
     def can_issue(self) -> bool:
         """Whether Vault signs certificates with this issuer."""
         return bool(self.key_id) and not self.revoked and _ISSUING in self.usage
+
+    @property
+    def urls(self) -> list[str]:
+        """Its own addresses for CRLs, OCSP and its certificate."""
+        return [url for urls in _select_urls(self.settings).values() for url in urls]
 
     def is_renewed(self, issuers: Iterable[Issuer]) -> bool:
         """Return whether this is a root, and another root with the same key and subject issues certificates."""
@@ -91,11 +97,22 @@ class Issuer:
         return self.revoked or (_ISSUING not in self.usage and self.is_renewed(issuers))
 
 
-def _list_settings(data: Mapping[str, Any]) -> tuple[tuple[str, str], ...]:
-    settings = {name: ",".join(map(str, data[name])) for name in _URL_SETTINGS if data.get(name)}
-    if (behavior := data.get("leaf_not_after_behavior")) not in (None, "", "err"):
-        settings["leaf_not_after_behavior"] = str(behavior)
-    return tuple(settings.items())
+def _list_settings(data: Mapping[str, Any]) -> dict[str, Any]:
+    settings = {name: data[name] for name in (*_URL_SETTINGS, _TEMPLATING) if data.get(name)}
+    if (behavior := data.get(_BEHAVIOR)) not in (None, "", "err"):
+        settings[_BEHAVIOR] = behavior
+    return settings
+
+
+def _select_urls(settings: Mapping[str, Any]) -> dict[str, list[str]]:
+    return {name: list(settings[name]) for name in _URL_SETTINGS if settings.get(name)}
+
+
+def _redirect(url: str, old: Issuer, new: Issuer) -> str:
+    """Return the address of the new issuer's CRL or certificate, if `url` is Vault's address of the old one's."""
+    for reference in filter(None, (old.id, old.name)):
+        url = url.replace(f"/issuer/{reference}/", f"/issuer/{new.id}/")
+    return url.replace(old.id, new.id)
 
 
 class VaultPki:
@@ -204,7 +221,35 @@ class VaultPki:
                 f"Either raise the maximum ({tuning}) and "
                 "set the name option to a new name, or set the ttl option to a shorter lifetime."
             )
-        return root_issuer.id, created
+        old = next((issuer for issuer in issuers if issuer.certificate.strip() == old_root.strip()), None)
+        is_patched = old is not None and self.pass_on_settings(old, root_issuer, dry_run)
+        return root_issuer.id, created or is_patched
+
+    def pass_on_settings(self, old: Issuer, new: Issuer, dry_run: bool = False) -> bool:
+        """Give a successor the settings of the old issuer that it lacks. Return whether it lacked one.
+
+        Vault takes the URLs of a certificate either all from its issuer, or all from the mount. So if the mount's URLs
+        name the old issuer, the successor needs a whole set of its own.
+        """
+        of_mount = self._read_mount_urls()
+        old_source, new_source = (one.settings if _select_urls(one.settings) else of_mount for one in (old, new))
+        wanted = {**_select_urls(old_source), **_select_urls(new.settings)}
+        wanted = {name: [_redirect(url, old, new) for url in urls] for name, urls in wanted.items()}
+        changes: dict[str, Any] = {}
+        if wanted and wanted != _select_urls(new_source):
+            changes = {**wanted, _TEMPLATING: _TEMPLATING in old_source or _TEMPLATING in new.settings}
+        if _BEHAVIOR in old.settings and _BEHAVIOR not in new.settings:
+            changes[_BEHAVIOR] = old.settings[_BEHAVIOR]
+        if changes and not dry_run:
+            self.patch(f"issuer/{new.id}", **changes)
+        return bool(changes)
+
+    def _read_mount_urls(self) -> dict[str, Any]:
+        try:
+            data = self._call("GET", "config/urls")
+        except VaultPermissionError:
+            return {}  # They apply to the successor too.
+        return _list_settings({**data, _TEMPLATING: data.get("enable_templating")})
 
     def _find_signing_root(self, issuers: list[Issuer]) -> str:
         default = self.default_issuer_id() if issuers else ""

@@ -129,7 +129,7 @@ class ControllerSteps:
         run = self._open()
         work = f"verify that these hosts trust {self._rotation.settings.new}"
         self._require_answers(_FOLLOWED, "is_verified", work, "The CA and the server certificates were not changed.")
-        signing.check_verifiers(run, Stage.TRUSTED)
+        signing.require_tested(run, signing.check_verifiers(run, Stage.TRUSTED))
         checks = self._require_kept(run, Stage.TRUSTED)
         signing.require_restarts(run)
         return {"changed": signing.activate(run), "checks": checks}

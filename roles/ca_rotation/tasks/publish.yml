@@ -13,8 +13,8 @@
   block:
     - name: Wait until the kubelets have updated the mounted ConfigMaps
       ansible.builtin.wait_for:
-        timeout: "{{ ca_rotation_configmap_delay | custodes.security_dr._call('inputs.texts.duration', 'ca_rotation_configmap_delay', whole=true) }}"
-      when: ca_rotation_configmap_delay | custodes.security_dr._call('inputs.texts.duration', 'ca_rotation_configmap_delay', whole=true) > 0
+        timeout: "{{ __ca_rotation_state.settings.configmap_delay }}"
+      when: __ca_rotation_state.settings.configmap_delay > 0
 
     - name: Run the operator's tasks to load the roots in the pods
       ansible.builtin.include_tasks: "{{ ca_rotation_reload_pods_tasks | custodes.security_dr._call('inputs.paths.operator_path', 'tasks') }}"

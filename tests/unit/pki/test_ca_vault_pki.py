@@ -63,6 +63,8 @@ class FakePkiMount:
                 self.default = json["default"]
                 self.follows_latest = json["default_follows_latest_issuer"]
             return {"data": {"default": self.default, "default_follows_latest_issuer": self.follows_latest}}
+        if path == "config/urls":
+            return {"data": {}}
         if path.startswith("issue/"):
             return {"data": {"certificate": f"for {json['common_name']}", "issuing_ca": "root", **self.issue_response}}
         if path == "root/rotate/internal":

@@ -19,8 +19,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation 
     servers,
     signing,
     subjects,
+    verifiers,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.answers import Answers
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.ca_files import CaFiles
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.client_cas import Naming
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.run import Run
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.settings import HostSettings
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.state import Host
@@ -30,9 +33,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.
     list_host_users,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.verifiers import (
-    Finding,
     Server,
-    Verdict,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users.found import File, Found, Listener, Service
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.outcome import judge
@@ -283,7 +284,7 @@ def test_listed_endpoints_do_not_let_an_answer_invalidate_a_certificate(start):
 
 
 @pytest.mark.parametrize(
-    ("found", "is_suspect", "settings", "exit_code"),
+    ("found", "is_untested", "settings", "exit_code"),
     [
         ([], False, {}, 0),
         ([], True, {}, 1),
@@ -296,10 +297,11 @@ def test_listed_endpoints_do_not_let_an_answer_invalidate_a_certificate(start):
         ([file("/app.yml", OLD, NEW, is_appendable=False)], False, {"retire": "old"}, 1),
     ],
 )
-def test_only_unfinished_work_fails_the_run(start, found, is_suspect, settings, exit_code):
+def test_only_unfinished_work_fails_the_run(start, found, is_untested, settings, exit_code):
     services = [Service("app.service")]
     run = start(host(file(SYSTEM, OLD, is_system=True), *found, services=services), **settings)
-    unproven = Finding(Server("web-1:8200", None, None), Verdict.NOT_PROVEN, "names no CA", is_suspect=is_suspect)
+    answers = [] if is_untested else [Answers(None, "HTTP 200", "HTTP 400")]
+    unproven = verifiers.judge(Server("web-1:8200", None, None), Naming.NEW, answers, "", retires=False)
     report = result.build_result(run, result.Evidence(list_host_users(run.rotation, run.hosts[0]), [unproven]))
     assert judge(report).exit_code == exit_code
     assert "web-1:8200" in str(report.remarks)

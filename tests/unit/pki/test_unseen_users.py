@@ -15,7 +15,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.issued import Issued
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.settings import HostSettings
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.state import Host
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.users import Handling, list_users
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.users import Handling, Kind, list_users
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users import listeners, services, starttls
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users.found import Found, Listener, Service
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users.health import Observer, Scope, Server
@@ -66,9 +66,9 @@ def test_a_listener_with_starttls_shows_its_chain(port, greeting, answers, has_t
         monkeypatch.setitem(starttls._DIALOGUES, own.number, starttls._DIALOGUES[port])
         thread = threading.Thread(target=serve, args=(server, greeting, answers, has_tls and context))
         thread.start()
-        found = listeners.contact({own: "db.service"}, {}, gaps := [])
+        found = listeners.contact({own: "db.service"}, {}, gaps := {})
         thread.join()
-    assert ([bool(one.chain) for one in found], gaps) == ([True] * has_tls, [])
+    assert ([bool(one.chain) for one in found], gaps) == ([True] * has_tls, {})
 
 
 @pytest.mark.parametrize(("before", "after", "is_lost"), [(0o644, 0o600, True), (0o600, 0o644, False)])
@@ -132,7 +132,7 @@ def judge_pins(directory):
     listener = Listener("127.0.0.1", 443, chain=[pem(LEAF)])
     server = Host("web", HostSettings(has_renewal=True), Found(listeners=[listener]))
     users = list_users(make_rotation(ROOT), [client, server], [], Issued({}, 0))
-    return {user.subject: user.handling for user in users if user.place == "app"}
+    return {user.subject: user.handling for user in users if user.place == "app" and user.kind is Kind.PIN}
 
 
 @pytest.mark.parametrize("form", ["curl --pinnedpubkey 'sha256//{digest}'", 'pin-sha256="{digest}"', "pin='{pem}'"])

@@ -3,6 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The search of a host for certificates, and the changes to the files that it finds."""
 
+import base64
 import json
 import os
 import random
@@ -28,6 +29,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.
     HostSettings,
     select_port_patterns,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.users import (
+    Handling,
+    Kind,
+    list_host_users,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users import (
     connections,
     files,
@@ -38,12 +44,16 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users imp
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users.found import Found
 from ansible_collections.custodes.security_dr.plugins.module_utils.proc.procfs import Proc
+from cryptography import x509
+from cryptography.hazmat.primitives import serialization
+from cryptography.hazmat.primitives.serialization import pkcs12
 from lab.mutual_tls import MutualTlsServer
 from unit.fake_systemd import FakeSystemd, answer
 from unit.pki.rotations import make_rotation, pem
 from unit.pki.test_chain import make_cert
 
-OLD, NEW, OTHER = (pem(make_cert(name, ca=True)) for name in ("old", "new", "other"))
+OLD_PAIR = make_cert("old", ca=True)
+OLD, NEW, OTHER = map(pem, (OLD_PAIR, make_cert("new", ca=True), make_cert("other", ca=True)))
 NO_PORTS = ["*"]
 
 
@@ -89,7 +99,7 @@ def test_the_walk_skips_links_and_pipes_and_reports_its_limit(tmp_path, monkeypa
     assert sorted(map(os.path.basename, files.walk([str(tmp_path)], []))) == ["a", "b", "c"]
     assert files.read_bytes(str(tmp_path / "pipe"), 100) == b""
     monkeypatch.setattr(files, "MAX_ENTRIES", 3)
-    gaps = []
+    gaps = {}
     list(files.walk([str(tmp_path)], gaps))
     assert len(gaps) == 1
 
@@ -143,12 +153,37 @@ def test_a_connection_belongs_to_its_service():
     assert "127.0.0.1" in connections.list_addresses(Proc())
 
 
+def encode(text):
+    return base64.b64encode(text.encode()).decode()
+
+
+@pytest.mark.parametrize("width", [None, 64, 76])
+def test_a_kubeconfig_trusts_its_root_whoever_has_issued_its_client(width):
+    root = encode(OLD) if width is None else "|\n" + textwrap.indent(textwrap.fill(encode(OLD), width), " " * 6)
+    key = encode("-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n")
+    text = f"- cluster:\n    certificate-authority-data: {root}\n    server: x\n- user:\n    client-key-data: {key}\n"
+    file = files.describe("/root/.kube/config", text.encode())
+    ca_files = CaFiles(make_rotation(OLD_PAIR), Host("web", HostSettings(), Found([file])))
+    assert (file.certificates, ca_files.files, ca_files.can_follow(file)) == ([OLD], [file], False)
+
+
+@pytest.mark.parametrize("password", [b"changeit", None])
+def test_a_pkcs12_file_is_read_or_is_an_open_user(tmp_path, password):
+    encryption = serialization.BestAvailableEncryption(password) if password else serialization.NoEncryption()
+    root = x509.load_pem_x509_certificate(OLD.encode())
+    (tmp_path / "trust.jks").write_bytes(pkcs12.serialize_key_and_certificates(None, None, None, [root], encryption))
+    found = search.search(search.Request([str(tmp_path)], [], [], NO_PORTS), None, Proc(str(tmp_path)), None)
+    users = list_host_users(make_rotation(OLD_PAIR), Host("web", HostSettings(), found))
+    of_file = [(user.kind, user.handling) for user in users if user.subject == str(tmp_path / "trust.jks")]
+    assert of_file == [(Kind.GAP if password else Kind.CA_FILE, Handling.OPEN)]
+
+
 def test_a_damaged_keystore_is_named(tmp_path):
     (tmp_path / "damaged.jks").write_bytes(keystore(to_der(OLD))[:-20] + b"\0\5X.509\x7f\xff\xff\xff" * 2000)
     (tmp_path / "whole.jks").write_bytes(keystore(to_der(OLD)))
     found = search.search(search.Request([str(tmp_path)], [], [], NO_PORTS), None, Proc(str(tmp_path)), None)
     assert [file.certificates for file in found.files] == [[OLD], [OLD]]
-    assert [gap.split()[0] for gap in found.gaps if ".jks" in gap] == [str(tmp_path / "damaged.jks")]
+    assert [gap for gap in found.gaps if ".jks" in gap] == [str(tmp_path / "damaged.jks")]
 
 
 @pytest.mark.parametrize("seed", range(4))

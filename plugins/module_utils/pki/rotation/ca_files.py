@@ -142,6 +142,8 @@ class CaFiles:
 
     def is_identity(self, file: File) -> bool:
         """Return whether a file has a key or a certificate of its owner, so that a renewal replaces it."""
+        if file.is_encoded:
+            return False  # Its CAs verify a server, whoever has issued its own certificate.
         leaves = (pem for pem in file.certificates if not is_ca(pem) and not is_root(pem))
         return file.has_key or any(self.family.is_old(pem) or self.family.is_new(pem) for pem in leaves)
 

@@ -10,8 +10,8 @@ from datetime import datetime, timezone
 from typing import Optional
 
 from ...base.errors import CaError, VaultPermissionError
-from ...report.model import Fix, Note
-from ...report.risks import Consent, Risk
+from ...report.model import Note
+from ...report.risks import Consent
 from ...vault_api.client import VaultClient
 from ..certificates import parse_certificate
 from ..dependents import Dependents, find_below
@@ -44,7 +44,8 @@ class Forecast:
             self._require_permission(f"{self._pki.mount}/root/rotate/internal")
         if not self._is_active:
             self._require_permission(f"{self._pki.mount}/config/issuers")
-            self._check_lost_settings()
+        if self._old and self._old.settings and not self._new:
+            self._require_permission(f"{self._pki.mount}/issuer/{self._settings.new}", "patch")
         has_tasks = self._rotation.changes_issuers
         if has_tasks and not dry_run:
             return
@@ -71,24 +72,6 @@ class Forecast:
                 "and ca_rotation_old to its root, or use the provider 'files' for a root outside Vault. To replace "
                 "only the intermediate, let the same root sign a new one: the trust stores need no change."
             )
-
-    def _check_lost_settings(self) -> None:
-        """The settings are not copied, because a URL can serve the certificate or the CRL of the old root."""
-        old = self._old.settings if self._old else ()
-        new = dict(self._new.settings if self._new else ())
-        lost = " ".join(f"{name}={value}" for name, value in old if name not in new)
-        if not lost:
-            return
-        text = (
-            f"{self._settings.new} does not inherit these settings of {self._rotation.old_name}: {lost}. Its "
-            "certificates get the mount's URLs and Vault's defaults."
-        )
-        path = f"{self._pki.mount}/issuer/{self._settings.new}"
-        fix = Fix(f"To set its own before the reissue, patch {path} in ca_rotation_activate_tasks.")
-        if self._rotation.has_activate_tasks:
-            self._consent.report(Note(text, fix))
-        else:
-            self._consent.require(Risk("lost_issuer_settings", text, fix))
 
     def _check_expiry(self, old: Issuer) -> None:
         expiry = parse_certificate(old.certificate, self._pki.mount).not_valid_after_utc

@@ -78,7 +78,8 @@ def prepare(vault: VaultCas, rotation: Rotation) -> bool:
         parents = [new for done, new in replaced if is_signed_by(old.certificate, done.certificate)]
         parent = parents[0] if parents else find_ca(cas, rotation.new_root)
         if parent is None:
-            raise CaError(f"Cannot replace {old.label}: the key of the new root was not found. {' '.join(vault.gaps)}")
+            gaps = " ".join(vault.gaps.values())
+            raise CaError(f"Cannot replace {old.label}: the key of the new root was not found. {gaps}")
         _create(vault, old, parent, rotation)
         cas, is_changed = vault.read(rotation), True
     return is_changed
@@ -95,6 +96,13 @@ def activate(vault: VaultCas, rotation: Rotation, cas: Sequence[Ca]) -> bool:
         if old.is_default:
             pki.activate(new.issuer.id)
     return bool(pending)
+
+
+def list_pairs(rotation: Rotation, cas: Sequence[Ca]) -> list[tuple[Ca, Ca]]:
+    """Return each old CA in Vault with its successor, also the root and those that the operator has created."""
+    successors = {**rotation.successors, **dict.fromkeys(rotation.old_roots, rotation.new_root)}
+    pairs = ((find_ca(cas, old), find_ca(cas, new)) for old, new in successors.items())
+    return [(old, new) for old, new in pairs if old and new]
 
 
 def _name_successor(rotation: Rotation, old: Ca) -> str:
@@ -124,8 +132,8 @@ def _create(vault: VaultCas, old: Ca, parent: Ca, rotation: Rotation) -> None:
         chain = [signed["certificate"], *(signed.get("ca_chain") or [parent.certificate])]
         write(f"{old.mount}/issuers/import/cert", pem_bundle="\n".join(dict.fromkeys(map(str.strip, chain))))
     created = next(issuer for issuer in pki.issuers() if issuer.key_id == key_id)
-    behavior = dict(old.issuer.settings).get("leaf_not_after_behavior", "err")
-    pki.patch(f"issuer/{created.id}", issuer_name=name, leaf_not_after_behavior=behavior)
+    pki.pass_on_settings(old.issuer, created)
+    pki.patch(f"issuer/{created.id}", issuer_name=name)
 
 
 def _describe_key(old: Ca) -> dict[str, Any]:

@@ -75,23 +75,22 @@ def _list_names(pem: str) -> tuple[str, ...]:
 
 def _iter_valid(vault: VaultCas, cas: Sequence[Ca]) -> Iterator[str]:
     deadline, reader = time.monotonic() + MAX_SECONDS, FastReader(vault.everywhere)
-    unstored = [f"{ca.mount}/{name}" for ca in cas for name, role in ca.roles.items() if role.get("no_store")]
-    if unstored:
-        vault.gaps.append(f"Vault does not store the certificates of the roles {', '.join(unstored)}.")
+    unstored = [f"{ca.mount}/roles/{name}" for ca in cas for name, role in ca.roles.items() if role.get("no_store")]
+    vault.gaps.update(dict.fromkeys(unstored, "Vault does not store the certificates of this role."))
     for mount in dict.fromkeys(ca.mount for ca in cas):
         try:
             serials = list(Survey(vault.everywhere, MAX_SECONDS).keys(f"{mount}/certs"))
             with activity.waiting(f"for the {len(serials)} certificates of {mount}"):
                 for count, serial in enumerate(serials):
                     if time.monotonic() > deadline:
-                        vault.gaps.append(f"Only {count} of the {len(serials)} certificates of {mount} were read.")
+                        vault.gaps[f"{mount}/certs"] = f"Only {count} of the {len(serials)} certificates were read."
                         break
                     path = f"{mount}/cert/{serial}"
                     data = (reader.get(path) or vault.everywhere.get_optional(path) or {}).get("data") or {}
                     if not data.get("revocation_time"):
                         yield from _select_valid(str(data.get("certificate")))
         except VaultError as error:
-            vault.gaps.append(f"The certificates of {mount} were not read: {error}")
+            vault.gaps[f"{mount}/certs"] = str(error)
 
 
 def _select_valid(text: str) -> list[str]:

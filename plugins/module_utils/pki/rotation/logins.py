@@ -44,7 +44,7 @@ def read_roles(vault: VaultCas) -> Host:
                 certificates = split_pems(str(survey.read(path).get("certificate")))
                 found.files.append(File(path, certificates, is_appendable=True, is_ours=True))
         except VaultError as error:
-            found.gaps.append(f"The logins with certificates in the namespace /{namespace} were not read: {error}")
+            found.gaps[namespace] = f"The logins with certificates in the namespace /{namespace} were not read: {error}"
     return Host(LOGIN, HostSettings(), found)
 
 

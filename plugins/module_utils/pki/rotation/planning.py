@@ -100,7 +100,7 @@ def plan(run: Run) -> bool:
     # The operator can restart a client only after its host has the new root.
     _decide(run, [user for user in users if user.handling is Handling.OPEN and user.remedy is not Remedy.OWN_RESTART])
     if gaps := run.logins.found.gaps:
-        text = f"A login that trusts the old root would refuse the new certificates. {' '.join(gaps)}"
+        text = f"A login that trusts the old root would refuse the new certificates. {' '.join(gaps.values())}"
         fix = Fix("Use a token that can read sys/auth, and list, read and update the roles of each auth method cert.")
         run.consent.require(Risk("unseen_logins", text, fix))
     if run.check_mode:

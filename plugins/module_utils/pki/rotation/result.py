@@ -13,12 +13,12 @@ from typing import NamedTuple
 from ...base.text import count, join_names
 from ...report.commands import format_playbooks
 from ...report.model import Fact, Fix, Level, Note, OpenPoint, Remark, Report, Verdict
-from . import verifiers
+from . import intermediates, verifiers
 from .ca_files import CaFiles, Keeper
 from .family import Family, list_shown
 from .run import Run
 from .settings import HostSettings, Settings
-from .signing import describe
+from .signing import TEST_YOURSELF, describe
 from .state import is_matched
 from .user_report import describe_users
 from .users import Handling, Kind, User
@@ -56,8 +56,7 @@ def _iter_open_points(run: Run, evidence: Evidence) -> Iterator[Remark]:
     rotation = run.rotation
     if rotation.is_recovery and rotation.settings.retire:
         yield OpenPoint("The lost root was NOT retired: only rotate_root_ca reads ca_rotation_retire.")
-    test = Fix("Repair that, or test the server yourself and add it to ca_rotation_leave_out.")
-    yield from (OpenPoint(text, test) for text in _describe_unproven(evidence, is_suspect=True))
+    yield from (OpenPoint(text, TEST_YOURSELF) for text in _describe_unproven(evidence, is_open=True))
     # Before a retirement, the operator has given up each certificate that remains.
     if not rotation.retires and (holders := _list_holders(evidence)):
         renew = Fix("Renew or delete them, or add them to ca_rotation_leave_out.")
@@ -90,18 +89,16 @@ def _list_unused_entries(run: Run) -> list[str]:
 
 
 def _iter_notes(run: Run, evidence: Evidence) -> Iterator[Remark]:
-    yield from map(Note, _describe_unproven(evidence, is_suspect=False))
+    yield from map(Note, _describe_unproven(evidence, is_open=False))
     if run.rotation.retires and (holders := _list_holders(evidence)):
         yield Note(f"These certificates are from the retired root: {describe_users(holders)}.")
     if run.rotation.retires and (kept := _list_files(run, [Keeper.LEFT_OUT])):
         yield Note(f"These files are left out, and still have the old root or its CRLs: {join_names(kept, 10)}.")
-    if gaps := run.list_gaps():
-        yield Note(f"The plan names {count(len(gaps), 'part')} of the estate that the run has not searched.")
 
 
-def _describe_unproven(evidence: Evidence, *, is_suspect: bool) -> list[str]:
+def _describe_unproven(evidence: Evidence, *, is_open: bool) -> list[str]:
     unproven = [finding for finding in evidence.findings if finding.verdict is verifiers.Verdict.NOT_PROVEN]
-    selected = [finding for finding in unproven if finding.is_suspect == is_suspect]
+    selected = [finding for finding in unproven if finding.is_open == is_open]
     return [f"Not proven for {sentence}" for sentence in describe(selected)]
 
 
@@ -148,7 +145,9 @@ def _iter_next_steps(run: Run) -> Iterator[Fix]:
         cas = "the new CAs" if rotation.retires else "both the old and the new CAs"
         yield Fix(f"Let the job that refreshes {join_names(crl_files, 2)} fetch the CRLs of {cas}, before they expire.")
     if any(file.is_ours for file in CaFiles(rotation, run.controller).files):
-        yield Fix("Run protect_vault, which saves the nodes' files again. Then replace your copies of the kit.")
+        yield Fix("Run protect_vault, which saves the nodes' files again.")
+    if urls := _list_outside_urls(run):
+        yield Fix(f"The new certificates name {join_names(urls, 4)}. Serve the new CAs' CRLs and certificates there.")
     if rotation.retires:
         yield Fix("Replace the old root by the new root in trust_store_roots, if the inventory lists it.")
     elif rotation.is_recovery:
@@ -156,6 +155,13 @@ def _iter_next_steps(run: Run) -> Iterator[Fix]:
     else:
         advice = "When nothing needs the old root any more, add your other options to this command, which retires it:"
         yield Fix(advice, _format_retirement(run))
+
+
+def _list_outside_urls(run: Run) -> list[str]:
+    """Return the addresses that the new CAs have inherited, and that are not Vault's own."""
+    pairs = intermediates.list_pairs(run.rotation, run.read_cas())
+    inherited = {url for old, new in pairs for url in set(old.issuer.urls).intersection(new.issuer.urls)}
+    return sorted(url for url in inherited if "/v1/" not in url and "{{" not in url)
 
 
 def _format_retirement(run: Run) -> str:

@@ -10,7 +10,6 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Protocol
 
-from ...base.text import join_names
 from ...report.model import Report
 from ...report.risks import Consent
 from ..users.follow import apply_edit
@@ -21,8 +20,8 @@ from .ca_files import CaFiles, Keeper
 from .family import Family, is_root, list_shown
 from .issued import Issued, find_issued
 from .settings import HostSettings
-from .state import LOGIN, Host, Rotation
-from .users import User, list_users
+from .state import LOGIN, UNREAD, Host, Rotation
+from .users import User, list_gaps, list_users
 from .vault_cas import Ca, VaultCas
 
 
@@ -91,18 +90,8 @@ class Run:
         """Return the users of the old root, and the certificates that no host has, and that are not `served`."""
         shown = self.shown.union(served)
         issued = find_issued(self.vault, cas, Family(self.rotation), shown) if self.vault else Issued({}, 0)
-        return list_users(self.rotation, self.places, cas, issued), issued
-
-    def list_gaps(self) -> list[str]:
-        """Return a sentence for each part of the estate that was not searched."""
-        hosts_by_gap: dict[str, list[str]] = {}
-        for host in self.hosts:
-            for gap in host.found.gaps:
-                hosts_by_gap.setdefault(gap, []).append(host.name)
-        gaps = [f"{join_names(hosts)}: {gap}" for gap, hosts in hosts_by_gap.items()]
-        if missing := sorted(set(self.rotation.hosts).difference(host.name for host in self.hosts)):
-            gaps.insert(0, f"{join_names(missing)}: --limit excludes the search.")
-        return [*gaps, *self.logins.found.gaps, *dict.fromkeys(self.vault.gaps if self.vault else ())]
+        gaps = list_gaps(UNREAD, self.vault.gaps if self.vault else {}, self.rotation.settings.leave_out)
+        return [*list_users(self.rotation, self.places, cas, issued), *gaps], issued
 
     def update_controller(self, *, removes_old: bool) -> bool:
         """Let the controller's files and the logins follow. Return whether one changes. Raises CustodesError."""

@@ -23,6 +23,8 @@ from .user_report import describe_users, offer_files
 from .users import Handling, Remedy, list_clients
 from .verifiers import Finding, Proof, Verdict
 
+TEST_YOURSELF = Fix("Repair that, or test the server yourself and add it to ca_rotation_leave_out.")
+
 
 class Stage(Enum):
     """The progress of the run, as an error describes it."""
@@ -51,6 +53,14 @@ def check_verifiers(run: Run, stage: Stage) -> list[Finding]:
             "or add each server's file of client CAs to trust_store_bundles. Then run the playbook again."
         )
     return [finding for finding in findings if finding.verdict is not Verdict.UNCONCERNED]
+
+
+def require_tested(run: Run, findings: Sequence[Finding]) -> None:
+    """Raise RiskError if a server may reject the clients of the new root. After a loss, that root already signs."""
+    untested = [finding for finding in findings if finding.is_open]
+    if untested and not run.rotation.is_recovery:
+        text = f"These open users may reject the clients of the new root. {' '.join(describe(untested))}"
+        run.consent.require(Risk("open_users", text, TEST_YOURSELF))
 
 
 def describe(findings: Sequence[Finding]) -> list[str]:
@@ -115,6 +125,8 @@ def check_signing(run: Run) -> None:
     rotation = run.rotation
     if run.vault:
         cas = run.read_cas()
+        for old, new in intermediates.list_pairs(rotation, cas):
+            run.vault.open_mount(new.mount).pass_on_settings(old.issuer, new.issuer)
         check_roles(run.vault, rotation, [ca for ca in cas if not intermediates.is_left_out(rotation, ca)])
     if rotation.has_activate_tasks:
         check_verifiers(run, Stage.ACTIVE)

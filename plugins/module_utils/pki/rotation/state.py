@@ -15,7 +15,7 @@ from ..endpoints import Endpoint
 from ..users.found import Found
 from .settings import HostSettings, Settings
 
-CONTROLLER, ISSUER, ROLE, ISSUED, LOGIN = "controller", "issuer", "role", "certificate", "login"
+CONTROLLER, ISSUER, ROLE, ISSUED, LOGIN, UNREAD = "controller", "issuer", "role", "certificate", "login", "unread"
 """The places in the list of users that are not hosts."""
 
 

@@ -24,10 +24,10 @@ with suppress(ImportError):
     from cryptography import x509
     from cryptography.hazmat.primitives import hashes, serialization
     from cryptography.hazmat.primitives.asymmetric import ec
-    from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
+    from cryptography.x509.oid import AuthorityInformationAccessOID, ExtendedKeyUsageOID, NameOID
 
 NAME, TTL = "custodes-test", "5m"
-REFUSED = "Vault refuses"
+REFUSED, _NONE = "Vault refuses", "they have none"
 _MAX_ROLES = 5
 
 
@@ -78,7 +78,7 @@ def issue_pairs(vault: VaultCas, rotation: Rotation, cas: Sequence[Ca]) -> Pairs
 
 
 def issue_by_roles(vault: VaultCas, cas: Sequence[Ca], bundle: Bundle) -> dict[str, str]:
-    """Issue a certificate with one role of each CA. Return the problem of each role that was tried, or ""."""
+    """Issue a certificate with one role of each CA. Return the problem of each check of each role that was tried."""
     problems = {}
     for ca in cas:
         for role, name in _list_requests(ca.roles, ca):
@@ -90,15 +90,29 @@ def issue_by_roles(vault: VaultCas, cas: Sequence[Ca], bundle: Bundle) -> dict[s
                 continue
             verdict = verify_chain(credential.chain, bundle)
             problems[check] = "" if verdict.chain_valid else f"from {verdict.issuer}: {verdict.cause}"
+            for address, is_present in _find_addresses(credential.chain[0]).items():
+                problems[f"the certificates of the role {ca.mount}/{role} have {address}"] = "" if is_present else _NONE
             break
     return problems
+
+
+def _find_addresses(certificate: x509.Certificate) -> dict[str, bool]:
+    """Return whether a certificate has each of the addresses that an issuer's settings give it."""
+    extensions = {type(extension.value): extension.value for extension in certificate.extensions}
+    methods = [entry.access_method for entry in extensions.get(x509.AuthorityInformationAccess, ())]
+    return {
+        "the address of a CRL": x509.CRLDistributionPoints in extensions,
+        "the address of a delta CRL": x509.FreshestCRL in extensions,
+        "an OCSP address": AuthorityInformationAccessOID.OCSP in methods,
+        "the address of their issuer": AuthorityInformationAccessOID.CA_ISSUERS in methods,
+    }
 
 
 def check_roles(vault: VaultCas, rotation: Rotation, cas: Sequence[Ca]) -> None:
     """Verify a certificate from one role of each CA with the new root alone. Raises CaError."""
     bundle = Bundle(rotation.new_root.encode(), rotation.settings.new)
     for check, problem in issue_by_roles(vault, cas, bundle).items():
-        if problem and not problem.startswith(REFUSED):
+        if problem and not problem.startswith((REFUSED, _NONE)):
             raise CaError(
                 f"Cannot confirm with {rotation.settings.new} alone that {check}. It is {problem} The new root is "
                 "active, but no certificate was reissued. Give the role an issuer below the new root, and run the "

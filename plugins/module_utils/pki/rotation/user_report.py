@@ -10,14 +10,14 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 
 from ...base.text import count, join_names
-from ...report.model import Fix, Level, Notice, Report, Section, Table, Verdict
+from ...report.model import Fix, Level, Report, Section, Table, Verdict
 from ..users import files, listeners
 from .issued import Issued
 from .run import Run
 from .state import ISSUED, Rotation
 from .users import Handling, Kind, Remedy, User
 
-_MAX_SETTLED_ROWS, _MAX_GAPS = 20, 5
+_MAX_SETTLED_ROWS = 20
 """A real run shows this many. A run with --check shows all."""
 _IN_VAULT = (Kind.INTERMEDIATE, Kind.ROLE, Kind.LOGIN, Kind.ISSUED)
 
@@ -48,9 +48,6 @@ def build_plan(run: Run, users: Sequence[User], issued: Issued, further_steps: S
     counts = [(handling, sum(user.handling is handling for user in users)) for handling in Handling]
     summary = ", ".join(f"{number} {handling.value}" for handling, number in counts if number) or "no user was found"
     is_open = any(user.handling is Handling.OPEN for user in users)
-    gaps = run.list_gaps()
-    if not run.check_mode and len(gaps) > _MAX_GAPS:
-        gaps[_MAX_GAPS:] = [f"A run with --check lists {len(gaps) - _MAX_GAPS} more."]
     return Report(
         "Who depends on the old root?",
         Verdict(_describe_work(rotation), Level.DOUBTFUL if is_open else Level.NEUTRAL),
@@ -58,7 +55,6 @@ def build_plan(run: Run, users: Sequence[User], issued: Issued, further_steps: S
         scope=[_describe_scope(run, issued)],
         sections=[
             Section("Users of the old root", table=tabulate(users, None if run.check_mode else _MAX_SETTLED_ROWS)),
-            Section("Not searched", notices=[Notice(gap) for gap in gaps]),
         ],
         next_steps=[*_iter_remedies(rotation, users), *filter(None, further_steps)],
     )
@@ -81,6 +77,8 @@ def _describe_scope(run: Run, issued: Issued) -> str:
             f"ca_rotation_directories ({files.MAX_DEPTH} levels, 1 MiB each, {files.MAX_SECONDS} s), and up to "
             f"{listeners.MAX_LISTENERS} listeners. STARTTLS is tried only on the usual ports."
         )
+    if excluded := sorted(set(run.rotation.hosts).difference(host.name for host in run.hosts)):
+        scope += f" --limit excludes {join_names(excluded)}."
     if issued.renewed:
         scope += f" Not listed: {count(issued.renewed, 'certificate')} whose names a newer one has."
     return scope

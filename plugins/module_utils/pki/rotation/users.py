@@ -12,7 +12,7 @@ from enum import Enum
 
 from ...report.model import Fix
 from ...vault_api.cli import format_command
-from ..users.found import File, Service
+from ..users.found import File, Gaps, Service
 from . import clients, intermediates
 from .ca_files import CaFiles, Keeper
 from .family import Family, is_ca, is_expired, is_root
@@ -37,6 +37,7 @@ class Kind(Enum):
     ROLE = "role"
     LOGIN = "login"
     ISSUED = "issued by Vault"
+    GAP = "not searched:"
 
 
 class Handling(Enum):
@@ -142,7 +143,14 @@ def list_host_users(rotation: Rotation, host: Host) -> list[User]:
         *_iter_listeners(files.family, host),
     ]
     patterns = [*rotation.settings.leave_out, *host.settings.leave_out]
-    return users + [_apply_leave_out(user, patterns) for user in owners]
+    # The gaps of the logins are a risk of their own.
+    gaps = list_gaps(host.name, host.found.gaps, patterns) if host.name != LOGIN else []
+    return [*users, *(_apply_leave_out(user, patterns) for user in owners), *gaps]
+
+
+def list_gaps(place: str, gaps: Gaps, left_out: Sequence[str]) -> list[User]:
+    """Return a user for each part that the search could not read, because it may depend on the old root."""
+    return [_apply_leave_out(User(Kind.GAP, place, part, Handling.OPEN, why), left_out) for part, why in gaps.items()]
 
 
 def _apply_leave_out(user: User, patterns: Sequence[str]) -> User:

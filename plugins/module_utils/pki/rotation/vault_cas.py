@@ -15,6 +15,7 @@ from ...base.untrusted import DataError
 from ...report.risks import Consent
 from ...vault_api.client import VaultClient
 from ..dependents import Dependents, ListedIssuer
+from ..users.found import Gaps
 from ..vault_pki import Issuer, VaultPki
 from .family import Family, is_expired, is_root, split_pems
 from .state import Rotation
@@ -62,13 +63,13 @@ class VaultCas:
     Attributes:
         client: has the operator's namespace.
         everywhere: takes paths that include their namespace.
-        gaps: a sentence for each part that was not read.
+        gaps: the parts that were not read.
     """
 
     def __init__(self, client: VaultClient) -> None:
         self.client = client
         self.everywhere = VaultClient(replace(client.connection, namespace=None), client.token)
-        self.gaps: list[str] = []
+        self.gaps: Gaps = {}
 
     @cached_property
     def namespace(self) -> str:
@@ -86,10 +87,11 @@ class VaultCas:
         try:
             return search.list_issuers()
         except (VaultError, DataError, CaError) as error:
-            self.gaps.append(f"The PKI mounts of Vault were not listed: {error}")
+            self.gaps["mounts"] = f"The PKI mounts of Vault were not listed: {error}"
             return []
         finally:
-            self.gaps += search.gaps
+            if search.gaps:
+                self.gaps["namespaces"] = " ".join(search.gaps)
 
     def read(self, rotation: Rotation) -> list[Ca]:
         """Return the CAs of both roots, and add the intermediates to `rotation`."""
@@ -104,7 +106,7 @@ class VaultCas:
             try:
                 cas += [ca for ca in self._read_mount(mount) if ca.certificate in members]
             except (VaultError, CaError) as error:
-                self.gaps.append(f"The issuers of {mount} were not read: {error}")
+                self.gaps[f"{mount}/issuers"] = f"The issuers of {mount} were not read: {error}"
         return cas
 
     def _read_mount(self, mount: str) -> list[Ca]:
@@ -113,7 +115,7 @@ class VaultCas:
         try:
             roles = pki.read_roles()
         except VaultError as error:
-            self.gaps.append(f"The roles of {mount} were not read: {error}")
+            self.gaps[f"{mount}/roles"] = f"The roles of {mount} were not read: {error}"
             roles = {}
         cas = []
         for issuer in (issuer for issuer in issuers if issuer.key_id):

@@ -57,16 +57,16 @@ class Verdict(Enum):
 
 
 class Finding(NamedTuple):
-    """A verdict. `evidence` continues a sentence that begins with the server.
-
-    `is_suspect`: the server was unreachable, or has refused the new root's client. Other servers that are not proven
-    show no sign of a problem, and a test certificate cannot tell more about them.
-    """
+    """A verdict. `evidence` continues a sentence that begins with the server."""
 
     server: Server
     verdict: Verdict
     evidence: str = ""
-    is_suspect: bool = False
+
+    @property
+    def is_open(self) -> bool:
+        """Whether nothing has shown that the server accepts a client of the new root."""
+        return self.verdict is Verdict.NOT_PROVEN and self.evidence != _UNCOMPARED
 
 
 @dataclass(frozen=True)
@@ -131,7 +131,7 @@ class Proof:
 
 def _describe_unreachable(server: Server, error: Exception) -> Finding:
     reason = getattr(error, "strerror", None) or str(error) or type(error).__name__
-    return Finding(server, Verdict.NOT_PROVEN, f"{_UNREACHABLE} from the controller ({reason})", is_suspect=True)
+    return Finding(server, Verdict.NOT_PROVEN, f"{_UNREACHABLE} from the controller ({reason})")
 
 
 def judge(server: Server, naming: Naming, answers: Sequence[Answers], problem: str, *, retires: bool) -> Finding:
@@ -155,7 +155,7 @@ def judge(server: Server, naming: Naming, answers: Sequence[Answers], problem: s
         return Finding(server, Verdict.REJECTS, f"answers a client of the new root with {refused.new}")
     if naming is Naming.OTHERS and refused:
         return Finding(server, Verdict.UNCONCERNED)
-    return Finding(server, Verdict.NOT_PROVEN, _explain_doubt(naming, answers, problem), is_suspect=refused is not None)
+    return Finding(server, Verdict.NOT_PROVEN, _explain_doubt(naming, answers, problem))
 
 
 def _explain_doubt(naming: Naming, answers: Sequence[Answers], problem: str) -> str:

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import binascii
 import json
 import os
 import re
@@ -13,18 +14,20 @@ import time
 from collections import deque
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
+from dataclasses import replace
 from itertools import islice
 
 from ...base.text_files import decode_text
 from ...formats.pem import BEGIN, CERTIFICATE, CRL, TRUSTED_CERTIFICATE, Block, find_complete, has_private_key, to_pem
 from ...formats.x509 import measure_der
-from .found import File
+from .found import File, Gaps
 
 MAX_DEPTH, MAX_ENTRIES, MAX_SECONDS = 8, 100_000, 30
 MAX_BYTES = 2**20
 """The size of a file that the walk reads."""
 MAX_NAMED_BYTES = 16 * 2**20
 """The size of a file that a service or a setting names. A CRL can be large."""
+NEEDS_ROOT = {"protected files": "they cannot be read without root"}
 
 _CODE = (".py", ".pyc", ".pyi", ".so", ".a", ".h", ".js", ".map", ".ts", ".class", ".jar", ".gz", ".png", ".html")
 _HASH_LINK = re.compile(r"[0-9a-f]{8}\.r?[0-9]+")
@@ -33,6 +36,11 @@ _JAVA_KEYSTORES = (b"\xfe\xed\xfe\xed", b"\xce\xce\xce\xce")
 _KEYSTORE_ENTRY = re.compile(rb"\x00\x05X\.509(....)", re.DOTALL)
 _KEYSTORE_DIGEST_BYTES = 20
 _DER_CERTIFICATE = re.compile(rb"\x30\x82..\x30(?:\x81.|\x82..)\xa0\x03\x02\x01", re.DOTALL)
+# RFC 7292: a sequence that begins with the version 3, and the object identifiers of PKCS #7 for its contents.
+_PKCS12 = re.compile(rb"\x30.{1,5}\x02\x01\x03\x30.{1,5}\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x07", re.DOTALL)
+_ENCRYPTED_DATA = bytes.fromhex("06092a864886f70d010706")
+# "-----BEGIN" in Base64, and the rest of that value, which may continue on further lines.
+_ENCODED_PEM = re.compile(rb"LS0tLS1CRUdJT[A-Za-z0-9+/]*(?:\r?\n[ \t]*[A-Za-z0-9+/]+(?![^\r\n=]))*")
 
 
 def read_bytes(path: str, max_bytes: int) -> bytes:
@@ -58,6 +66,36 @@ def describe(path: str, data: bytes) -> File | None:
         return File(path, [to_pem(data[:size])]) if size <= len(data) else File(path, is_damaged=True)
     if data.startswith(_JAVA_KEYSTORES):
         return _describe_keystore(path, data)
+    if _PKCS12.match(data):
+        # Java's trust stores without a password have their certificates in the clear.
+        return File(path, [to_pem(der) for der in _iter_der_certificates(data)])
+    if values := _ENCODED_PEM.findall(data):
+        decoded = b"\n".join(map(_decode_value, values))
+        if file := _describe_text(path, b"\n".join([data, decoded])):
+            return replace(file, is_appendable=_is_plain_pem(data.decode(errors="replace")), is_encoded=True)
+    return _describe_text(path, data)
+
+
+def is_encrypted(data: bytes) -> bool:
+    """Return whether a file is in PKCS #12 and needs a password for its certificates. Most files NAME.jks are."""
+    return bool(_PKCS12.match(data)) and _ENCRYPTED_DATA in data
+
+
+def _iter_der_certificates(data: bytes) -> Iterator[bytes]:
+    position = 0
+    while match := _DER_CERTIFICATE.search(data, position):
+        position = match.start() + measure_der(match[0])
+        if position <= len(data):
+            yield data[match.start() : position]
+
+
+def _decode_value(value: bytes) -> bytes:
+    with suppress(binascii.Error):
+        return binascii.a2b_base64(value + b"==")
+    return b""
+
+
+def _describe_text(path: str, data: bytes) -> File | None:
     is_utf8 = BEGIN.encode() in data
     if not is_utf8 and not json.detect_encoding(data).startswith(("utf-16", "utf-32")):
         return None
@@ -106,7 +144,7 @@ def is_hash_link(path: str) -> bool:
     return bool(_HASH_LINK.fullmatch(os.path.basename(path)))
 
 
-def walk(directories: Iterable[str], gaps: list[str]) -> Iterator[str]:
+def walk(directories: Iterable[str], gaps: Gaps) -> Iterator[str]:
     """Yield the regular files and the hash links, the shallow ones first. Other links and mounts are skipped."""
     deadline, count = time.monotonic() + MAX_SECONDS, 0
     pending = deque((path, 1) for path in dict.fromkeys(map(os.path.realpath, directories)))
@@ -115,7 +153,7 @@ def walk(directories: Iterable[str], gaps: list[str]) -> Iterator[str]:
         for entry in _list_entries(directory, gaps):
             count += 1
             if count > MAX_ENTRIES or time.monotonic() > deadline:
-                gaps.append(f"The search of the files reached its limit in {directory}.")
+                gaps["files"] = f"the search reached its limit in {directory}"
                 return
             with suppress(OSError):
                 is_data = entry.is_file(follow_symlinks=False) and not entry.name.endswith(_CODE)
@@ -125,12 +163,12 @@ def walk(directories: Iterable[str], gaps: list[str]) -> Iterator[str]:
                     pending.append((entry.path, depth + 1))
 
 
-def _list_entries(directory: str, gaps: list[str]) -> list[os.DirEntry[str]]:
+def _list_entries(directory: str, gaps: Gaps) -> list[os.DirEntry[str]]:
     try:
         with os.scandir(directory) as entries:
             return list(islice(entries, MAX_ENTRIES + 1))
     except PermissionError:
-        gaps.append("Some files cannot be read without root.")
+        gaps.update(NEEDS_ROOT)
     except OSError:
         pass
     return []

@@ -17,6 +17,9 @@ from ...base.untrusted import check_types
 
 HASHED_COPY = "custodes-hashed-"
 
+Gaps = dict[str, str]
+"""The reason why each part was not searched. Its key, such as a path or a port, selects it in a setting."""
+
 
 @dataclass
 class File:
@@ -31,6 +34,7 @@ class File:
         services: the running services that name it.
         hashed_in: the directories in which OpenSSL finds it by the hash of its subject.
         changed_at: Unix time.
+        is_encoded: whether it has certificates in Base64, as a kubeconfig has those of its clusters and of its users.
     """
 
     path: str
@@ -44,6 +48,7 @@ class File:
     hashed_in: list[str] = field(default_factory=list)
     changed_at: float = 0.0
     is_damaged: bool = False
+    is_encoded: bool = False
 
     @property
     def is_hashed_copy(self) -> bool:
@@ -113,7 +118,7 @@ class Found:
         unused_pins: those of these files that are only a key, and that no service and no searched file names.
         addresses: the host's own IP addresses.
         real_paths: the path without links for each path of the request.
-        gaps: a sentence for each part of the host that was not searched.
+        gaps: the parts of the host that were not searched.
     """
 
     files: list[File] = field(default_factory=list)
@@ -125,7 +130,7 @@ class Found:
     links: dict[str, str] = field(default_factory=dict)
     addresses: list[str] = field(default_factory=list)
     real_paths: dict[str, str] = field(default_factory=dict)
-    gaps: list[str] = field(default_factory=list)
+    gaps: Gaps = field(default_factory=dict)
     pins: dict[str, list[str]] = field(default_factory=dict)
     unused_pins: list[str] = field(default_factory=list)
 
@@ -152,7 +157,7 @@ _SCHEMA = {
     "links": {str: str},
     "addresses": [str],
     "real_paths": {str: str},
-    "gaps": [str],
+    "gaps": {str: str},
     "pins": {str: [str]},
     "unused_pins": [str],
 }

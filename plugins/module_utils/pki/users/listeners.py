@@ -18,7 +18,7 @@ from ...formats.pem import to_der, to_pem
 from ...proc.procfs import Proc
 from ...proc.sockets import Socket, format_address
 from . import starttls
-from .found import Listener
+from .found import Gaps, Listener
 from .handshake import read_handshake
 
 NOT_TLS = frozenset({22, 23, 53, 80, 111, 139, 179, 445, 514, 601, 2049, 5355})
@@ -40,10 +40,11 @@ class Port(NamedTuple):
     pid: str
 
 
-def list_ports(proc: Proc, left_out: Sequence[str], gaps: list[str]) -> list[Port]:
+def list_ports(proc: Proc, left_out: Sequence[str], gaps: Gaps) -> list[Port]:
     """Return the sockets that may speak TLS. `left_out` has patterns of port numbers."""
     sockets, problems = proc.network.list_listeners()
-    gaps += problems
+    if problems:
+        gaps["listeners"] = " ".join(problems)
     unique: dict[tuple[bytes, int], Socket] = {}
     for sock in sockets:
         is_skipped = sock.port in NOT_TLS or sock.port == _VAULT_CLUSTER_PORT
@@ -53,7 +54,7 @@ def list_ports(proc: Proc, left_out: Sequence[str], gaps: list[str]) -> list[Por
             unique.setdefault((sock.address if any(sock.address) else b"", sock.port), sock)
     selected = sorted(unique.values(), key=lambda sock: sock.port)
     if len(selected) > MAX_LISTENERS:
-        gaps.append(f"Only the first {MAX_LISTENERS} of {len(selected)} listeners were contacted.")
+        gaps["further listeners"] = f"only the first {MAX_LISTENERS} of {len(selected)} were contacted"
     del selected[MAX_LISTENERS:]
     owners = proc.network.find_socket_owners(sock.inode for sock in selected).pid_by_inode
     return [Port(_choose_address(sock.address), sock.port, owners.get(sock.inode, "")) for sock in selected]
@@ -65,7 +66,7 @@ def _choose_address(bound: bytes) -> str:
     return "127.0.0.1" if len(bound) == 4 else "::1"
 
 
-def contact(ports: Mapping[Port, str], certificates: Mapping[str, Iterable[str]], gaps: list[str]) -> list[Listener]:
+def contact(ports: Mapping[Port, str], certificates: Mapping[str, Iterable[str]], gaps: Gaps) -> list[Listener]:
     """Return the listeners that speak TLS.
 
     Args:
@@ -77,7 +78,7 @@ def contact(ports: Mapping[Port, str], certificates: Mapping[str, Iterable[str]]
         try:
             default = _read(port, ports[port], "")
         except (TimeoutError, socket.timeout):
-            gaps.append(f"The port {port.number} did not answer a TLS handshake within {TIMEOUT:g} s.")
+            gaps[str(port.number)] = f"the port did not answer a TLS handshake within {TIMEOUT:g} s"
             return []
         except OSError as error:
             # A server without a default certificate answers with an alert.

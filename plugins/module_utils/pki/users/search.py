@@ -21,7 +21,7 @@ from ...formats.pem import to_der
 from ...proc.procfs import Proc
 from ..system_store import SystemStore
 from . import connections, files, listeners
-from .found import File, Found
+from .found import File, Found, Gaps
 from .pins import is_key_file, list_pins, list_unnamed
 from .services import Running, find_services
 
@@ -32,8 +32,7 @@ _LARGE_BUNDLE = 30
 _MAX_RESULT_BYTES = 24 * 2**20
 _GENERATED = ("/etc/pki/ca-trust/extracted/", "/var/lib/ca-certificates/", "/etc/ssl/certs/java/")
 _PACKAGED = "/usr/share/ca-certificates/"
-_ENCRYPTED = (".p12", ".pfx")
-_IN_HOME = (".postgresql", ".docker", ".step/certs", ".certs", ".ssl", ".tls")
+_IN_HOME = (".postgresql", ".docker", ".kube", ".step/certs", ".certs", ".ssl", ".tls")
 """The directories in which clients keep the roots and the certificates of an account."""
 _CA_OPTION = re.compile(r'"\w*ca_cert": *"(/[^"\\]+)"')
 
@@ -78,7 +77,7 @@ def search(request: Request, store: Optional[SystemStore], proc: Proc, run: Runn
         file.hashed_in = [] if file.is_system else sorted(hashed.get(file.path, ()))
         file.services = [one.service.name for one in running if file.path in one.files]
         found.files.append(file)
-    found.gaps[:0] = [f"{file.path} is damaged, and was not read in full." for file in found.files if file.is_damaged]
+    found.gaps.update({file.path: "the file is damaged" for file in found.files if file.is_damaged})
     found.keys = [file.path for file in found.files if file.has_key and not file.certificates]
     targets = {file.path for file in found.files if not file.is_system}
     paths = {*request.paths, *(path for one in running for path in one.paths)}
@@ -92,13 +91,12 @@ def search(request: Request, store: Optional[SystemStore], proc: Proc, run: Runn
     services = {port: service_by_pid.get(port.pid, "") for port in ports}
     certificates = {name: _list_certificates(found.files, name) for name in set(services.values())}
     found.listeners = listeners.contact(services, certificates, found.gaps)
-    found.gaps = list(dict.fromkeys(found.gaps))
     return found
 
 
 def _list_our_files(running: Iterable[Running]) -> set[str]:
     """Return the files from which the agents and Fluent Bit read CAs."""
-    paths = list(files.walk([AGENT_DIRECTORY], []))
+    paths = list(files.walk([AGENT_DIRECTORY], {}))
     for config in [path for path in paths if path.endswith(".json")]:
         with suppress(OSError):
             paths += _CA_OPTION.findall(os.fsdecode(files.read_bytes(config, files.MAX_BYTES)))
@@ -123,10 +121,10 @@ def _read_files(named: set[str], walked: Sequence[str], found: Found) -> list[Fi
         # The distribution's own roots are in the bundle too.
         if path.startswith(f"{_PACKAGED}mozilla/"):
             return
-        if path.endswith(_ENCRYPTED) and path not in found.real_paths.values():
-            found.gaps.append(f"{path} was not read, because such a keystore is encrypted.")
         try:
             data = files.read_bytes(path, max_bytes)
+            if files.is_encrypted(data) and path not in found.real_paths.values() and not _is_system(path, found):
+                found.gaps[path] = "the keystore is encrypted"
             if pins := list_pins(data):
                 found.pins[path] = pins
                 if path not in named and is_key_file(data):
@@ -135,7 +133,7 @@ def _read_files(named: set[str], walked: Sequence[str], found: Found) -> list[Fi
                 file.changed_at = os.stat(path).st_mtime
                 described.append(file)
         except PermissionError:
-            found.gaps.append("Some files cannot be read without root.")
+            found.gaps.update(files.NEEDS_ROOT)
         except OSError:
             pass
 
@@ -153,7 +151,7 @@ def _is_system(path: str, found: Found) -> bool:
     return path == found.system_bundle or path.startswith(directories)
 
 
-def _select(candidates: Sequence[File], subjects: Sequence[bytes], gaps: list[str]) -> list[File]:
+def _select(candidates: Sequence[File], subjects: Sequence[bytes], gaps: Gaps) -> list[File]:
     """Leave out the public roots, of which a host has hundreds of copies."""
     small = [file for file in candidates if len(file.certificates) <= _LARGE_BUNDLE]
     private = {pem for file in small if not file.path.startswith(_GENERATED) for pem in file.certificates}
@@ -162,7 +160,7 @@ def _select(candidates: Sequence[File], subjects: Sequence[bytes], gaps: list[st
         file.certificates = [pem for pem in file.certificates if pem in private or _mentions(pem, subjects)]
         size += sum(map(len, [*file.certificates, *file.crls]))
         if size > _MAX_RESULT_BYTES:
-            gaps.append(f"The host has too many certificates. The list ends before {file.path}.")
+            gaps["further certificates"] = f"the host has too many, so the list ends before {file.path}"
             break
         if file.certificates or file.crls:
             selected.append(file)

@@ -18,7 +18,7 @@ from itertools import islice
 from ...formats.pem import BEGIN
 from ...proc.procfs import Proc, parse_unit
 from .files import read_bytes, walk
-from .found import Service
+from .found import Gaps, Service
 
 MAX_FILES = 500
 """The configuration files of one service that are read."""
@@ -48,17 +48,17 @@ class Running:
     files: set[str] = field(default_factory=set)
 
 
-def find_services(proc: Proc, listening: Iterable[str], gaps: list[str]) -> list[Running]:
+def find_services(proc: Proc, listening: Iterable[str], gaps: Gaps) -> list[Running]:
     """Return the system services, and the programs of the processes in `listening` that belong to none."""
     init, ours, others = proc.read_cgroup("1"), proc.ancestry(), set(listening)
     by_name: dict[str, Running] = {}
     if not os.path.isdir(proc.root):
-        gaps.append(f"The services were not searched, because the host has no {proc.root}.")
+        gaps["services"] = f"the host has no {proc.root}"
         return []
     for pid in proc.pids():
         with suppress(OSError):
             if proc.find_container(pid):
-                gaps.append("Containers were not searched.")
+                gaps["containers"] = "the search does not enter them"
                 continue
             unit = parse_unit(proc.read_cgroup(pid), init)
             if pid in others or (unit and pid not in ours):
@@ -129,7 +129,7 @@ def _find_peers(text: str) -> set[str]:
 def _read_configurations(starts: list[str], peers: set[str]) -> set[str]:
     """Return the paths in these files and directories, and in the files that they include. Servers go to `peers`."""
     directories = [path for path in starts if os.path.isdir(path)]
-    pending = deque([*filter(os.path.isfile, starts), *islice(walk(directories, []), MAX_FILES)])
+    pending = deque([*filter(os.path.isfile, starts), *islice(walk(directories, {}), MAX_FILES)])
     read: set[str] = set()
     named: set[str] = set()
     while pending and len(read) < MAX_FILES:
