@@ -12,6 +12,8 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.account.local_copy import parse_line
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.config import long_lines
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.config.formats import parse_sections
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host import logrotate, resume, rotation_losses
 from lab.log_files import Shipper, run_logrotate
@@ -32,9 +34,11 @@ def ship(tmp_path, files):
     return Shipper(tmp_path, [{"type": "files", "path": ",".join(map(str, [*files, tmp_path / "scan*x.log"]))}])
 
 
-def list_losses(shipper):
+def list_losses(shipper, *, with_compressions=False):
+    """Each immediate compression may lose lines, and only one test is about that."""
     sections = parse_sections(shipper.fluent_bit.config_file.read_text(), "inputs")
-    return rotation_losses.find(sections, 0, time.time())
+    losses = rotation_losses.find(sections, 0, time.time())
+    return [loss for loss in losses if with_compressions or "without delaycompress" not in loss.cause]
 
 
 def list_paths(shipper):
@@ -84,6 +88,42 @@ def test_a_rotation_while_down_is_shipped_once_under_any_name(tmp_path, config, 
         assert not list(shipper.storage.glob("*.unpacked.*"))
         truncated = {str(file) for file in files if file.parent.name == "copytruncate"}
         assert list_paths(shipper) == truncated
+
+
+@pytest.mark.parametrize(("end", "cause"), [("", "without delaycompress"), ("no break", "before Fluent Bit had read")])
+def test_an_immediate_compression_is_named(tmp_path, config, end, cause):
+    log, delayed = configure(config, {"compress": "compress", "delayed": RENAMING["delaycompress"]})[::2]
+    with ship(tmp_path, [log, delayed]) as shipper, log.open("a", buffering=1) as program:
+        shipper.wait([*shipper.write(log), *shipper.write(delayed)])
+        program.write(end)
+        program.flush()
+        shipper.wait_for_scan(tmp_path)
+        run_logrotate(config)
+        wait_for("the loss is named", lambda: list_losses(shipper, with_compressions=True))
+        (loss,) = list_losses(shipper, with_compressions=True)
+        assert loss.cause.startswith(f"{log}.1.gz ")
+        assert cause in loss.cause
+
+
+def test_a_line_that_waits_for_its_break_is_named(tmp_path, config):
+    log = configure(config, {"delaycompress": RENAMING["delaycompress"]})[0]
+    with ship(tmp_path, [log]) as shipper:
+        shipper.wait(shipper.write(log))
+        with log.open("a") as program:
+            program.write("no break")
+        assert list_paths(shipper) == set()
+        os.utime(log, (time.time() - 100,) * 2)
+        assert list_paths(shipper) == {str(log)}
+
+
+def test_the_account_tells_a_cut_line_from_a_long_one(tmp_path, config):
+    log = configure(config, {"delaycompress": RENAMING["delaycompress"]})[0]
+    with ship(tmp_path, [log]) as shipper:
+        for text in ("x" * 190_000, "x" * 200 * 1024, "\u20ac" * 70 * 1024, "password=a " + "x" * 300 * 1024):
+            shipper.write(log, 1, f"{text} ")
+        shipper.wait(shipper.write(log, 1))
+        records = [parse_line(line).parse() for line in shipper.local_file.read_bytes().splitlines(keepends=True)]
+    assert [long_lines.is_cut(record) for record in records] == [False, True, True, True, False]
 
 
 def test_two_rotations_while_down_lose_no_line(tmp_path, config):

@@ -11,6 +11,7 @@ import socket
 import sqlite3
 import time
 from bisect import bisect_right
+from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import closing, contextmanager, suppress
 from dataclasses import asdict
@@ -22,6 +23,7 @@ from ...base.disk.files import explain
 from ...base.disk.paths import open_private_directory
 from ...base.disk.run_lock import locked
 from ...base.errors import CustodesError, LogsError
+from ..config.long_lines import is_cut
 from ..config.outputs import LOCAL
 from ..dead_letters.replay import Sender
 from ..host import archives
@@ -54,11 +56,17 @@ class HostAccount:
 
     def count(self) -> Json:
         """Note the lines of the period, and return what the search of a backend needs."""
-        senders = _Senders()
+        senders, cut = _Senders(), Counter[str]()
+
+        def note(line: Line, record: Json) -> tuple[int, int, int]:
+            if is_cut(record):
+                cut[str(record.get("file") or line.tag.decode(errors="replace"))] += 1
+            return senders.note(line, record)
+
         with self._open() as (directory, ledger):
             _remove_stale(directory)
-            lines = ledger.add_local(starmap(senders.note, self._parse(self._copy.read(self._period))))
-        return {**self._describe_copy(), "lines": lines, "senders": senders.describe()}
+            lines = ledger.add_local(starmap(note, self._parse(self._copy.read(self._period))))
+        return {**self._describe_copy(), "lines": lines, "senders": senders.describe(), "cut": dict(cut)}
 
     def note_queue(self, logged_at: float) -> list[str]:
         """Note the waiting lines before a search, which finds all that have left. Return the damaged files."""

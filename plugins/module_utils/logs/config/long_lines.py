@@ -10,10 +10,15 @@ the record as JSON, with all its fields. The limit of the tail input does not co
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+from typing import Any
+
 from .lua import build_lua_filter
 
 MAX_FIELD_BYTES = 192 * 1024
 MAX_JSON_BYTES = 250_000
+_MAX_TAILED_BYTES = 192_000
+"""`inputs.MAX_LINE`, as Fluent Bit reads it."""
 
 # Fluent Bit escapes a control character with up to six bytes, and a non-ASCII byte with up to three.
 # `fit` returns the length of the longest prefix that fits the limit, and that prefix's size in JSON.
@@ -79,3 +84,15 @@ function filter(tag, time, record)
 end
 """
 FILTER = build_lua_filter("truncate", "*", _CODE)
+
+
+def is_cut(record: Mapping[str, Any]) -> bool:
+    """Return whether a record lacks its end. The tail input marks no line that it cuts, so the length must tell."""
+    if record.get("truncated") is True:
+        return True
+    line = record.get("log")
+    if not isinstance(line, str) or len(line) < _MAX_TAILED_BYTES // 8:
+        return False
+    # The input cuts before a character. A redaction can shorten the line afterward.
+    margin = _MAX_TAILED_BYTES // 4 if "[REDACTED:" in line else 4
+    return len(line.encode(errors="replace")) >= _MAX_TAILED_BYTES - margin

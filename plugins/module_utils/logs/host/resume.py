@@ -105,7 +105,7 @@ class Position(NamedTuple):
 
     def fits(self, file: File) -> bool:
         """Return whether the position belongs to the content of this file."""
-        with suppress(OSError), _open(file) as stream:
+        with suppress(OSError), open_file(file) as stream:
             stream.seek(self.offset - self.marker_size)
             return self.follows(stream.read(self.marker_size))
         return False
@@ -155,10 +155,14 @@ class Directories:
 
     def find_renamed(self, position: Position) -> Optional[File]:
         """Return the file with the position's inode, unless it has only reused that inode."""
-        stem = re.split(r"[-._]", os.path.basename(position.name))[0]
-        files = self._list(position.name, f"{re.escape(stem)}.*")
+        files = self.list_namesakes(position.name)
         plain = (file for file in files if file.inode == position.inode and not _is_compressed(file))
         return next(filter(position.fits, plain), None)
+
+    def list_namesakes(self, path: str) -> list[File]:
+        """Return the files whose name begins with the same word."""
+        stem = re.split(r"[-._]", os.path.basename(path))[0]
+        return self._list(path, f"{re.escape(stem)}.*")
 
     def list_rotated(self, path: str) -> list[File]:
         """Return the files that have the name of `path` with a number or a date, oldest first."""
@@ -178,7 +182,7 @@ class Directories:
                 self._names[directory] = os.listdir(directory)
         if (directory, pattern) not in self._files:
             names = filter(re.compile(pattern).fullmatch, self._names[directory])
-            files = (_inspect(os.path.join(directory, name)) for name in names)
+            files = (inspect(os.path.join(directory, name)) for name in names)
             self._files[directory, pattern] = list(filter(None, files))
         return self._files[directory, pattern]
 
@@ -213,7 +217,7 @@ def list_closed(database: sqlite3.Connection, directories: Directories) -> list[
     for inode, event in by_inode.items():
         file = None if inode in open_inodes else directories.find_renamed(event.position)
         # A later file can have the same inode, and even the same bytes before the position.
-        if file and _read_birth(file.path) <= event.latest:
+        if file and read_birth(file.path) <= event.latest:
             closed.append((event, file))
     return closed
 
@@ -231,13 +235,13 @@ def iter_unseen(database: sqlite3.Connection, directories: Directories) -> Itera
     sizes = Counter(position.offset % 2**32 for position in read)
     files = {}
     for position in positions:
-        born = _read_birth(position.name)
+        born = read_birth(position.name)
         rotated = directories.list_rotated(position.name)
         files.update({file.path: file for file in rotated if started < file.status.st_mtime <= born})
     for file in files.values():
-        if file.inode in inodes or (_is_compressed(file) and not _is_gzip(file)):
+        if file.inode in inodes or (_is_compressed(file) and not is_gzip(file)):
             continue
-        size = _read_unpacked_size(file) if _is_gzip(file) else file.status.st_size % 2**32
+        size = read_unpacked_size(file) if is_gzip(file) else file.status.st_size % 2**32
         if size and sizes[size]:
             sizes[size] -= 1
         elif size:
@@ -252,7 +256,7 @@ class _Downtime(NamedTuple):
 
     def has_created(self, path: str) -> bool:
         """Return whether a file is that new. It can still have the inode of an older file."""
-        return self.began < _read_birth(path) <= time.time()
+        return self.began < read_birth(path) <= time.time()
 
     def has_gap(self, path: str, first: File, successors: Sequence[File]) -> bool:
         """Return whether a file may be missing between `first`, which Fluent Bit has read at `path`, and today's."""
@@ -265,9 +269,9 @@ class _Downtime(NamedTuple):
         if rule is not None and ("create" not in rule or "renamecopy" in rule):
             # The program creates its next file at any time, and a copy has a later birth than its lines.
             return False
-        births = [0 if _is_compressed(file) else _read_birth(file.path) for file in successors]
+        births = [0 if _is_compressed(file) else read_birth(file.path) for file in successors]
         with suppress(OSError):
-            births.append(_read_birth(path) if os.path.exists(path) else os.path.getmtime(os.path.dirname(path)))
+            births.append(read_birth(path) if os.path.exists(path) else os.path.getmtime(os.path.dirname(path)))
         # A rename sets the change time, so no file has left the path later than that.
         departures = [file.status.st_ctime for file in (first, *successors)]
         return any(birth > departure + _REOPEN_SECONDS for departure, birth in zip(departures, births))
@@ -301,7 +305,7 @@ class _Downtime(NamedTuple):
 
     def _iter_renamed(self, directory: str, name: str, shipped: set[int]) -> Iterator[str]:
         """Yield app.log for a new app.log.old that nothing ships."""
-        for file in filter(None, map(_inspect, glob.glob(f"{glob.escape(directory)}/{name}[-._~]*"))):
+        for file in filter(None, map(inspect, glob.glob(f"{glob.escape(directory)}/{name}[-._~]*"))):
             has_new_lines = file.status.st_size and file.status.st_mtime > self.began and self.has_created(file.path)
             if has_new_lines and file.inode not in shipped and not self.source.reads(file.path):
                 prefixes = (file.path[: separator.start()] for separator in re.finditer("[-._~]", file.path))
@@ -311,14 +315,14 @@ class _Downtime(NamedTuple):
         """Return whether neither an entry nor a rotation explains the last change of a directory."""
         changed = os.stat(directory).st_mtime
         # A new directory has its birth as its last change.
-        if changed <= max(self.began, _read_birth(directory) + _TICK_SECONDS):
+        if changed <= max(self.began, read_birth(directory) + _TICK_SECONDS):
             return False
         for path in (os.path.join(directory, name) for name in os.listdir(directory)):
             status = os.lstat(path)
             is_rotated = status.st_ctime > status.st_mtime or _sign(status.st_ino) in shipped
             if is_rotated and status.st_ctime > max(self.began, changed - _CLEANUP_SECONDS):
                 return False
-            if any(abs(moment - changed) <= _TICK_SECONDS for moment in (status.st_ctime, _read_birth(path))):
+            if any(abs(moment - changed) <= _TICK_SECONDS for moment in (status.st_ctime, read_birth(path))):
                 return False
         return True
 
@@ -336,12 +340,12 @@ class _Start:
         self._known = {position.inode for position in self._positions}
         self._links: dict[int, str] = {}
         for link in glob.glob(f"{glob.escape(state)}.rotated.*"):
-            if file := _inspect(os.path.realpath(link)):
+            if file := inspect(os.path.realpath(link)):
                 self._links[file.inode] = link
 
     def prepare(self) -> None:
         """Give each rotated file its position, link those with unread lines, and record the losses."""
-        files = (_inspect(os.path.realpath(path)) for one in self._downtime.source.paths for path in glob.glob(one))
+        files = (inspect(os.path.realpath(path)) for one in self._downtime.source.paths for path in glob.glob(one))
         matched = {file.inode: file for file in files if file}
         unmoved = [position for position in self._positions if self._is_unmoved(position)]
         self._skip_shipped_archives()
@@ -365,7 +369,7 @@ class _Start:
                 losses[position.name] = VANISHED
             elif is_current and first and self._downtime.has_gap(position.name, first, later):
                 losses[position.name] = UNSEEN
-        rotated = filter(None, (_inspect(os.path.realpath(link)) for link in self._links.values()))
+        rotated = filter(None, (inspect(os.path.realpath(link)) for link in self._links.values()))
         displaced = set(filter(None, map(self._downtime.find_displaced, rotated)))
         losses.update(dict.fromkeys(displaced - {position.name for position in self._positions}, UNSEEN))
         directories = set(map(os.path.dirname, losses))
@@ -388,18 +392,18 @@ class _Start:
         """A rotation also renames or compresses the earlier files, and the shell script takes them for new ones."""
         events = read_events(self._database)
         for inode, link in list(self._links.items()):
-            file = _inspect(os.path.realpath(link))
+            file = inspect(os.path.realpath(link))
             is_new_link = inode not in self._known and os.lstat(link).st_mtime > self._stopped
-            if not (file and is_new_link and _is_gzip(file)):
+            if not (file and is_new_link and is_gzip(file)):
                 continue
             ends = {event.position.offset % 2**32 for event in events if event.latest >= file.status.st_mtime}
-            was_read = file.status.st_mtime <= self._stopped and _read_unpacked_size(file) in ends
-            if was_read or 0 < _read_birth(file.path) <= self._stopped:
+            was_read = file.status.st_mtime <= self._stopped and read_unpacked_size(file) in ends
+            if was_read or 0 < read_birth(file.path) <= self._stopped:
                 # Not through base/: a script of its own, in Fluent Bit's storage directory.
                 os.unlink(self._links.pop(inode))
 
     def _is_unmoved(self, position: Position) -> bool:
-        file = _inspect(os.path.realpath(position.name))
+        file = inspect(os.path.realpath(position.name))
         return file is not None and file.inode == position.inode and not self._downtime.has_created(file.path)
 
     def _follow(self, position: Position, matched: Mapping[int, File]) -> Optional[File]:
@@ -420,7 +424,7 @@ class _Start:
     def _link_successors(self, position: Position) -> list[File]:
         """Link and return the files that a later rotation has moved away, before Fluent Bit ever saw them."""
         rotated = self._directories.list_rotated(position.name)[-_MAX_SUCCESSORS:]
-        readable = [file for file in rotated if _is_gzip(file) or not _is_compressed(file)]
+        readable = [file for file in rotated if is_gzip(file) or not _is_compressed(file)]
         successors = [
             file for file in readable if file.inode not in self._known and file.status.st_mtime > self._stopped
         ]
@@ -448,7 +452,7 @@ class _Start:
         for file in copies:
             if file.inode not in self._links or file.inode in self._known:
                 continue
-            if _is_gzip(file) and self._unpack(file, position):
+            if is_gzip(file) and self._unpack(file, position):
                 return file
             # Every file fits the position 0, so the file can as well be a successor.
             is_copy = position.offset or "renamecopy" in (self._downtime.source.find_rule(position.name) or ())
@@ -457,11 +461,11 @@ class _Start:
                 return file
         # A gzip file without new lines has no link.
         size = position.offset % 2**32
-        return next((file for file in copies if _is_gzip(file) and _read_unpacked_size(file) == size), None)
+        return next((file for file in copies if is_gzip(file) and read_unpacked_size(file) == size), None)
 
     def _unpack(self, file: File, position: Position) -> bool:
         """Link the unread lines of a gzip file in its place, and return False if it has other content."""
-        with suppress(OSError, EOFError, zlib.error), _open(file) as packed, gzip.open(packed) as stream:
+        with suppress(OSError, EOFError, zlib.error), open_file(file) as packed, gzip.open(packed) as stream:
             start = position.offset - position.marker_size
             for step in range(0, start, _MAX_UNPACKED_BYTES):
                 if time.monotonic() > self._deadline:
@@ -508,7 +512,8 @@ class _Start:
                 self._links[file.inode] = link
 
 
-def _inspect(path: str) -> Optional[File]:
+def inspect(path: str) -> Optional[File]:
+    """Return the file at a path, unless it is a link or no regular file."""
     with suppress(OSError):
         status = os.lstat(path)
         if stat.S_ISREG(status.st_mode):
@@ -516,7 +521,7 @@ def _inspect(path: str) -> Optional[File]:
     return None
 
 
-def _read_birth(path: str) -> float:
+def read_birth(path: str) -> float:
     """Return the Unix time at which a file was created, or 0 if that is unknown. See statx(2)."""
     current_directory, birth_mask, birth_offset = -100, 0x800, 80
     status = ctypes.create_string_buffer(256)
@@ -525,15 +530,15 @@ def _read_birth(path: str) -> float:
     return float(seconds + nanoseconds / 1e9)
 
 
-def _read_unpacked_size(file: File) -> Optional[int]:
+def read_unpacked_size(file: File) -> Optional[int]:
     """A gzip file ends with that size, modulo 2**32. See RFC 1952."""
-    with suppress(OSError), _open(file) as stream:
+    with suppress(OSError), open_file(file) as stream:
         stream.seek(-4, os.SEEK_END)
         return int.from_bytes(stream.read(4), "little")
     return None
 
 
-def _open(file: File) -> IO[bytes]:
+def open_file(file: File) -> IO[bytes]:
     """The owner of the directory may have replaced the file with a link or a FIFO."""
     return os.fdopen(os.open(file.path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK), "rb")
 
@@ -554,7 +559,8 @@ def _sign(number: int) -> int:
     return number - 2**64 if number >= 2**63 else number
 
 
-def _is_gzip(file: File) -> bool:
+def is_gzip(file: File) -> bool:
+    """Return whether Fluent Bit decompresses a file."""
     return file.path.lower().endswith(".gz")
 
 
@@ -565,7 +571,7 @@ def _is_compressed(file: File) -> bool:
 def main(state: str, settings: str) -> None:
     """Prepare the start of the input whose state files begin with `state`. `settings` is an `Input` in JSON."""
     path = f"{state}.db"
-    changes = [file.status for file in map(_inspect, (path, f"{path}-wal")) if file and file.status.st_size]
+    changes = [file.status for file in map(inspect, (path, f"{path}-wal")) if file and file.status.st_size]
     stopped = max((status.st_mtime for status in changes), default=time.time())
     # While the files are quiet, only the queue of the heartbeat shows that Fluent Bit runs.
     heartbeats = glob.glob(f"{glob.escape(os.path.dirname(state))}/dummy.*")

@@ -10,6 +10,7 @@ Such lines are in no local copy, so no comparison with a backend can miss them. 
 from __future__ import annotations
 
 import sqlite3
+import time
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import closing
 from pathlib import Path
@@ -18,7 +19,7 @@ from ...base.errors import LogsError
 from ...base.text import count
 from ...base.times import format_utc
 from ..config.formats import Section
-from . import journal_losses, resume
+from . import file_ends, journal_losses, resume
 from .journal_losses import Loss
 
 _MAX_SHOWN = 20
@@ -76,10 +77,16 @@ def _read(path: Path) -> list[Loss]:
 
 
 def _iter_losses(database: sqlite3.Connection) -> Iterator[Loss]:
-    for event in resume.read_events(database):
+    events = resume.read_events(database)
+    for event in events:
         if event.kind != resume.CLOSED:
             yield Loss(event.earliest, event.latest, _explain(event.position.name, event.kind))
     directories = resume.Directories()
+    ends = [
+        *file_ends.iter_compressed(events, directories),
+        *file_ends.iter_unfinished(resume.read_positions(database), time.time()),
+    ]
+    yield from (loss._replace(cause=f"{loss.cause.encode(errors='replace').decode():.400}") for loss in ends)
     for file in resume.iter_unseen(database, directories):
         yield Loss(file.status.st_mtime, file.status.st_mtime, _explain(file.path, _UNREAD))
     for event, file in resume.list_closed(database, directories):

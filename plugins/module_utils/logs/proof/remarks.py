@@ -53,6 +53,9 @@ def iter_of_local_copy(local: Json, period: Sequence[int]) -> Iterator[Remark]:
     if not local:
         return
     yield from map(OpenPoint, local["damaged"])
+    if cut := local.get("cut"):
+        text = f"The end of {count(sum(cut.values()), 'line')} from {join_names(sorted(cut)):.500} is lost."
+        yield OpenPoint(text, Fix("Fluent Bit cuts a line at about 192 kB. Let the program write shorter lines."))
     begins_at = min(local["begins_at"] or period[1], period[1])
     if begins_at - period[0] < SECOND:
         return

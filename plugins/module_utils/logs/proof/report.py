@@ -92,9 +92,7 @@ def _has_complete_account(proof: HostProof) -> bool:
     accounts = proof.accounts.values()
     has_unknown_expiry = any(account["expired"] and not account["knows_retention"] for account in accounts)
     has_open_lines = any(account[name] for account in accounts for name in ("waiting", "changed", "hidden"))
-    has_unread_lines = bool(
-        proof.local.get("strays") or proof.local.get("damaged") or proof.pipeline.get("rotation_losses")
-    )
+    has_unread_lines = any(map(proof.local.get, ("strays", "damaged", "cut"))) or proof.pipeline.get("rotation_losses")
     return not (proof.unchecked or has_unknown_expiry or has_open_lines or has_unread_lines)
 
 
