@@ -1,9 +1,6 @@
 ---
 breaking_changes:
   - >-
-    Recovery: ``escrow_vault_snapshot`` uploads the snapshot to ``vault_escrow_host`` as a private file of the SSH user. If that host becomes another
-    user than root, remove its ``ansible_become_user``, or connect as that user.
-  - >-
     Recovery: ``rebuild_vault`` leaves the stanzas ``initialize``, ``cloud`` and ``ha_storage`` out of the rebuilt servers, and keeps
     ``vault_server_tls_name`` only if all nodes share it. If you need them, run ``deploy_vault`` after the rebuild.
   - >-

@@ -36,9 +36,22 @@ def uploaded(connection: Any, host: str, sources: Mapping[str, str]) -> Iterator
     try:
         for key, source in sources.items():
             transfers.put(connection, host, source, paths[key])
+        _share(connection, directory)
         yield paths
     finally:
         connection.exec_command(f"rm -rf {shlex.quote(directory)}", sudoable=False)
+
+
+def _share(connection: Any, directory: str) -> None:
+    """Let the task read the files if it becomes another user than root. Ansible shares its own files that way."""
+    user = connection.become.get_option("become_user") if connection.become else None
+    if user in (None, "", "root") or user == connection.get_options().get("remote_user"):
+        return
+    command = shlex.join(["setfacl", "-R", "-m", f"u:{user}:rX", directory])
+    status, _out, error = connection.exec_command(command, sudoable=False)
+    if status:
+        reason = error.decode(errors="replace").strip()
+        raise AnsibleError(f"Cannot let {user} read {directory}: {reason}. Install acl, or connect as that user.")
 
 
 def remove_leftovers(connection: Any, host: str) -> None:

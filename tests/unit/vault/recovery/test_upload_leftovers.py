@@ -8,11 +8,14 @@ import subprocess
 from pathlib import Path
 from types import SimpleNamespace
 
+import pytest
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.hosts import uploads
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery.requests import HostSettings, perform
 
 
 class LocalConnection:
+    become = None
+
     def exec_command(self, command, sudoable):
         finished = subprocess.run(["sh", "-c", command], capture_output=True, check=False)
         return finished.returncode, finished.stdout, finished.stderr
@@ -50,3 +53,18 @@ def test_two_runs_on_one_host_keep_their_uploads(tmp_path, monkeypatch):
     connection, files = LocalConnection(), {"snapshot": "data"}
     with uploads.uploaded(connection, "one", files) as first, uploads.uploaded(connection, "one", files) as second:
         assert [Path(paths["snapshot"]).exists() for paths in (first, second)] == [True, True]
+
+
+@pytest.mark.parametrize(("user", "is_shared"), [("vault", True), ("root", False), ("admin", False)])
+def test_only_another_ordinary_user_is_given_access(tmp_path, monkeypatch, user, is_shared):
+    """setfacl is simulated."""
+    monkeypatch.setattr(uploads, "UPLOAD_DIRECTORY", str(tmp_path))
+    monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
+    (tmp_path / "setfacl").write_text('#!/bin/sh\necho "$3" > "$4/acl"')
+    (tmp_path / "setfacl").chmod(0o755)
+    connection = LocalConnection()
+    connection.become = SimpleNamespace(get_option={"become_user": user}.get)
+    connection.get_options = lambda: {"remote_user": "admin"}
+    with uploads.uploaded(connection, "one", {"snapshot": "data"}) as paths:
+        entries = [file.read_text() for file in Path(paths["snapshot"]).parent.glob("acl")]
+    assert entries == ["u:vault:rX\n"] * is_shared

@@ -117,7 +117,7 @@ def test_a_host_keeps_only_an_intact_program(server, tmp_path):
         return {"rc": status, "stdout": out.decode(), "stderr": error.decode()}
 
     def install(put_file):
-        connection = SimpleNamespace(exec_command=run, put_file=put_file)
+        connection = SimpleNamespace(become=None, exec_command=run, put_file=put_file)
         return install_program(server, execute, connection, str(tmp_path), str(tmp_path / "host/server"))
 
     with pytest.raises(ProtectionError, match="FAILED"):
