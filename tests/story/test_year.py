@@ -99,8 +99,13 @@ def test_the_retention_has_freed_space(year, last_day):
 
 def test_the_bucket_has_the_size_of_the_last_plan(year, last_day):
     planned = int(re.findall(r"(?s)Expected size .*?\((\d+)\s+bytes\)", "".join(year.operator.screens))[-1])
-    # The story skips most backups, so its bucket lacks their share of the plan. test_forecast.py tests that share.
-    assert planned / 1.5 <= year.estate.s3.count_bytes(BUCKET) <= planned * 1.25
+    estate = year.estate
+    newest = max(estate.list_snapshots())
+    snapshot, manifest = (estate.s3.s3().head_object(Bucket=BUCKET, Key=key) for key in (newest, f"{newest}.json"))
+    # The story skips most backups. A real bucket has at least those that are still locked.
+    skipped = (snapshot["ObjectLockRetainUntilDate"] - estate.clock.now()) / (RPO / 2)
+    stored = estate.s3.count_bytes(BUCKET) + skipped * (snapshot["ContentLength"] + manifest["ContentLength"])
+    assert planned / 1.25 <= stored <= planned * 1.25
 
 
 @pytest.fixture(scope="module")
