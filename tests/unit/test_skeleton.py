@@ -23,6 +23,7 @@ from ansible.playbook.task import Task
 from ansible.plugins.action import ActionBase
 from ansible.plugins.action import __path__ as builtin_actions
 from ansible.plugins.lookup import LookupBase
+from lab.binaries import missing_python, python_binary
 from tools.checkout import find_plugins
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -227,9 +228,14 @@ def test_plugins_run_on_python_3_9() -> None:
     assert [plugin for plugin in python_files("plugins") if not postpones_annotations(plugin)] == []
 
 
-def test_module_utils_have_no_bare_assignment_in_an_index() -> None:
-    """Python 3.9 needs parentheses there, which the option feature_version of `ast.parse` does not check."""
-    assert [path for path in MODULE_UTILS if re.search(r"[\w\])]\[\s*\w+ := ", path.read_text("utf-8"))] == []
+@pytest.mark.slow
+def test_the_oldest_python_of_a_host_compiles_the_code() -> None:
+    """The option feature_version of `ast.parse` misses some newer syntax, such as a bare assignment in an index."""
+    if reason := missing_python("3.9"):
+        pytest.skip(reason)
+    script = "import sys\nfor path in sys.argv[1:]: compile(open(path, 'rb').read(), path, 'exec')"
+    command = [python_binary("3.9"), "-I", "-c", script, *MODULES, *MODULE_UTILS]
+    assert subprocess.run(command, capture_output=True, text=True, check=False).stderr == ""
 
 
 @pytest.mark.slow
