@@ -25,6 +25,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.workspace import workspace
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state.opening import KeyHolders
+from integration.comparison import run_comparison
 from integration.intruder import PRIZE, Intruder, Victim
 from integration.test_mount_recovery import SEED
 from integration.test_snapshot_reader import connect
@@ -140,7 +141,7 @@ def put_back(world, calls):
         [call[name] for call in calls if name in call] for name in ("vault_secrets_paths", "vault_secrets_old_secrets")
     )
     request = Request.parse(calls[0]["vault_secrets_snapshot"])
-    plan = single_secrets.run_comparison(restore, request, Selection(paths, old_secrets=old), allow_other_cluster=False)
+    plan = run_comparison(restore, request, Selection(paths, old_secrets=old), allow_other_cluster=False)
     single_secrets.run_restore(
         restore, plan["comparison_id"], plan["confirmation"], plan["grants"], "pw", check_mode=False
     )
@@ -325,4 +326,4 @@ def test_the_shares_of_both_sides_of_a_rekey_open_the_states(world):
         lambda: nullcontext(connect(world.origin)), [open_store(world.store)], node, world.directory / "out", 0, {}
     )
     selection, state = Selection(["auth/people/users/alice"]), Request.parse(format_utc(world.period.start))
-    assert single_secrets.run_comparison(restore, state, selection, allow_other_cluster=False)["counts"]["same"] == 1
+    assert run_comparison(restore, state, selection, allow_other_cluster=False)["counts"]["same"] == 1

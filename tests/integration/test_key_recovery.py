@@ -29,6 +29,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.secrets_objects import Cluster
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
 from cryptography import x509
+from integration.comparison import run_comparison
 from integration.test_snapshot_reader import connect, wait_until_served
 from lab.operator_shell import create_home, type_command
 from lab.playbook import Playbook, make_origin, take_snapshot
@@ -171,7 +172,7 @@ def make_job(world, directory, namespace="", client=None, **options):
 
 
 def compare(job, paths=PATHS):
-    return single_secrets.run_comparison(job, NEWEST, Selection(paths), allow_other_cluster=True)
+    return run_comparison(job, NEWEST, Selection(paths), allow_other_cluster=True)
 
 
 def restore(job, comparison, grants=None):

@@ -26,6 +26,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
 from integration import random_mounts
+from integration.comparison import run_comparison
 from integration.test_snapshot_reader import connect
 from lab.playbook import make_origin, take_snapshot
 from lab.processes import wait_for
@@ -179,7 +180,7 @@ def disable(world, *mounts):
 
 
 def compare(world, *paths):
-    return single_secrets.run_comparison(world.job, NEWEST, Selection(paths), allow_other_cluster=False)
+    return run_comparison(world.job, NEWEST, Selection(paths), allow_other_cluster=False)
 
 
 def restore(world, comparison, declined=()):
@@ -307,9 +308,7 @@ def test_without_a_snapshot_of_the_live_cluster_a_password_is_unknown_and_its_wr
     assert [one["status"] for one in comparison["differences"]] == ["unknown"]
     assert comparison["unrestorable"] == 1
     assert "read on sys/storage/raft/snapshot" in " ".join(comparison["limits"])
-    chosen = single_secrets.run_comparison(
-        limited.job, NEWEST, Selection([ALICE], old_secrets=[ALICE]), allow_other_cluster=False
-    )
+    chosen = run_comparison(limited.job, NEWEST, Selection([ALICE], old_secrets=[ALICE]), allow_other_cluster=False)
     assert chosen["unknown_secrets"] == [ALICE]
     world.live.write(ALICE, {"token_ttl": 60})
     assert compare(limited, ALICE)["unknown_secrets"] == [ALICE]

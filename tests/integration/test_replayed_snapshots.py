@@ -25,6 +25,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state.download import fetch_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from integration.comparison import run_comparison
 from lab import archives
 from lab.disasters import start_worlds
 from lab.recovery import Recovery, kill
@@ -109,9 +110,7 @@ def test_the_restore_test_single_secrets_and_the_escrow_have_the_last_write(lab,
     write(world, chain, "mistake")
     live = VaultClient(world.connection, world.origin.root_token)
     job = single_secrets.Job(lambda: nullcontext(live), [store], node, tmp_path, 0, os.environ)
-    comparison = single_secrets.run_comparison(
-        job, Request.parse(moment), Selection(["kv1/later"]), allow_other_cluster=False
-    )
+    comparison = run_comparison(job, Request.parse(moment), Selection(["kv1/later"]), allow_other_cluster=False)
     confirm = f"1 {comparison['cluster']['name']}"
     single_secrets.run_restore(job, comparison["comparison_id"], confirm, [], "password", check_mode=False)
     assert read(world) == "first"

@@ -21,6 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects import single_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.secrets_compare import Selection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
+from integration.comparison import run_comparison
 from integration.test_mount_recovery import SEED
 from integration.test_snapshot_reader import connect
 from integration.used_services import (
@@ -130,7 +131,7 @@ class Round(NamedTuple):
 def restore(world, selection):
     """Compare, and confirm all that is offered."""
     job = world.job
-    comparison = single_secrets.run_comparison(job, NEWEST, selection, allow_other_cluster=False)
+    comparison = run_comparison(job, NEWEST, selection, allow_other_cluster=False)
     result = {}
     if comparison["restorable"]:
         arguments = (comparison["comparison_id"], comparison["confirmation"], comparison["grants"], COPY_PASSWORD)

@@ -256,11 +256,6 @@ def _add_versions(known: Difference, earlier: Difference, numbers: list[int]) ->
     return known._replace(undelete=[*known.undelete, *numbers])
 
 
-def run_comparison(job: Job, request: Request, selection: Selection, *, allow_other_cluster: bool) -> dict[str, Any]:
-    """Compare with one state, and return the result of `publish`. Raises CustodesError."""
-    return publish(job, compare_state(job, request, selection, allow_other_cluster=allow_other_cluster))
-
-
 def compare_state(
     job: Job,
     request: Request,
