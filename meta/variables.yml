@@ -44,6 +44,7 @@ written:
 
 # The check for misspelled variables names the successor of each of these.
 removed:
+  alertmanager_routes_replace: custodes_accept_risks
   dr_drill_dead_man_seconds: dr_drill_rollback_after
   dr_drill_head: dr_drill_known_sha256
   dr_drill_host_detection_folder: dr_drill_host_detection_directory
@@ -61,10 +62,12 @@ removed:
   trust_store_census_max_age: trust_store_endpoint_scan_max_age
   vault_escrow_key_shares: vault_key_shares
   vault_protect_key_shares: vault_key_shares
+  vault_recovery_allow_audit_removal: custodes_accept_risks
   vault_recovery_key_shares: vault_key_shares
   vault_recovery_objective: vault_recovery_rto
   vault_recovery_redundant_timeout: vault_recovery_redundancy_timeout
   vault_secrets_store: vault_store
+  vault_server_accept_dead_mounts: custodes_accept_risks
   watchdog_patience: watchdog_grace_period
 
 playbooks:

@@ -101,7 +101,6 @@
             on_controller: terminal.remarks.confirm
             name: test_page
             text: Each instance sends one test alert for each planned receiver. This pages people.
-            variable: alert_delivery_confirm
           when: not alert_delivery_confirm | default(false) | bool
 
         - name: Send a test alert to each receiver

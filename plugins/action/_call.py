@@ -26,7 +26,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import is_hidden, iter_values
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_message
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Risk
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Result, check_version, to_plain
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.door import functions, removal
@@ -98,14 +97,12 @@ class ActionModule(Task, normal.ActionModule):  # type: ignore[misc]
             is_plain_controller = self._connection.transport == "local" and not self.becomes_other_user()
             if is_plain_controller:
                 raise
-            risk = Risk(
-                "key_shares_on_disk",
-                f"Ansible may write the key shares to a temporary file, because no pipe can take them: {error.reason}.",
-                Fix("Run the task on the controller without become."),
+            text = (
+                f"Ansible may write the key shares to a temporary file, because no pipe can take them: {error.reason}."
             )
             consent = self.open_consent(self.variables, self.name_host())
             # Ansible writes that file in check mode too.
-            replace(consent, is_plan=False).require(risk)
+            replace(consent, is_plan=False).require(Risk("key_shares_on_disk", text))
             return given
 
 

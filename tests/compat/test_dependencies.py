@@ -186,11 +186,9 @@ def test_audit_directory_plugin_lease_quota_namespace_and_login(tmp_path: Path, 
 
         rule = f"to {site.hosts.gateway} dport {postgres.port} prohibit"
         cluster.shell(f"ip rule add {rule}")
-        failed = cluster.recover(
-            vault_recovery_accept_risks="audit,leases", vault_recovery_create_directories="/var/log/vault-audit"
-        )
-        assert failed.record["problem"].startswith("An audit device cannot be opened")
-        assert "read-only file system" in failed.record["problem"]
+        cluster.variables["vault_recovery_accept_risks"] = "leases"
+        failed = cluster.recover(vault_recovery_create_directories="/var/log/vault-audit")
+        assert "read-only for the server" in failed.record["problem"]
         assert set(cluster.shell("stat --printf='%U %a' /var/log/vault-audit")) == {f"{product} 700"}
         cluster.restart(allow_directory)
         assert "knows only the credentials and policies that existed at" in cluster.recover().record["problem"]
@@ -255,9 +253,9 @@ def test_rekey_lost_log_host_and_unusable_audit_targets(tmp_path: Path, server: 
 
         cluster.variables["vault_recovery_accept_risks"] = "audit,key_shares"
         problem = cluster.recover(vault_key_shares=new_keys[:2]).record["problem"]
-        assert re.search("refused key share.* from before the rekey", problem)
+        assert re.search("do not unseal this snapshot.* from before the rekey", problem)
         assert "Possible causes" not in problem
-        assert cluster.recover().record["problem"].startswith("The audit devices cannot log")
+        assert "Connection refused" in cluster.recover().record["problem"]
         cluster.shell(receiver)
         finished = cluster.recover(rc=2)
         assert finished.record["status"] == "recovered"

@@ -132,12 +132,11 @@ def _recover(estate, trial, bucket):
     recovery = RecoveryBesideAgent.of(estate.origin, estate.make_directory("recovery"), **settings)
     objects = bucket.list_objects()
     # The operator goes on with the old store and with the older state.
-    recovery.settings = replace(recovery.settings, accept_risks=["moved_backups"])
     recovery.typed["state"] = "older"
     plan = recovery.run(check=True, key_shares=estate.ledger.choose_keys(trial))
-    expected = "older_state|possible_copy" if estate.ledger.is_suspect else "older_state"
+    expected = r"moved_backups|older_state|skipped_\w+" + ("|possible_copy" if estate.ledger.is_suspect else "")
     if risks := re.findall(rf"(?:{expected}):[^\s,]+", plan.output):
-        recovery.settings = replace(recovery.settings, accept_risks=["moved_backups", *risks])
+        recovery.settings = replace(recovery.settings, accept_risks=risks)
         plan = recovery.run(check=True, key_shares=estate.ledger.choose_keys(trial))
     if not plan.rc:
         trial.planned = _date_choice(estate, trial, recovery.facts["chosen"])

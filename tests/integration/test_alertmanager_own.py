@@ -51,6 +51,7 @@ NEW_TYPES: dict[str, dict[str, Any]] = {
     "incidentio": {"url": URL, "alert_source_token_file": KEY},
     "mattermost": {"webhook_url_file": URL},
 }
+KEEPS_FILE = {ACCEPTED_OPTION: ["exposed_receiver_url", "exposed_telegram_token"]}
 ALWAYS = [{"name": "always", "time_intervals": [{"times": [{"start_time": "00:00", "end_time": "24:00"}]}]}]
 
 
@@ -77,11 +78,11 @@ class Site:
             "group": GROUP,
             "amtool": str(amtool),
             "url": self.server.url,
-            ACCEPTED_OPTION: ["exposed_receiver_url", "exposed_telegram_token"],
+            ACCEPTED_OPTION: ["exposed_receiver_url", "exposed_telegram_token", "replace_alertmanager_config"],
         }
 
     def configure(self, **options: Any) -> dict[str, Any]:
-        arguments = {**self.options, "dest": str(self.server.config_file), "replace": True, **options}
+        arguments = {**self.options, "dest": str(self.server.config_file), **options}
         return self.ansible.one("_call", on_host="monitoring.alertmanager.setup.configure", **arguments)
 
     def hook(self, name: str, *paths: str) -> dict[str, Any]:
@@ -159,7 +160,7 @@ def test_amtool_gives_its_reason_without_secrets(site: Site) -> None:
 
 def test_a_handwritten_configuration_keeps_working_and_hides_nothing(site: Site) -> None:
     before = site.server.config_file.read_text()
-    assert "its routes and receivers would stop working" in site.configure(replace=False)["msg"]
+    assert "its routes and receivers would stop working" in site.configure(**KEEPS_FILE)["msg"]
     assert site.server.config_file.read_text() == before
     own = json.loads(before)
     own["route"] |= {"group_wait": "0s", "routes": [{"matchers": ["team=chat"], "receiver": "chat"}]}
@@ -170,7 +171,7 @@ def test_a_handwritten_configuration_keeps_working_and_hides_nothing(site: Site)
     ]
     own |= {"global": {"slack_api_url": f"{site.hooks.http}/chat"}, "time_intervals": ALWAYS}
     own["inhibit_rules"] = [{"source_match": {"alertname": "Source"}, "target_matchers": ['team!="chat"']}]
-    options = {"config": own, "replace": False, "default": ["muted"], "mute_time_intervals": {"default": ["always"]}}
+    options = {"config": own, **KEEPS_FILE, "default": ["muted"], "mute_time_intervals": {"default": ["always"]}}
     templates = {"own.tmpl": '{{ define "own" }}Hello {{ .CommonLabels.team }}{{ end }}'}
     assert [site.configure(**options, templates=templates)["changed"] for _time in range(2)] == [True, False]
     assert '"nofunc" not defined' in site.configure(**options, templates={"own.tmpl": "{{ nofunc }}"})["msg"]

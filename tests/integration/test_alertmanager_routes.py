@@ -126,8 +126,7 @@ class Site:
             "group": GROUP,
             "amtool": str(debian_program(PACKAGE, "amtool")),
             "url": self.server.url,
-            "replace": True,
-            ACCEPTED_OPTION: ["exposed_receiver_url"],
+            ACCEPTED_OPTION: ["exposed_receiver_url", "replace_alertmanager_config"],
         }
         return {**defaults, **overrides}
 
@@ -257,7 +256,7 @@ def test_next_run_reloads_after_an_interrupted_run(site: Site, ansible: Ansible)
 
 
 def test_role_supports_check_and_diff_mode_and_is_idempotent(site: Site, tmp_path: Path) -> None:
-    names = ("receivers", "default", "critical", "watchdog", "smtp", "secrets", "group", "amtool", "url", "replace")
+    names = ("receivers", "default", "critical", "watchdog", "smtp", "secrets", "group", "amtool", "url")
     variables = {f"alertmanager_routes_{name}": site.options()[name] for name in names}
     variables |= {"alertmanager_routes_config_file": str(site.dest), "alertmanager_routes_service": ""}
     role = {"role": f"custodes.security_dr.{ROLE}"}
@@ -267,7 +266,7 @@ def test_role_supports_check_and_diff_mode_and_is_idempotent(site: Site, tmp_pat
     playbook = Playbook(variables, tmp_path / "run", None, str(tmp_path / "play.json"))
     assert "-e custodes_accept_risks=exposed_receiver_url" in playbook.run().flat_output
     assert site.dest.read_bytes() == site.theirs
-    result = playbook.run("-vvv", "--diff", custodes_accept_risks="exposed_receiver_url")
+    result = playbook.run("-vvv", "--diff", custodes_accept_risks="exposed_receiver_url,replace_alertmanager_config")
     assert result.rc == 0, result.output
     assert not any(secret in result.output for secret in SECRETS.values())
     assert ["\nchanged: " in play for play in result.output.split("\nPLAY [")[1:]] == [True, True, False, True]

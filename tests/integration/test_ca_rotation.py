@@ -224,7 +224,9 @@ def test_a_rotation_survives_failed_steps_and_a_kill(start_site: Callable[..., V
 
         # The new root is missing on the host, although its trust role succeeded.
         other_bundle = site.directory / "other.pem"
-        misled = rotate.run(trust_store_bundles=[{"path": str(other_bundle)}], custodes_accept_risks="open_users")
+        bundles = [{"path": str(other_bundle)}]
+        risks = re.findall(r"open_users:[^,'\n]+", rotate.run("--check", trust_store_bundles=bundles).output)
+        misled = rotate.run(trust_store_bundles=bundles, custodes_accept_risks=risks)
         assert_refused(misled, "self-signed and not in")
         assert site.pki.issuer("root-2").certificate.strip() in other_bundle.read_text()
         assert site.default_issuer_name() == "root-1"

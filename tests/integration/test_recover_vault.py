@@ -132,7 +132,7 @@ def recover_total_loss(
     playbook = origin.playbook(
         directory, login=origin.seed.recovery, vault_recovery_snapshot="latest", vault_recovery_store=store, **variables
     )
-    risks = ["ignored:vault_recover_snapshot", f"older_state:{origin.snapshot.name}"]
+    risks = ["ignored:vault_recover_snapshot", f"skipped_unreadable:{origin.snapshot.name}"]
     playbook.variables = {**playbook.variables, "vault_recover_snapshot": "previous", "custodes_accept_risks": risks}
     check_run = playbook.run("--check", "-vvv")
     checked_health, checked_left = [node.health() for node in origin.cluster.nodes], playbook.directory.exists()

@@ -13,13 +13,14 @@ import json
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from pathlib import Path
+from unittest import mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common.failure_steps import (
     FailureStep,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.step import BaseStep
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.planning import method
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.planning import method, risks
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.steps import (
     RollbackStep,
     Step,
@@ -30,6 +31,8 @@ from lab.processes import wait_for
 from lab.recovery import Recovery, kill
 from lab.vault import VaultNode, audit_stanza
 
+UNTESTABLE_SHARES = mock.patch.object(risks, "shares_match", return_value=None)
+"""Simulates a snapshot without a check value. Otherwise, the plan refuses wrong shares."""
 WRONG_SHARES = [base64.b64encode(letter * 33).decode() for letter in (b"v", b"x")]
 KILLS = (Step.STOP_EMPTY, Step.HALT, Step.START_DOWN, Step.WRITE, Step.HALT, Step.WITHDRAW, Step.START_WRITTEN)
 """Each run is killed at the next of these steps, when the hosts have done its work."""
@@ -109,7 +112,11 @@ def test_the_playbook_takes_back_data_that_wrong_shares_cannot_unseal(
     first = origin.cluster.nodes[0]
     playbook = origin.playbook(tmp_path, login=origin.seed.recovery)
 
-    failed = playbook.run(vault_key_shares=WRONG_SHARES, custodes_accept_risks=["key_shares"])
+    refused = playbook.run(vault_key_shares=WRONG_SHARES, custodes_accept_risks=["key_shares", "wrong_key_shares"])
+    assert (refused.rc, "do not unseal this snapshot" in refused.record["problem"]) == (2, True)
+    wait_empty(origin)
+    with UNTESTABLE_SHARES:
+        failed = Recovery.of(origin, tmp_path / "untested").run(key_shares=WRONG_SHARES)
 
     assert_moved_aside(first, failed)
     assert "message authentication failed" in failed.record["problem"]
@@ -139,7 +146,7 @@ def test_a_node_with_another_seal_key_is_empty_again(
         cluster.configure(seal={kind: {**options, **same_id} for kind, options in other.seal.items()})
         cluster.wipe_and_start()
 
-        failed = recovery.run(wait_timeout=8, accept_risks=["seal_key"])
+        failed = recovery.run(wait_timeout=8)
 
         assert_moved_aside(node, failed)
         assert "The seal cannot decrypt the keys of the snapshot" in failed.record["problem"]
@@ -181,7 +188,8 @@ def test_a_kill_during_the_rollback_resumes(
 ) -> None:
     origin = on_new_nodes(shamir, 1)
     recovery = Recovery.of(origin, tmp_path)
-    assert recovery.run(key_shares=WRONG_SHARES, accept_risks=["key_shares"], before={step: kill}).rc == -9
+    with UNTESTABLE_SHARES:
+        assert recovery.run(key_shares=WRONG_SHARES, before={step: kill}).rc == -9
     if origin.cluster.nodes[0].running:
         wait_empty(origin)
     assert_recovered(origin, recovery.run())
@@ -290,7 +298,7 @@ def test_the_hosts_check_the_audit_devices_of_a_snapshot_without_a_manifest(lab:
 
     playbook = origin.playbook(tmp_path, login=origin.seed.recovery)
     # Without a manifest, OpenBao's devices from the API look like missing stanzas.
-    finished = playbook.run(vault_recovery_snapshot=str(snapshot), vault_recovery_allow_audit_removal=True)
+    finished = playbook.run(vault_recovery_snapshot=str(snapshot), custodes_accept_risks="audit_removal")
 
     cluster.destroy()
     assert (finished.rc, finished.record["status"]) == (2, "recovered"), finished.output

@@ -80,7 +80,7 @@ def test_another_user_recovers_with_the_installed_collection(artifact: Path, lab
         "vault_recovery_snapshot": "latest",
         "vault_recovery_store": {"type": "filesystem", "path": str(kit / "snapshots")},
         "vault_recovery_other_stores": [LOST_STORE],
-        "custodes_accept_risks": [f"older_state:{file.name}" for file in origin.snapshots.glob("*.snap")],
+        "custodes_accept_risks": [f"skipped_unreadable:{file.name}" for file in origin.snapshots.glob("*.snap")],
         "vault_recovery_auth": {"auth_method": "approle", "role_id": login.role_id, "secret_id": login.secret_id},
         "vault_recovery_canaries": [origin.seed.canary],
     }

@@ -22,7 +22,7 @@ module = SecurityDrModule({"kind": {}, "path": {}}, vault=False)
 
 def work():
     if module.params["kind"] == "risk":
-        module.consent.require(Risk("harm", "The harm."))
+        module.consent.require(Risk("addresses", "The harm."))
     module.report(OpenPoint("The rest.") if module.params["kind"] == "open" else Note("The hint."))
     if not module.check_mode:
         Path(module.params["path"]).touch()
@@ -104,10 +104,10 @@ def test_a_risk_stops_an_unattended_run_until_a_variable_accepts_it(estate):
     estate.write(BEGIN, work("risk"), END)
     run = estate.run()
     assert (run.returncode, estate.done) == (2, []), run.stdout
-    assert "-e custodes_accept_risks=harm" in run.stdout
+    assert "-e custodes_accept_risks=addresses" in run.stdout
     plan = estate.run("--check")
     assert (plan.returncode, "The hint." in plan.stdout, "The harm." in plan.stdout) == (2, True, True), plan.stdout
-    run = estate.run("-e custodes_accept_risks=harm")
+    run = estate.run("-e custodes_accept_risks=addresses")
     assert (run.returncode, estate.done) == (0, ["risk-a", "risk-b"]), run.stdout
 
 

@@ -21,6 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.sca
     TEMPORARY_DIRECTORIES,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.places import PLACES
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risk_kinds import BY_JOB, Rule
 from lab.attacks import ATTACKS, Attack
 from lab.situations import SITUATIONS
 from tools import declared_alerts, defaults, field_tables, metric_tables
@@ -33,6 +34,7 @@ DETECTION = ROOT / "docs" / "reference" / "host-detection-rules.md"
 COVERAGE = ROOT / "docs" / "reference" / "host-detection-coverage.md"
 ALERTS = ROOT / "docs" / "reference" / "alerts.md"
 METRICS = ROOT / "docs" / "reference" / "metrics.md"
+RISKS = ROOT / "docs" / "reference" / "risks.md"
 VARIABLES = [ROOT / "docs" / "reference" / name for name in ("variables.md", "playbook-variables.md")]
 FORMATS = [
     ROOT / "docs" / "development" / "stored-formats.md",
@@ -140,6 +142,22 @@ def runbooks() -> str:
     return "".join(f"- [{alert}](alerts/{page}.md)\n" for alert, page in declared_alerts.RUNBOOK_OF.items())
 
 
+def risks() -> str:
+    """Return the catalog of risks, with a table for each job."""
+    parts = []
+    for job, kinds in BY_JOB.items():
+        rows = ["| risk | harm | remedy | also accepted by |", "| --- | --- | --- | --- |"]
+        for kind in kinds:
+            name = f"{kind.name}:{kind.subject}" if kind.subject else kind.name
+            other = {Rule.STANDING: f"`{kind.name}`", Rule.REFUSED: "**refused**"}.get(kind.rule, "")
+            if kind.variable:
+                other = f"`{kind.variable}={kind.subject or 'true'}`"
+            remedy = re.sub(r"\b[a-z]+_[\w/]+", r"`\g<0>`", kind.remedy)
+            rows.append(f"| `{name}` | {kind.harm} | {remedy} | {other} |")
+        parts.append(f"## {job}\n\n" + "\n".join(rows) + "\n")
+    return "\n".join(parts)
+
+
 def regenerate(path: Path) -> str:
     """Return the text of a file with updated generated parts."""
     tables = [
@@ -151,6 +169,7 @@ def regenerate(path: Path) -> str:
         alerts,
         budgets,
         runbooks,
+        risks,
         playbook_variables,
         synonyms,
     ]
@@ -163,7 +182,7 @@ def main(arguments: list[str]) -> int:
     """Write the files, or check them. Returns the exit code."""
     # The tables read some of the copies, so those come first.
     has_outdated_defaults = _update(defaults.generate(), arguments)
-    files = [LIST, DETECTION, COVERAGE, ALERTS, METRICS, RUNBOOKS, *VARIABLES, *FORMATS]
+    files = [LIST, DETECTION, COVERAGE, ALERTS, METRICS, RISKS, RUNBOOKS, *VARIABLES, *FORMATS]
     texts = {path: regenerate(path) for path in files} | declared_alerts.generate()
     has_outdated_tables = _update(texts, arguments)
     return int(arguments == ["--check"] and (has_outdated_defaults or has_outdated_tables))

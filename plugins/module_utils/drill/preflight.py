@@ -11,8 +11,7 @@ from datetime import datetime, timezone
 
 from ..base.errors import DrillError
 from ..base.times import parse_exact_time
-from ..report.model import Fix
-from ..report.risks import Consent, Risk, Setting
+from ..report.risks import Consent, Risk
 from ..vault.catalog.request import LATEST
 from ..vault_api.nodes.addresses import spelled_as
 from .faults.fault_commands import FAULT_TYPES
@@ -92,9 +91,6 @@ def _describe_outage(settings: Settings) -> Risk:
     return Risk(
         f"drill:{settings.environment}",
         f"This drill stops services in '{settings.environment}' ({', '.join(stopping)}){moves}.",
-        Fix("To run only the checks, without stopping a service, use dr_drill_mode=rehearsal."),
-        Setting("dr_drill_confirm", settings.environment),
-        is_purpose=True,
     )
 
 

@@ -11,7 +11,6 @@ from typing import NamedTuple
 
 from ..base.errors import CaError, VaultError, VaultPermissionError
 from ..base.untrusted import DataError, check_types
-from ..report.model import Fix
 from ..report.risks import Consent, Risk
 from ..vault_api.client import VaultClient
 from ..vault_api.mounts.pki import find_mounts
@@ -79,8 +78,7 @@ class Dependents:
             )
         if self.gaps:
             text = f"An intermediate that still needs {name} could become invalid. {' '.join(self.gaps)}"
-            fix = Fix("Use a token that can read all PKI mounts, and import each issuer's full chain.")
-            self._consent.require(Risk("unseen_intermediates", text, fix))
+            self._consent.require(Risk("unseen_intermediates", text))
 
     def list_issuers(self) -> list[ListedIssuer]:
         """Return the issuers of all PKI mounts that the token sees. Raises VaultError, DataError and CaError."""

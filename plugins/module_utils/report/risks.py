@@ -8,17 +8,18 @@ from __future__ import annotations
 import json
 import shlex
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, NamedTuple
 
 from ..base.errors import CustodesError
 from ..base.text import escape_line
 from .commands import format_variable
 from .model import Fix, Note, OpenPoint, Remark
+from .risk_kinds import KINDS, Kind, Rule
 
 ACCEPT = "custodes_accept_risks"
 """The variable that lists the names of the accepted risks."""
-_LISTS_OF_NAMES = (ACCEPT, "vault_recovery_accept_risks")
+LISTS_OF_NAMES = (ACCEPT, "vault_recovery_accept_risks")
 RISKS = "unaccepted_risks"
 """The field of a failed module's result that lists the risks at which it has stopped."""
 ACCEPTED_OPTION = "_custodes_accepted_risks"
@@ -34,31 +35,49 @@ class Setting(NamedTuple):
 
 @dataclass(frozen=True)
 class Risk:
-    """A harm that a job has seen before a change, or cannot exclude.
+    """A harm that a job has seen before a change, or cannot exclude. Raises ValueError for an undeclared kind.
 
     Attributes:
-        name: the word that accepts it. If it must accept only one object, it ends with that: ``replace_cluster:prod``.
-        text: the harm, in full sentences.
-        fix: the way to remove the risk.
-        setting: the variable that the manual shows for this risk. A refusal prints it in place of the name.
-        is_purpose: the harm is what the operator has asked for, such as a wipe. A plan and a result do not repeat it.
+        name: a kind of risk_kinds.py. If that has a subject, a colon and the object follow: ``replace_cluster:prod``.
+        text: the harm to this object, in full sentences.
+        fix: the way to remove the risk, if the job knows more than the kind's remedy.
     """
 
     name: str
     text: str
     fix: Fix = Fix()  # noqa: RUF009 - it is frozen
-    setting: Setting | None = None
-    is_purpose: bool = False
+
+    def __post_init__(self) -> None:
+        """Check the kind, and take its remedy."""
+        if self.name.partition(":")[0] not in KINDS:
+            raise ValueError(f"The risk {self.name!r} is not declared in risk_kinds.py.")
+        object.__setattr__(self, "fix", self.fix or Fix(self.kind.remedy))
+
+    @property
+    def kind(self) -> Kind:
+        """The entry of the catalog."""
+        return KINDS[self.name.partition(":")[0]]
+
+    @property
+    def setting(self) -> Setting | None:
+        """The variable that the manual shows for this risk. A refusal prints it in place of the name."""
+        if not self.kind.variable:
+            return None
+        return Setting(self.kind.variable, self.name.partition(":")[2] if self.kind.subject else "true")
 
     def to_dict(self) -> dict[str, Any]:
         """Return the form for JSON, which `load_risk` reads."""
-        return {**vars(self), "fix": [self.fix.advice, self.fix.command], "setting": list(self.setting or ())}
+        return {
+            **vars(self),
+            "fix": [self.fix.advice, self.fix.command],
+            "setting": list(self.setting or ()),
+            "is_purpose": self.kind.rule is Rule.PURPOSE,
+        }
 
 
 def load_risk(fields: Mapping[str, Any]) -> Risk:
     """Return the risk that `Risk.to_dict` has written."""
-    setting = Setting(*fields["setting"]) if fields["setting"] else None
-    return Risk(fields["name"], fields["text"], Fix(*fields["fix"]), setting, fields["is_purpose"])
+    return Risk(fields["name"], fields["text"], Fix(*fields["fix"]))
 
 
 class RiskError(CustodesError):
@@ -86,11 +105,26 @@ class Consent:
     report: Callable[[Remark], None] = lambda _remark: None
     is_plan: bool = False
 
+    def with_hosts(self, hosts: Sequence[Mapping[str, object]]) -> Consent:
+        """Return the consent for a job on the controller, in which the variables of its hosts also accept risks."""
+
+        def read(variable: str) -> object:
+            own = self.read(variable)
+            if variable not in LISTS_OF_NAMES:
+                return own
+            values = [own, *(variables.get(variable) for variables in hosts)]
+            return own if values.count(own) == len(values) else [word for one in values for word in _list_words(one)]
+
+        return replace(self, read=read)
+
     def is_accepted(self, risk: Risk) -> bool:
         """Return whether a variable accepts the risk."""
+        if risk.kind.rule is Rule.REFUSED:
+            return False
         if risk.setting and risk.setting.value in _list_words(self.read(risk.setting.variable)):
             return True
-        return any(risk.name in _list_words(self.read(variable)) for variable in _LISTS_OF_NAMES)
+        names = {risk.name, risk.kind.name} if risk.kind.rule is Rule.STANDING else {risk.name}
+        return any(names.intersection(_list_words(self.read(variable))) for variable in LISTS_OF_NAMES)
 
     def require(self, *risks: Risk) -> None:
         """Return if the job may make its change. One question covers all risks. Raises RiskError."""
@@ -98,21 +132,24 @@ class Consent:
         if unaccepted and not self.is_plan:
             self._obtain(unaccepted)
         for risk in risks:
-            if risk.is_purpose:
+            if risk.kind.rule is Rule.PURPOSE:
                 continue
-            if self.is_plan and risk in unaccepted:
-                text = f"Risk: {risk.text} {risk.fix}".strip()
-                self.report(
-                    OpenPoint(text, Fix("The real run asks about it. To accept it, add:", self._format([risk])))
-                )
+            text = f"Risk: {risk.text} {risk.fix}".strip()
+            if risk.kind.rule is Rule.REFUSED:
+                self.report(OpenPoint(text, Fix("The real run refuses this, because it is known to fail.")))
+            elif self.is_plan and risk in unaccepted:
+                fix = Fix("The real run asks about it. To accept it, add:", self._format([risk]))
+                self.report(OpenPoint(text, fix))
             else:
                 self.report(Note(f"Accepted risk: {risk.text}"))
 
     def _obtain(self, risks: Sequence[Risk]) -> None:
-        described = "\n".join(line for risk in dict.fromkeys(risks) for line in _describe(risk))
-        answer = confirm(self.ask, described)
+        described = "\n".join(dict.fromkeys(map(_describe, risks)))
         # The message ends with a sentence, so that a caller's next sentence does not join a line that is to be pasted.
         stopped = "The run has stopped before its change, because"
+        if any(risk.kind.rule is Rule.REFUSED for risk in risks):
+            raise RiskError(f"{described}\n{stopped} it is known to fail. Nothing accepts that.", risks)
+        answer = confirm(self.ask, described)
         if answer is None:
             advice = f"To accept exactly this, add: {escape_line(self._format(risks))}"
             raise RiskError(f"{described}\n{advice}\n{stopped} no operator can answer.", risks)
@@ -146,9 +183,9 @@ def confirm(ask: Callable[[str], str | None], subject: str) -> bool | None:
     return None
 
 
-def _describe(risk: Risk) -> list[str]:
+def _describe(risk: Risk) -> str:
     lines = [f"Risk: {risk.text} {risk.fix.advice}".rstrip(), *(f"  {command}" for command in risk.fix.commands)]
-    return list(map(escape_line, lines))
+    return "\n".join(map(escape_line, lines))
 
 
 def _list_items(value: object) -> list[str]:

@@ -15,10 +15,7 @@ from .declaration import Variables
 _REST = "_raw_params"
 """The variable that gets the words after the blank. They may be a part of a secret."""
 _START_OF_TIME = re.compile(r"\d{4}-\d\d-\d\d(T[\d:.]+)?")
-_MESSAGE = (
-    "Ansible has cut a value of -e at a blank, and ignores the rest. Put a second pair of quotes around that value, as "
-    "in -e \"NAME='two words'\"."
-)
+_MESSAGE = "Ansible has cut a value of -e at a blank, and ignores the rest."
 
 
 def check_cut_values(variables: Variables, own: Iterable[str]) -> list[str]:

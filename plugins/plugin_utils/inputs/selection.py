@@ -98,14 +98,14 @@ def check(
     risks += [Risk("cut_value", message) for message in cut_values]
     risks += [Risk("misread_inventory", message) for message in problems]
     if refusal := find_refusal(needs, selection):
-        run_state.report(*(Note(risk.text) for risk in risks if risk.text not in refusal))
+        run_state.report(*(Note(risk.text, risk.fix) for risk in risks if risk.text not in refusal))
         return {"failed": True, "msg": refusal}
     run_state.begin_job()
     run_state.report(*map(Note, [*iter_conflicts(playbook, of_controller), *_check_kit(playbook, variables)]))
     if playbook.startswith("assess_"):
         # An assessment fails only by its fail_on, so only the loss of that variable can cause a wrong success.
         gates = [f"ignored:{name}" for name in meant if meant[name].endswith("_fail_on")]
-        run_state.report(*(Note(risk.text) for risk in risks if risk.name not in gates))
+        run_state.report(*(Note(risk.text, risk.fix) for risk in risks if risk.name not in gates))
         risks = [risk for risk in risks if risk.name in gates]
     task.consent.require(*risks)
     return {"time": time.time()}

@@ -62,8 +62,8 @@ def read_former_records(task_vars: Mapping[str, Any], stores: Sequence[StoreSpec
 def check_kit(task_vars: Mapping[str, Any], stores: Sequence[StoreSpec]) -> Staleness:
     """Return whether the backups have left these stores, or a newer kit exists. The sentences have no secret."""
     found = check_staleness(stores, find_edition(task_vars), read_former_records(task_vars, stores))
-    found.findings = [hide(sentence, {"stores": stores}, []) for sentence in found.findings]
-    found.unchecked = [hide(sentence, {"stores": stores}, []) for sentence in found.unchecked]
+    for sentences in (found.moves, found.differences, found.unchecked):
+        sentences[:] = [hide(sentence, {"stores": stores}, []) for sentence in sentences]
     return found
 
 

@@ -46,7 +46,6 @@ _CREDENTIAL = "monitoring-password"
 _UNKNOWN_SENDERS = Risk(
     "unknown_alert_senders",
     "Alertmanager gets alerts from a server that is not in the inventory. It will reject those without the login.",
-    Fix("Add that server to the group prometheus. Alertmanager then waits until the server has the login."),
 )
 _CLEAR_TEXT = Risk(
     "clear_text_login",

@@ -44,7 +44,7 @@ def prepare(task: Task, hosts: Flat[Hosts]) -> dict[str, Any]:
     reader = RunReader(task.templar, task.variables)
     try:
         given = reader.read_variables(hosts.nodes)
-        consent = task.consent
+        consent = task.consent.with_hosts([task.variables["hostvars"][name] for name in hosts.nodes])
         if CurrentKit(task.templar, task.variables).is_inside:
             _require_current_kit(task.variables, consent)
         run = ask_for_token(reader.read_run(hosts, given, consent))

@@ -8,7 +8,7 @@ from __future__ import annotations
 from ...module_utils.base.door.marks import on_controller
 from ...module_utils.report.model import Note, OpenPoint
 from ...module_utils.report.outcome import Outcome
-from ...module_utils.report.risks import Risk, Setting
+from ...module_utils.report.risks import Risk
 from .. import run_state
 from ..ansible_core import Result, name_host
 from ..door.task import Task
@@ -30,15 +30,9 @@ def open_point(task: Task, text: str) -> None:
 
 
 @on_controller
-def confirm(task: Task, name: str, text: str, variable: str) -> None:
-    """Stop unless the operator accepts the harm that is the purpose of the job.
-
-    Args:
-        name: the word that accepts the risk in ``custodes_accept_risks``.
-        variable: a variable that also accepts it, with the value true.
-    """
-    risk = Risk(name, text, setting=Setting(variable, "true"), is_purpose=True)
-    task.open_consent(task.variables, _name_host(task)).require(risk)
+def confirm(task: Task, name: str, text: str) -> None:
+    """Stop unless the operator accepts a risk of the catalog."""
+    task.open_consent(task.variables, _name_host(task)).require(Risk(name, text))
 
 
 @on_controller

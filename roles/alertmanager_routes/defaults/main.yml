@@ -9,7 +9,6 @@ alertmanager_routes_smtp: {}
 alertmanager_routes_config: {}
 alertmanager_routes_templates: {}
 alertmanager_routes_mute_time_intervals: {}
-alertmanager_routes_replace: false
 alertmanager_routes_install: false
 alertmanager_routes_login: true
 alertmanager_routes_peers: "{{ __alertmanager_routes_derived.settings.alertmanager_routes_peers | default([]) }}"

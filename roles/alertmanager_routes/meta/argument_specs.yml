@@ -80,10 +80,6 @@ argument_specs:
           Names of the time intervals during which the role's routes send nothing. The keys are C(default) and C(critical), and each value is a list.
         type: dict
         default: {}
-      alertmanager_routes_replace:
-        description: Whether to replace a configuration that the role did not write, although O(alertmanager_routes_config) has no C(route).
-        type: bool
-        default: false
       alertmanager_routes_install:
         description: Whether to install Alertmanager from the distribution's package.
         type: bool

@@ -77,7 +77,6 @@
         config: "{{ alertmanager_routes_config }}"
         templates: "{{ alertmanager_routes_templates }}"
         mute_time_intervals: "{{ alertmanager_routes_mute_time_intervals }}"
-        replace: "{{ alertmanager_routes_replace }}"
         dest: "{{ alertmanager_routes_config_file }}"
         group: "{{ alertmanager_routes_group }}"
         state: "{{ alertmanager_routes_state }}"

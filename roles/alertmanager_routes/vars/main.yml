@@ -12,7 +12,6 @@ __alertmanager_routes_settings:
   - "{{ alertmanager_routes_config }}"
   - "{{ alertmanager_routes_templates }}"
   - "{{ alertmanager_routes_mute_time_intervals }}"
-  - "{{ alertmanager_routes_replace | bool }}"
   - "{{ alertmanager_routes_install | bool }}"
   - "{{ alertmanager_routes_state == 'absent' }}"
 __alertmanager_routes_managed: "{{ __alertmanager_routes_settings is any or not __alertmanager_routes_optional | default(false) }}"

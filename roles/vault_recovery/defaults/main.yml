@@ -19,7 +19,6 @@ vault_recovery_drop_leases: []
 
 vault_recovery_allow_other_product: false
 vault_recovery_accept_unauthenticated_log: false
-vault_recovery_allow_audit_removal: false
 vault_recovery_transit_url: null
 
 vault_recovery_confirm: ""

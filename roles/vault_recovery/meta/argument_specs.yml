@@ -211,11 +211,6 @@ argument_specs:
         description: Vault's data directory, if the preflight cannot find it in the running server. The preflight checks its free space.
           The default is C(/opt/vault/data), or C(/opt/openbao/data) for OpenBao.
         type: str
-      vault_recovery_allow_audit_removal:
-        description: Whether to restore even if OpenBao would remove audit devices that have no C(audit) stanza in the
-          node configuration.
-        type: bool
-        default: false
       vault_recovery_transit_url:
         description:
           - Address of the cluster that holds the key of a transit seal. The preflight checks from the controller that
@@ -223,9 +218,7 @@ argument_specs:
           - The default is C(address) in the nodes' C(vault_server_seal_options). An empty string skips the check.
         type: str
       vault_recovery_accept_risks:
-        description: >-
-          Names of the accepted risks, such as audit, seal_key, key_shares, leases, clock, addresses or plugins. It has the same effect as
-          C(custodes_accept_risks).
+        description: Names of the accepted risks. It has the same effect as C(custodes_accept_risks).
         type: list
         elements: str
         default: []

@@ -194,11 +194,6 @@ argument_specs:
         description: Whether to take a snapshot before the first node restarts with another version. By default, the role runs the nightly backup on the leader.
         type: bool
         default: true
-      vault_server_accept_dead_mounts:
-        description: Whether to change the version even if it lacks the plugin of a mount. The role then does not test the mounts after a restart.
-        type: bool
-        default: false
-        version_added: 1.1.0
       vault_server_upgrade_snapshot_directory:
         description: Existing directory on the controller for that snapshot, instead of the nightly backup. O(vault_server_auth) must allow a snapshot.
         type: str

@@ -12,4 +12,3 @@
   become: false
   vars:
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
-  when: not vault_server_accept_dead_mounts | bool

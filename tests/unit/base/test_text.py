@@ -79,7 +79,7 @@ def test_summaries_have_no_control_characters() -> None:
     hosts = {f"{HOSTILE}{number}": rollout.summarize_host(result) for number, result in enumerate(results)}
     assert "".join(rollout.format_table(hosts, [])).isprintable()
     with pytest.raises(RiskError) as refusal:
-        Consent().require(Risk(HOSTILE, HOSTILE, Fix(HOSTILE, HOSTILE)))
+        Consent().require(Risk(f"ignored:{HOSTILE}", HOSTILE, Fix(HOSTILE, HOSTILE)))
     assert [line.isprintable() for line in str(refusal.value).split("\n")] == [True] * 4
     run = {"findings": [], "blind_spots": [HOSTILE], "delivery": {}, "problem": None}
     assert [line.isprintable() for line in watchdog.format_report(run).split("\n")] == [True] * 3

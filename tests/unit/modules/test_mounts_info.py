@@ -37,7 +37,7 @@ def test_a_version_that_can_break_a_mount_is_a_risk(run, vault, is_denied, name)
     if is_denied:
         deny(vault)
     (risk,) = run.fails(**UPGRADE)[RISKS]
-    assert (risk["name"], risk["setting"]) == (name, ["vault_server_accept_dead_mounts", "true"])
+    assert risk["name"].partition(":")[0] == name
 
 
 def test_a_version_with_the_same_plugins_needs_no_login(run, vault):

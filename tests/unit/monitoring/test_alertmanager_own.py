@@ -90,10 +90,10 @@ def test_a_secret_that_alertmanager_shows_is_a_risk_of_a_change(
 
 def test_the_operators_own_file_is_replaced_only_with_consent(install: Install, tmp_path: Path) -> None:
     (tmp_path / "alertmanager.yml").write_text("route: {receiver: theirs}")
-    with pytest.raises(RiskError, match="-e alertmanager_routes_replace=true"):
-        install(replace=False)
+    with pytest.raises(RiskError, match="-e custodes_accept_risks=replace_alertmanager_config"):
+        install()
     assert "theirs" in (tmp_path / "alertmanager.yml").read_text()
-    assert "keeps a copy" in install(replace=True)[1]
+    assert "keeps a copy" in install(accepted="replace_alertmanager_config")[1]
 
 
 @pytest.mark.parametrize(

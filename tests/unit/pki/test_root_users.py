@@ -232,7 +232,8 @@ def test_the_printed_settings_handle_the_open_users(start):
     [
         ({}, [], False),
         (LISTED, [], False),
-        ({**LISTED, "accept": "open_users"}, [], True),
+        ({**LISTED, "accept": "open_users"}, [], False),
+        ({**LISTED, "accept": "open_users:web-1:/a.pem"}, [], True),
         (LISTED, ["no", "no"], False),
         ({}, ["yes"], True),
         ({}, ["no", "yes"], True),

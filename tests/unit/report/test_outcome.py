@@ -27,14 +27,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks 
     Consent,
     Risk,
     RiskError,
-    Setting,
     load_risk,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.terminal import render_brief, render_lines
 
 DEAD, CLIENTS = OpenPoint("The audit device is dead.", Fix("Repair it.")), Note("Point the clients.")
-LEASES = Risk("leases", "Leases expire.")
-WIPE = Risk("wipe:prod", "The data is replaced.", setting=Setting("vault_recovery_confirm", "prod"), is_purpose=True)
+LEASES = Risk("leases:db/", "Leases expire.")
+WIPE = Risk("replace_cluster:prod", "The data is replaced.")
 
 
 def make_report(level, *remarks, **fields):
@@ -92,11 +91,15 @@ def test_one_question_covers_all_risks_and_the_result_names_the_harm():
         ({ACCEPT: "clock, leases"}, LEASES, True),
         ({"vault_recovery_accept_risks": ["leases"]}, LEASES, True),
         ({ACCEPT: True}, LEASES, False),
-        ({ACCEPT: "wipe"}, WIPE, False),
+        ({ACCEPT: "leases:db/"}, LEASES, True),
+        ({ACCEPT: "leases:ssh/"}, LEASES, False),
+        ({ACCEPT: "replace_cluster"}, WIPE, False),
+        ({ACCEPT: "old_kit,old_kit:1"}, Risk("old_kit:2", "Old."), False),
+        ({ACCEPT: "key_shares,wrong_key_shares"}, Risk("wrong_key_shares", "Wrong."), False),
         ({"vault_recovery_confirm": "prod"}, WIPE, True),
         ({"vault_recovery_confirm": "prod"}, LEASES, False),
         ({"vault_recovery_confirm": "staging"}, WIPE, False),
-        ({"empty": ""}, Risk("a", "A.", setting=Setting("empty", "")), False),
+        ({"vault_recovery_confirm": ""}, Risk("replace_cluster:", "No name."), False),
     ],
 )
 def test_a_variable_accepts_exactly_its_risk(variables, risk, is_accepted):
@@ -105,7 +108,7 @@ def test_a_variable_accepts_exactly_its_risk(variables, risk, is_accepted):
 
 @pytest.mark.parametrize("subject", ["prod", "O'Hare", "Web Server 1", "a,b", 'a "b" \\c'])
 def test_the_printed_setting_accepts_the_risks_and_keeps_the_earlier_ones(subject):
-    risks = [LEASES, Risk(f"old:{subject}", "Old."), Risk("wipe", "Wipe.", setting=Setting("confirm", subject))]
+    risks = [LEASES, Risk(f"older_state:{subject}", "Old."), Risk(f"replace_cluster:{subject}", "Wipe.")]
     with pytest.raises(RiskError) as refusal:
         Consent(read={ACCEPT: ["leases"]}.get).require(*risks)
     variables = {}
@@ -118,6 +121,23 @@ def test_a_plan_asks_nothing_and_leaves_a_harm_open():
     ask, remarks = Mock(), []
     Consent(ask=ask, report=remarks.append, is_plan=True).require(LEASES, WIPE)
     assert (ask.call_count, list(map(type, remarks))) == (0, [OpenPoint])
+
+
+def test_what_is_known_to_fail_is_refused_without_a_question():
+    ask, wrong = Mock(return_value="yes"), Risk("wrong_key_shares", "Wrong.")
+    with pytest.raises(RiskError, match=r"(?s)Leases expire.*Wrong") as refusal:
+        Consent(ask=ask).require(LEASES, wrong)
+    assert (ask.call_count, ACCEPT in str(refusal.value)) == (0, False)
+    remarks = []
+    Consent(report=remarks.append, is_plan=True).require(wrong)
+    assert [(type(remark), remark.fix.command) for remark in remarks] == [(OpenPoint, "")]
+
+
+def test_a_host_accepts_a_risk_beside_those_of_the_controller():
+    hosts = [{}, {ACCEPT: "leases", "vault_recovery_confirm": "prod"}]
+    consent = Consent(read={ACCEPT: ["clock:a"]}.get).with_hosts(hosts)
+    risks = [LEASES, Risk("clock:a", "A."), Risk("clock:b", "B."), WIPE]
+    assert list(map(consent.is_accepted, risks)) == [True, True, False, False]
 
 
 def test_a_risk_survives_json():

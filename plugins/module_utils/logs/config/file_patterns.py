@@ -13,6 +13,7 @@ from collections.abc import Iterator
 from typing import Any, Optional
 
 from ...base.errors import LogsError
+from ...report.model import Fix
 from ...report.risks import Risk
 
 _ALTERNATIVES = re.compile(r"(?<![$\\])\{([^{}]*,[^{}]*)\}")
@@ -75,17 +76,24 @@ def complete_exclusions(exclude: Optional[str], path: Optional[str]) -> Optional
 
 def list_risks(owner: str, path: Optional[str], exclude: Optional[str]) -> list[Risk]:
     """Return a risk for each pattern that matches fewer files than it seems to."""
-    messages = [
-        f"{owner} excludes {pattern!r:.200} as one name with a space. To exclude several names, write a list."
+    risks = [
+        Risk(
+            f"misread_pattern:{pattern}",
+            f"{owner} excludes {pattern!r:.200} as one name with a space.",
+            Fix("To exclude several names, write a list."),
+        )
         for pattern in split(exclude)
         if " " in pattern and "/" not in pattern
     ]
     for pattern in split(path):
-        start = f"{owner} has the path {pattern!r:.200}"
         if "**" in pattern:
-            messages.append(f"{start}, in which ** matches only one level. Add a pattern for each level, such as */*.")
+            problem, advice = "in which ** matches only one level", "Add a pattern for each level, such as */*."
         elif pattern.endswith("/"):
-            messages.append(f"{start}, which matches no file. Add a pattern for the files, such as *.log.")
+            problem, advice = "which matches no file", "Add a pattern for the files, such as *.log."
         elif not pattern.startswith(("/", "$", "~")):
-            messages.append(f"{start}, which Fluent Bit looks for in its working directory. Use an absolute path.")
-    return [Risk("misread_pattern", message) for message in messages]
+            problem, advice = "which Fluent Bit looks for in its working directory", "Use an absolute path."
+        else:
+            continue
+        text = f"{owner} has the path {pattern!r:.200}, {problem}."
+        risks.append(Risk(f"misread_pattern:{pattern}", text, Fix(advice)))
+    return risks

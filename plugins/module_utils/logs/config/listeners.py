@@ -25,7 +25,7 @@ from ...base.disk.input_files import open_input
 from ...base.errors import LogsError
 from ...net.addresses import is_loopback
 from ...net.tls import create_tls_context
-from ...report.model import Fix, Note
+from ...report.model import Note
 from ...report.risks import Risk
 from .formats import Section
 from .lua import build_lua_filter
@@ -196,8 +196,7 @@ def list_risks(sections: Iterable[Section]) -> list[Risk]:
             "who reaches that port can forge lines, and fill the queues until Fluent Bit drops the lines of all inputs."
         )
         crash = " One OTLP request can also crash Fluent Bit." if section["name"] == "opentelemetry" else ""
-        advice = "Set cert_file, key_file and client_ca_file, and give each sender a certificate of that CA."
-        risks.append(Risk(f"open_log_listener:{section['port']}", text + crash, Fix(advice)))
+        risks.append(Risk(f"open_log_listener:{section['port']}", text + crash))
     return risks
 
 

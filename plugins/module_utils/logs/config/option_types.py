@@ -208,4 +208,4 @@ def _list_foreign(spec: Mapping[str, Any], own: Collection[str]) -> list[str]:
 
 
 def _no_effect(owner: str, name: str, reason: str) -> Risk:
-    return Risk(IGNORED_OPTION, f"{owner} sets {name}, which has no effect: {reason}.")
+    return Risk(f"{IGNORED_OPTION}:{name}", f"{owner} sets {name}, which has no effect: {reason}.")

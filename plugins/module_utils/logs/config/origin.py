@@ -67,15 +67,16 @@ def _creates(option: str, text: str, field: str) -> bool:
 def list_risks(own: Mapping[str, Any]) -> list[Risk]:
     """Return a risk for each parser filter that replaces all fields of a record with the keys of its line."""
     formats = {parser["name"]: parser.get("format") for parser in snippet.build_sections(own, "parsers")}
-    messages = []
+    risks = []
     for section in snippet.build_sections(own, "filters"):
         used = section.get("parser", [])
         names = used if isinstance(used, list) else [used]
         line_chooses_keys = any(formats.get(name, "regex") != "regex" for name in names)
         keeps_fields = str(section.get("reserve_data")).lower() in ("true", "on", "yes")
         if line_chooses_keys and not keeps_fields:
-            messages.append(
+            text = (
                 f"The filter {section['alias']} drops the fields that name the origin of a line, such as file, pod and "
-                "SYSTEMD_UNIT. A line can then set them itself. Set reserve_data to true."
+                "SYSTEMD_UNIT. A line can then set them itself."
             )
-    return [Risk("forged_origin", message) for message in messages]
+            risks.append(Risk(f"forged_origin:{section['alias']}", text))
+    return risks

@@ -22,7 +22,6 @@ from urllib.parse import urlsplit
 from ...base.durations import parse_duration
 from ...base.errors import LogsError
 from ...net.addresses import is_loopback
-from ...report.model import Fix
 from ...report.risks import Risk
 from .formats import Section
 from .inputs import get_storage_path
@@ -81,5 +80,4 @@ def list_risks(spec: Mapping[str, Any]) -> list[Risk]:
         issuer = "a CA in ca_file" if spec.get("ca_file") else "a public CA"
         cause = f"Fluent Bit does not verify the host name of an S3 server. Anyone with any certificate of {issuer}"
     text = f"{cause} who is on the network path can read the copy's lines, and discard them unnoticed."
-    advice = "Accept this only if you trust that path, such as a private network. Otherwise, remove fluent_bit_s3."
-    return [Risk("unverified_s3_copy", text, Fix(advice))]
+    return [Risk("unverified_s3_copy", text)]

@@ -70,7 +70,7 @@ def list_proxy_risks(environment: Mapping[str, str]) -> list[Risk]:
     if not by_name.get("HTTP_PROXY"):
         return [
             Risk(
-                IGNORED_OPTION,
+                f"{IGNORED_OPTION}:{name}",
                 f"The variable {name} has no effect: Fluent Bit reads only HTTP_PROXY, also for TLS.",
                 Fix("Use that name."),
             )
@@ -81,7 +81,7 @@ def list_proxy_risks(environment: Mapping[str, str]) -> list[Risk]:
     has_pattern = re.search(r"(^|,) *\.|[*/]", direct_hosts) is not None and direct_hosts != "*"
     if has_pattern:
         text = "A domain, wildcard or network in NO_PROXY has no effect."
-        return [Risk(IGNORED_OPTION, text, Fix("List each host as its output names it."))]
+        return [Risk(f"{IGNORED_OPTION}:NO_PROXY", text, Fix("List each host as its output names it."))]
     return []
 
 

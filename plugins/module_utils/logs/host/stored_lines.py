@@ -35,7 +35,7 @@ def list_risks(sections: Mapping[str, Any], installed: str, root: str) -> Iterat
                 "Fluent Bit may drop its oldest lines."
             )
             advice = f"Wait until the backends have caught up, or set fluent_bit_queue_max_bytes to {old_limit}."
-            yield Risk(_RISK, text, Fix(advice))
+            yield Risk(f"{_RISK}:{new['alias']}", text, Fix(advice))
         has_other_limits = any(str(old.get(name)) != str(new.get(name)) for name in _ARCHIVE_LIMITS)
         # A new directory does not exist yet.
         with suppress(OSError):
@@ -44,7 +44,7 @@ def list_risks(sections: Mapping[str, Any], installed: str, root: str) -> Iterat
                     f"The local copy in {new['path']} exceeds its new limits, so its oldest archives would be deleted."
                 )
                 advice = "Move the oldest archives to another directory, or raise fluent_bit_local_max_bytes."
-                yield Risk(_RISK, text, Fix(advice))
+                yield Risk(f"{_RISK}:{new['alias']}", text, Fix(advice))
 
 
 def list_pod_risks(outputs: Sequence[Section], installed: str) -> Iterator[Risk]:
@@ -57,11 +57,11 @@ def list_pod_risks(outputs: Sequence[Section], installed: str) -> Iterator[Risk]
                 "see its backlog. If a pod holds more, Fluent Bit drops its oldest lines."
             )
             advice = f"Check that the backends have caught up, or set fluent_bit_queue_max_bytes to {old_limit}."
-            yield Risk(_RISK, text, Fix(advice))
+            yield Risk(f"{_RISK}:{new['alias']}", text, Fix(advice))
         old_files, files = (int(output.get("rotate_max_files", 0)) for output in (old, new))
         if files < old_files and old.get("path") == new.get("path"):
             text = f"Each pod keeps {files} archives in {new['path']} instead of {old_files}, and deletes the oldest."
-            yield Risk(_RISK, text, Fix("Copy the archives that you need from the nodes."))
+            yield Risk(f"{_RISK}:{new['alias']}", text, Fix("Copy the archives that you need from the nodes."))
 
 
 def list_notes(sections: Mapping[str, Any], installed: str) -> Iterator[Note]:

@@ -17,7 +17,6 @@ from ...base.host.commands import Runner
 from ...base.host.systemd import Systemd
 from ...base.host.units import Unit
 from ...base.untrusted import MAX_BYTES
-from ...report.model import Fix
 from ...report.risks import Risk
 from ..config.inputs import UNIT
 from . import changed_fields, other_config
@@ -116,11 +115,7 @@ class Service(NamedTuple):
                 " Queries and alerts no longer find these fields, unless fluent_bit_snippet or an output's options "
                 f"restore them: {'; '.join(changes)}."
             )
-        advice = (
-            "To carry the pipeline over, add its inputs to fluent_bit_inputs, and its parsers, filters and outputs to "
-            "fluent_bit_snippet. Its files are kept, and fluent_bit_state=absent gives the host its service back."
-        )
-        return [Risk("replace_fluent_bit", text, Fix(advice))]
+        return [Risk("replace_fluent_bit", text)]
 
     def list_lossy_outputs(self) -> list[str]:
         """Return the outputs of the running service that drop lines in a short outage."""

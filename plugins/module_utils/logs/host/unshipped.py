@@ -9,7 +9,6 @@ from collections.abc import Iterator, Mapping
 from fnmatch import fnmatchcase
 from typing import Any, Optional
 
-from ...report.model import Fix
 from ...report.risks import Risk
 from ..config.inputs import UNREADABLE
 
@@ -25,10 +24,10 @@ def list_risks(options: Mapping[str, Any], root: Optional[str]) -> Iterator[Risk
                     f"logrotate rotates {pattern!r:.200} with copytruncate. A line that is written between the copy "
                     "and the truncation can be lost."
                 )
-                yield Risk("copytruncate", text, Fix("Use create instead, and make the program reopen its log file."))
+                yield Risk(f"copytruncate:{pattern}", text)
             if is_unreadable and "delaycompress" not in rule.directives and not rule.keeps_lines():
                 text = (
                     f"logrotate compresses {pattern!r:.200} immediately, in a format that Fluent Bit cannot read. A "
                     "rotation while Fluent Bit is down loses the unread lines."
                 )
-                yield Risk("unreadable_rotation", text, Fix("Add delaycompress to the rule."))
+                yield Risk(f"unreadable_rotation:{pattern}", text)

@@ -19,7 +19,7 @@ from ...base.errors import AlertingError
 from ...base.hiding.redaction import find_inline_secrets, looks_like_token
 from ...base.hiding.secret_values import clean_secret
 from ...base.playbooks.module_options import list_unknown
-from ...report.model import Fix, Note
+from ...report.model import Note
 from ...report.risks import Risk
 from ..alerts.origin import COLLECTION_ALERTS
 from .api import API, OPSGENIE_ENDS
@@ -320,7 +320,6 @@ def describe_exposed_urls(
     return Risk(
         "exposed_receiver_url",
         f"Alertmanager 0.{minor} shows the secret URL of these receivers {api}in its log: {', '.join(names)}.",
-        Fix("Upgrade to Alertmanager 0.28 or newer, or use url with token_secret."),
     )
 
 

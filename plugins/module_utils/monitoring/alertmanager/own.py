@@ -16,7 +16,7 @@ from typing import Any, Optional
 from urllib.parse import quote
 
 from ...base.errors import AlertingError
-from ...report.model import Fix, Note
+from ...report.model import Note
 from ...report.risks import Risk
 from ..alerts.origin import COLLECTION_ALERTS, OTHER_ALERTS
 from .files import PUBLIC_OPTION, PUBLIC_SECTIONS
@@ -93,7 +93,6 @@ def describe_exposed_secrets(config: Mapping[str, Any], minor: Optional[int]) ->
             "exposed_receiver_option",
             f"Alertmanager does not treat these options as secrets: {', '.join(sorted(paths))}. Anyone who can reach "
             "its API may be able to read them.",
-            Fix("Use the option that ends in _file, if there is one."),
         )
     names = [item["name"] for item in config.get("receivers") or [] if "telegram" in list_integrations(item)]
     if names and minor is not None and minor < 35:
@@ -101,7 +100,6 @@ def describe_exposed_secrets(config: Mapping[str, Any], minor: Optional[int]) ->
             "exposed_telegram_token",
             f"Alertmanager 0.{minor} shows the Telegram bot token of these receivers in its log when a connection "
             f"fails: {', '.join(names)}.",
-            Fix("Upgrade to Alertmanager 0.35 or newer, or restrict access to the log."),
         )
 
 

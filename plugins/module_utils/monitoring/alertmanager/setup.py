@@ -18,8 +18,8 @@ from ...base.door.marks import FilePath, Flat, Secret, on_host
 from ...base.door.tasks import HostTask
 from ...base.errors import AlertingError
 from ...base.host.commands import NOT_STARTED, Completed, Runner
-from ...report.model import Fix, Note, Remark
-from ...report.risks import Risk, Setting
+from ...report.model import Note, Remark
+from ...report.risks import Risk
 from .config import (
     Secrets,
     build_alertmanager_config,
@@ -58,7 +58,6 @@ class Settings:
     config: dict[str, Any] = field(default_factory=dict)
     templates: dict[str, Any] = field(default_factory=dict)
     mute_time_intervals: MutedTimes | None = None
-    replace: bool = False
     secrets: Secret[dict[str, str]] = field(default_factory=dict)
     dest: FilePath = "/etc/prometheus/alertmanager.yml"
     group: str = "prometheus"
@@ -129,7 +128,7 @@ def _plan_install(settings: Settings, files: ConfigFiles, run: Runner, report: C
             raise AlertingError(f"The template {name} is not a string. Mark a template in a variable with !unsafe.")
     dest, foreign = settings.dest, files.find_foreign_config()
     if foreign and not _is_packaged(dest, foreign, run):
-        if not settings.replace and not settings.config.get("route"):
+        if not settings.config.get("route"):
             risks.append(_describe_replacement(dest))
         backup = files.find_backup_path(foreign)
         report(
@@ -145,8 +144,6 @@ def _describe_replacement(dest: str) -> Risk:
     return Risk(
         "replace_alertmanager_config",
         f"This module did not write the existing file {dest}, and its routes and receivers would stop working.",
-        Fix("To keep them, put the content of the file into 'config' (alertmanager_routes_config)."),
-        Setting("alertmanager_routes_replace", "true"),
     )
 
 

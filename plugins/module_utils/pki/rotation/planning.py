@@ -101,8 +101,7 @@ def plan(run: Run) -> bool:
     _decide(run, [user for user in users if user.handling is Handling.OPEN and user.remedy is not Remedy.OWN_RESTART])
     if gaps := run.logins.found.gaps:
         text = f"A login that trusts the old root would refuse the new certificates. {' '.join(gaps.values())}"
-        fix = Fix("Use a token that can read sys/auth, and list, read and update the roles of each auth method cert.")
-        run.consent.require(Risk("unseen_logins", text, fix))
+        run.consent.require(Risk("unseen_logins", text))
     if run.check_mode:
         if rotation.is_retiring:
             finishing.require_unneeded(run, users)
@@ -181,7 +180,7 @@ def _decide(run: Run, pending: list[User]) -> None:
     advice = "Follow the next steps above, with the settings in group_vars/all, and run the playbook again."
     if run.rotation.is_recovery:
         advice += " The rebuilt CA already signs, so pause automatic renewals."
-    run.consent.require(Risk("open_users", text, Fix(advice)))
+    run.consent.require(*(Risk(f"open_users:{user.place}:{user.subject}", text, Fix(advice)) for user in pending))
     run.rotation.settings = replace(settings, leave_out=settings.leave_out + name_users(pending))
 
 

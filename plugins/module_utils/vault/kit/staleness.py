@@ -40,7 +40,9 @@ class Staleness:
     """The result of `check_staleness`.
 
     Attributes:
-        findings: sentences for the operator. A move comes first.
+        moves: sentences on the stores that no longer get the backups.
+        differences: sentences on the newer kit.
+        newer_kit: its revision, or its time if it has none.
         moved_to: the labels of the stores that get the backups now, and that the run does not read.
         newer_stores: the same, with those that the run reads.
         is_old: a newer kit exists.
@@ -48,7 +50,9 @@ class Staleness:
         unchecked: why it is not known whether the kit is current.
     """
 
-    findings: list[str] = field(default_factory=list)
+    moves: list[str] = field(default_factory=list)
+    differences: list[str] = field(default_factory=list)
+    newer_kit: str = ""
     moved_to: list[str] = field(default_factory=list)
     newer_stores: list[str] = field(default_factory=list)
     is_old: bool = False
@@ -56,11 +60,17 @@ class Staleness:
     unchecked: list[str] = field(default_factory=list)
 
     @property
+    def findings(self) -> list[str]:
+        """The sentences for the operator."""
+        return self.moves + self.differences
+
+    @property
     def risks(self) -> list[Risk]:
         """The harm for a job that takes data or settings from these stores and this kit."""
-        if not (self.is_old or self.moved_to):
-            return []
-        return [Risk("old_kit" if self.is_old else "moved_backups", " ".join(self.findings))]
+        risks = [Risk(f"moved_backups:{label}", " ".join(self.moves)) for label in self.moved_to]
+        if self.differences:
+            risks.append(Risk(f"old_kit:{self.newer_kit}", " ".join(self.differences)))
+        return risks
 
     @property
     def notes(self) -> list[Note]:
@@ -120,7 +130,7 @@ def _add_return(result: Staleness, label: str, record: KitRecord) -> None:
     targets = record.moved_to[:_MAX_LABELS] or [label]
     onward = f" and then to {', '.join(targets)}" if record.moved_to else ""
     when = format_time(record.written_at)
-    result.findings.append(f"The backups have moved back to {label}{onward}, says a record of {when}. {_UNREAD}")
+    result.moves.append(f"The backups have moved back to {label}{onward}, says a record of {when}. {_UNREAD}")
     result.moved_to += [target for target in targets if target not in result.moved_to]
     result.newer_stores += targets
     result.is_old = True
@@ -138,7 +148,7 @@ def _find_moves(readings: Sequence[_Reading], kit: Edition | None) -> Staleness:
         places = ", ".join(f"{target} on another server" if target == label else target for target in targets)
         effect = _UNREAD if len(unread) == len(targets) else "This run also reads a store that still gets them."
         when = format_time(note.written_at)
-        result.findings.append(f"The backups have moved from {label} to {places}, says a note of {when}. {effect}")
+        result.moves.append(f"The backups have moved from {label} to {places}, says a note of {when}. {effect}")
         result.moved_to += [target for target in unread if target not in result.moved_to]
         result.newer_stores += targets
     return result
@@ -168,16 +178,16 @@ def _add_newer_kit(result: Staleness, record: KitRecord, kit: Edition, readings:
     if not differences:
         return
     result.is_old, result.had_log = True, had_log
-    result.findings.append(
-        f"This recovery kit is old. The store knows a newer kit, {name}, which differs in: {', '.join(differences)}. "
-        "Use the newer kit if you can get it."
+    result.newer_kit = record.revision[:16] or format_time(record.written_at)
+    result.differences.append(
+        f"This recovery kit is old. The store knows a newer kit, {name}, which differs in: {', '.join(differences)}."
     )
     if had_log and lacks_log_key:
-        result.findings.append(
+        result.differences.append(
             "Only the newer kit has the key of the archived Raft log, which has the writes after the last snapshot."
         )
     if had_log and not _archives_log(kit.rpo):
-        result.findings.append("On new hosts, a takeover with this kit's vault_rpo turns the log archive off.")
+        result.differences.append("On new hosts, a takeover with this kit's vault_rpo turns the log archive off.")
 
 
 def _archives_log(rpo: int) -> bool:

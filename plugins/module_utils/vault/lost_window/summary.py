@@ -25,7 +25,7 @@ from ...report.model import (
     Verdict,
     load_remark,
 )
-from ...report.risks import Risk, Setting
+from ...report.risks import Risk
 from ...report.terminal import render_lines
 from . import kinds
 from .cluster import COMPARABLE
@@ -108,16 +108,13 @@ def list_risks(record: ReviewRecord) -> Iterator[Risk]:
     """Yield the risks of the repair that a review has planned."""
     name, planned = record["cluster"]["name"], count_withdrawals(record)["planned"]
     yield Risk(
-        f"withdraw_access:{name}",
+        f"withdraw_access:{format_confirmation(record)}",
         f"Objects to withdraw in the cluster {name}: {planned}. This cannot be undone.",
-        setting=Setting("vault_lost_window_confirm", format_confirmation(record)),
-        is_purpose=True,
     )
     for actor in record["unmatched_actors"]:
         yield Risk(
             f"unmatched_actor:{actor}",
             f"The excluded actor {actor} matches no change. If it is mistyped, the repair repeats its withdrawals.",
-            Fix("Correct vault_lost_window_exclude_actors."),
         )
 
 

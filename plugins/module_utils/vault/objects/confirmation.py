@@ -9,18 +9,13 @@ from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
 from ...base.text import escape_line
-from ...report.model import Fix
-from ...report.risks import Consent, Risk, Setting, confirm
+from ...report.risks import Consent, Risk, confirm
 from .engines.described import describe_effect
 from .engines.identities import IDENTITY
 from .engines.plan import KEY_KINDS
 from .secrets_compare import CHANGED, MISSING, NEWER, SAME, UNKNOWN, UNREADABLE, Choice, Difference
 
-OTHER_CLUSTER = Risk(
-    "other_cluster",
-    "The snapshot is from another cluster.",
-    setting=Setting("vault_secrets_allow_other_cluster", "true"),
-)
+OTHER_CLUSTER = Risk("other_cluster", "The snapshot is from another cluster.")
 _GRANTS = "vault_secrets_confirm_grants"
 
 
@@ -36,12 +31,8 @@ def obtain_confirmation(comparison: Mapping[str, Any], consent: Consent) -> Conf
     name = comparison["cluster"]["name"]
     text = f"Objects to write to the live cluster {name}: {comparison['restorable']}."
     value = comparison["confirmation"]
-    restore = Risk(f"restore_objects:{name}", text, setting=Setting("vault_secrets_confirm", value), is_purpose=True)
-    grants = {
-        path: Risk(f"restore_grant:{path}", question, setting=Setting(_GRANTS, path), is_purpose=True)
-        for path, question in comparison["questions"].items()
-    }
-    consent.require(restore)
+    grants = {path: Risk(f"restore_grant:{path}", question) for path, question in comparison["questions"].items()}
+    consent.require(Risk(f"restore_objects:{value}", text))
     chosen = _choose_grants(grants, consent)
     consent.require(
         *(_describe_unknown_secret(path) for path in comparison.get("unknown_secrets", ()) if path in chosen)
@@ -53,7 +44,7 @@ def _describe_unknown_secret(path: str) -> Risk:
     text = (
         f"{path} may hold a secret that was not compared. The write may erase or replace it, and no copy would have it."
     )
-    return Risk(f"unknown_secret:{path}", text, Fix("The notes of the comparison say what it needs."))
+    return Risk(f"unknown_secret:{path}", text)
 
 
 def has_unknown_secret(difference: Difference) -> bool:

@@ -352,7 +352,7 @@ def _refuse_other_cluster(snapshot: FetchResult, cluster: Mapping[str, Any]) -> 
         text = snapshot.possible_copy
     else:
         return
-    Consent().require(replace(OTHER_CLUSTER, text=text, fix=Fix("Check the address and the store.")))
+    Consent().require(replace(OTHER_CLUSTER, text=text))
 
 
 def _list_left_out(counts: dict[str, int], unrestorable: Sequence[Difference]) -> Iterator[Remark]:

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from enum import Enum, auto
 
 from ...report.model import Note, OpenPoint, Remark
-from ...report.risks import Risk, Setting
+from ...report.risks import Risk
 from ...settings.declaration import Options
 from ...settings.parsers import to_bool
 from ...vault_api.login.key_shares import find_key_shares
@@ -27,7 +27,7 @@ from .observation import Cluster, Protection
 from .pods.target import Target
 from .proving.placement import Place, Placement, wants_restore_test
 from .proving.sandbox_place import SandboxPlace
-from .run import CONFIRM, Run
+from .run import Run
 
 _GIVE_SHARES = "Enter them at the prompt, or set vault_key_shares. To go without, set it to []"
 
@@ -223,8 +223,8 @@ class Plan:
     def iter_risks(self, weakenings: Sequence[str]) -> Iterator[Risk]:
         """Yield the harms of this plan."""
         if weakenings:
-            setting = Setting(CONFIRM, str(self.cluster.health.cluster_name))
-            yield Risk("weaker_store", f"The plan would {'. It would '.join(weakenings)}.", setting=setting)
+            text = f"The plan would {'. It would '.join(weakenings)}."
+            yield Risk(f"weaker_store:{self.cluster.health.cluster_name}", text)
         yield from self.answers.target.risks
         yield from (risk for risk in self.answers.exposures or () if not self._was_accepted(risk))
 

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 
 from ...base.errors import KubectlError, ProtectionError
 from ...report.model import Note, OpenPoint, Remark
-from ...report.risks import Risk, Setting
+from ...report.risks import Risk
 from ...settings.parsers import to_bool
 from ...vault_api.client import VaultClient
 from ...vault_api.login import approle
@@ -23,7 +23,7 @@ from .observation import check_hosts, check_namespace
 from .pods import job
 from .pods.manifest import NAME
 from .pods.target import open_for_cronjob
-from .run import CONFIRM, Run
+from .run import Run
 
 _KEPT = "The snapshots and the recovery kit stay, and the kit still recovers those snapshots."
 
@@ -66,8 +66,7 @@ def plan_removal(run: Run, client: VaultClient) -> Removal:
     steps += [f"Delete {name}" for name in removal.objects.values()]
     run.say("\n  - ".join([f"Plan to END THE BACKUPS of {cluster}. {_KEPT}", *steps]))
     if not run.check_mode:
-        text = f"This ends the backups of {cluster}."
-        run.require(Risk("end_backups", text, setting=Setting(CONFIRM, cluster), is_purpose=True))
+        run.require(Risk(f"end_backups:{cluster}", f"This ends the backups of {cluster}."))
         removal.remarks += _iter_next_steps(run, cluster)
     return removal
 

@@ -8,15 +8,13 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from ...report.model import Fix, Note, OpenPoint, Remark
-from ...report.risks import Risk, Setting
+from ...report.risk_kinds import KINDS
+from ...report.risks import Risk
 from ..client import VaultClient
 from ..nodes.health import NodeHealth
 from ..products import parse_version
 from ..survey import Survey
 from .dead import format_mounts, is_dead, list_lacking, predict_dead
-
-_ACCEPT = Setting("vault_server_accept_dead_mounts", "true")
-_LOG_IN = Fix("Log in, or set vault_server_auth to a login that can list the mounts.")
 
 
 def removes_plugins(nodes: Sequence[NodeHealth], product: str, version: str) -> bool:
@@ -34,17 +32,13 @@ def list_risks(client: VaultClient, product: str, version: str) -> list[Risk]:
         f"{_name_release(product, version)} lacks the plugins of {format_mounts(dying)}. These mounts would stop "
         "working, and the present version may not run on the data afterward."
     )
-    advice = (
-        "To see all that would break, run prove-vault.yml with -e vault_binary=PATH in your recovery kit (the playbook "
-        "prove_vault)."
-    )
-    return [Risk("dead_mounts", text, Fix(advice), _ACCEPT)]
+    return [Risk(f"dead_mounts:{_name_version(version)}", text)]
 
 
 def describe_unknown_risk(product: str, version: str, reason: str) -> Risk:
     """Return the risk of a new version whose effect on the mounts cannot be checked."""
     text = f"{_name_release(product, version)} removes built-in plugins, and the mounts cannot be listed. {reason}"
-    return Risk("unchecked_mounts", text, _LOG_IN, _ACCEPT)
+    return Risk(f"unchecked_mounts:{_name_version(version)}", text)
 
 
 def list_open_points(client: VaultClient) -> list[OpenPoint]:
@@ -62,8 +56,12 @@ def describe_unchecked(reason: str, *, is_upgrade: bool) -> Remark:
     if is_upgrade:
         text = f"The nodes run another version, and it is not known whether every mount works. {reason}"
         return OpenPoint(text, Fix("Read from each mount. Before the next upgrade, log in or set vault_server_auth."))
-    return Note(f"The mounts were not tested after the restart. {reason}", _LOG_IN)
+    return Note(f"The mounts were not tested after the restart. {reason}", Fix(KINDS["unchecked_mounts"].remedy))
 
 
 def _name_release(product: str, version: str) -> str:
-    return f"{product} {'.'.join(map(str, parse_version(version)))}"
+    return f"{product} {_name_version(version)}"
+
+
+def _name_version(version: str) -> str:
+    return ".".join(map(str, parse_version(version)))

@@ -42,5 +42,5 @@ def test_only_a_setting_that_affects_an_input_is_a_risk(tmp_path, inputs, files,
     try:
         pipeline.configure(options, host.run, Consent(), check_mode=False, root=str(tmp_path))
     except RiskError as error:
-        raised = [risk.name for risk in error.risks]
+        raised = [risk.kind.name for risk in error.risks]
     assert raised == risks

@@ -69,7 +69,11 @@ def test_an_upgrade_ends_like_a_new_host_and_keeps_the_positions(run, directory,
     file = install(directory, commit, name)
     positions = re.findall(r"/\S+\.db", file.read_text())
     shrinks_queues_of_pods = name == "manifest" and settings(file) == EARLIER
-    accepted = {ACCEPTED_OPTION: ["stored_lines_deleted"]} if shrinks_queues_of_pods else {}
+    accepted = (
+        {ACCEPTED_OPTION: [f"stored_lines_deleted:{name}" for name in ("primary", "secondary", "local")]}
+        if shrinks_queues_of_pods
+        else {}
+    )
     assert "failed" not in run(**FORMATS[name], **accepted)
     assert settings(file) == CURRENT
     assert re.findall(r"/\S+\.db", file.read_text()) == positions

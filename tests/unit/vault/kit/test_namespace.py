@@ -195,7 +195,7 @@ def test_newer_format_is_not_replaced(kit):
 def test_installs_in_the_current_context_if_that_of_the_kit_is_lost(kit, cluster, consent):
     del cluster.objects["statefulset/vault"]
     cluster.output["get-contexts"] = "new"
-    with pytest.raises(CustodesError, match="install_release:"):
+    with pytest.raises(CustodesError, match="other_context:new"):
         recover(kit, takeover=True)
     recover(kit, **consent)
     [(command, values, template)] = cluster.installs

@@ -88,9 +88,8 @@ def test_a_move_is_found_in_a_store_without_snapshots_even_without_a_kit(site, t
         found = site.check("a", kit)
         assert (found.moved_to, found.is_old) == ([str(tmp_path / "b")], kit is old)
         assert found.moved_to[0] in found.findings[0]
-        [risk] = found.risks
-        assert risk.name == ("old_kit" if kit is old else "moved_backups")
-        assert "vault_store" in risk.text
+        assert [risk.kind.name for risk in found.risks] == ["moved_backups", *(["old_kit"] if kit is old else [])]
+        assert "vault_store" in found.risks[0].text
     assert site.check("ab", new).risks == []
     assert len(site.check("ab", new).notes) == 1
     assert site.check("b", new).findings == []

@@ -226,7 +226,7 @@ def choose_without_seal(estate, *, opens):
 def test_a_newer_escrow_replaces_an_authentic_snapshot_only_if_it_is_authentic(estate):
     snapshot = estate.add()
     store_escrow(estate, 50, None)
-    assert choose_without_seal(estate, opens=True) == (snapshot, [f"older_state:{snapshot}"])
+    assert choose_without_seal(estate, opens=True) == (snapshot, [f"skipped_unauthentic:{snapshot}"])
     authentic = store_escrow(estate, 20)
     assert choose_without_seal(estate, opens=True)[0] == authentic
 

@@ -167,7 +167,7 @@ FORGERIES = {
 def test_every_job_takes_the_newest_authentic_snapshot_and_a_newer_one_is_a_risk(estate, choose, forge):
     old, newest = estate.add(), estate.add()
     forged = forge(estate, old)
-    risk = f"older_state:{newest}"
+    risk = f"skipped_unauthentic:{newest}"
     assert judge(choose()) == (newest, "key", [risk])
     assert judge(choose(accept_risks=[risk])) == (newest, "key", [])
     assert judge(choose(snapshot=forged)) == (forged, "operator", [])
@@ -179,10 +179,10 @@ def test_every_job_takes_the_newest_authentic_snapshot_and_a_newer_one_is_a_risk
 def test_a_directory_a_time_and_previous_get_no_forged_snapshot(estate, choose):
     first, forged = estate.add(), estate.add(None)
     time = format_utc(estate.time + 30)
-    assert judge(choose(snapshot=str(estate.path))) == (first, "key", [f"older_state:{first}"])
+    assert judge(choose(snapshot=str(estate.path))) == (first, "key", [f"skipped_unauthentic:{first}"])
     last = estate.add()
     for request in (time, "previous"):
-        assert judge(choose(snapshot=request)) == (first, "key", [f"older_state:{first}"])
+        assert judge(choose(snapshot=request)) == (first, "key", [f"skipped_unauthentic:{first}"])
     listed = summarize_stores([estate.store], 10, datetime.now(timezone.utc))["snapshots"]
     assert [(one["name"], one["authentic"]) for one in listed] == [(last, True), (first, True), (forged, False)]
 
@@ -200,7 +200,7 @@ def test_the_key_of_vault_store_authenticates_a_place_that_another_variable_name
     assert judge(choose(**read_variables(estate.options, **options))) == (
         authentic,
         "key",
-        [f"older_state:{authentic}"],
+        [f"skipped_unauthentic:{authentic}"],
     )
     estate.remember_start()
     estate.store.delete(authentic)
@@ -219,7 +219,7 @@ def test_a_store_without_a_key_lets_no_forged_snapshot_in(estate, choose, tmp_pa
     assert other.add(None) == authentic
     other.add(None)
     stores = {"store": {"type": "filesystem", "path": str(other.path)}, "other_stores": [estate.options]}
-    for request, risks in (("latest", [f"older_state:{authentic}"]), (authentic, [])):
+    for request, risks in (("latest", [f"skipped_unauthentic:{authentic}"]), (authentic, [])):
         context = choose(snapshot=request, **stores)
         assert (judge(context), context.state["chosen"]["store"]) == ((authentic, "key", risks), str(estate.path))
 
@@ -239,7 +239,7 @@ def test_a_flood_does_not_hide_the_authentic_snapshot_from_the_kit(estate, choos
     authentic = estate.add()
     for _number in range(MAX_UNAUTHENTIC + 30):
         _redate_with_manifest(estate, authentic, cluster_id="other")
-    assert judge(choose()) == (authentic, "key", [f"older_state:{authentic}"])
+    assert judge(choose()) == (authentic, "key", [f"skipped_unauthentic:{authentic}"])
 
 
 def test_the_date_of_a_forged_snapshot_does_not_hide_a_deleted_authentic_one(estate, tmp_path):
@@ -336,7 +336,7 @@ def test_an_encrypted_and_a_staged_copy_stay_authentic(estate, choose, tmp_path,
         with store.writer(name) as writer:
             writer.write((estate.path / name).read_bytes())
         store.write_manifest(name, estate.store.read_manifest(name))
-    assert judge(choose(store=options | reads)) == (names[0], "key", [f"older_state:{names[0]}"])
+    assert judge(choose(store=options | reads)) == (names[0], "key", [f"skipped_unauthentic:{names[0]}"])
     (stage := tmp_path / "stage").mkdir(mode=0o700)
     staging.stage_newest(staging.open_sources([spec(options | writes)]), str(stage), datetime.now(timezone.utc))
     assert judge(choose(store=options | reads | {"path": str(stage)})) == (names[0], "key", [])

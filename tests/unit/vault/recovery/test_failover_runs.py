@@ -185,7 +185,7 @@ def test_a_seal_key_that_a_new_node_cannot_use_is_a_risk_beside_the_confirmation
     result, state = openbao.run("open_target")
     assert ("no KMS" in result["msg"], "custodes_accept_risks=seal_key" in result["msg"]) == (True, True)
     assert "failover" not in state
-    assert "failover" in openbao.run("open_target", accept_risks=["seal_key"])[1]
+    assert "failover" in openbao.run("open_target", accept_risks=["seal_key:b2"])[1]
 
 
 def test_the_confirmation_of_the_other_site_is_no_consent(openbao):

@@ -157,9 +157,9 @@ def keyless(request, tmp_path):
 def test_a_newer_state_that_only_lacks_its_key_is_a_risk(recover, keyless):
     context, _has_asked = recover(**keyless)
     name = context.state["chosen"]["name"]
-    with pytest.raises(RiskError, match=f"custodes_accept_risks=older_state:{name}"):
+    with pytest.raises(RiskError, match=f"custodes_accept_risks=skipped_encrypted:{name}"):
         preflight_steps.judge_risks(context, [])
-    for options in ({"accept_risks": [f"older_state:{name}"]}, {"snapshot": name}, {"takeover": False}):
+    for options in ({"accept_risks": [f"skipped_encrypted:{name}"]}, {"snapshot": name}, {"takeover": False}):
         preflight_steps.judge_risks(recover(**keyless, **options)[0], [])
 
 
@@ -214,9 +214,9 @@ def obstacle(request, tmp_path):
 def test_a_newer_state_that_cannot_be_read_is_a_risk(recover, obstacle, snapshot):
     context, _has_asked = recover(snapshot=snapshot, **obstacle)
     name = context.state["chosen"]["name"]
-    with pytest.raises(RiskError, match=f"custodes_accept_risks=older_state:{name}"):
+    with pytest.raises(RiskError, match=f"custodes_accept_risks=skipped_unreadable:{name}"):
         preflight_steps.judge_risks(context, [])
-    for options in ({"accept_risks": [f"older_state:{name}"]}, {"snapshot": name}, {"takeover": False}):
+    for options in ({"accept_risks": [f"skipped_unreadable:{name}"]}, {"snapshot": name}, {"takeover": False}):
         preflight_steps.judge_risks(recover(**obstacle, **options)[0], [])
 
 

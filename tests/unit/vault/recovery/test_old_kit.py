@@ -3,6 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The steps of a recovery with an old kit, whose store has a note and no snapshot."""
 
+from dataclasses import replace
+
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.outcome import Outcome
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import RiskError
@@ -12,6 +14,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.copies import Edition
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery import procedures
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild.progress import (
     KitRun,
     NamespaceRun,
@@ -54,15 +57,25 @@ def test_an_unattended_recovery_stops_at_an_old_kit_before_the_choice(begin, pod
     context.journal.put(pods)
     result = procedures.advance(context, 1)
     assert (result["error_type"], context.run.failure.step) == ("RiskError", Step.CHECK_KIT.code)
-    assert "-e custodes_accept_risks=old_kit" in result["msg"]
+    assert "-e custodes_accept_risks=moved_backups:s3://new,old_kit:second" in result["msg"]
 
 
-@pytest.mark.parametrize("consent", [{"answer": "yes"}, {"accept_risks": ["old_kit"]}, {"takeover": False}])
+@pytest.mark.parametrize(
+    "consent", [{"answer": "yes"}, {"accept_risks": ["moved_backups:s3://new", "old_kit:second"]}, {"takeover": False}]
+)
 def test_the_result_names_an_old_kit_that_the_operator_has_accepted(begin, consent):
     context = begin(**consent)
     Step.CHECK_KIT.perform(context)
     remarks = context.end_job()
     assert (Outcome(remarks).is_success, "kit is old" in str(remarks)) == (True, True)
+
+
+def test_the_variables_of_a_node_accept_a_risk(begin):
+    context = begin()
+    context.settings = replace(context.settings, hosts=[Host("n1", "https://n1:8200")])
+    hostvars = {"n1": {"custodes_accept_risks": "old_kit:second"}, "other": {"custodes_accept_risks": ["clock:a"]}}
+    context.inventory = replace(context.inventory, hostvars=hostvars)
+    assert (context.accepts("old_kit:second"), context.accepts("clock:a")) == (True, False)
 
 
 def test_check_mode_goes_on_with_an_open_point(begin):

@@ -253,7 +253,8 @@ def test_check_that_hangs_times_out(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_recovery_stops_unless_an_audit_device_works(other_device: str | None, stops: bool) -> None:
     hosts = {"n1": {"audit_devices": ["refused", other_device], "creatable_directories": []}}
     findings = find_risks(recorded(audit_devices=[{}, {}]), hosts, {}, NOW)
-    assert isinstance(findings[0], Risk) is stops
+    names = [finding.name for finding in findings if isinstance(finding, Risk)]
+    assert set(names) == ({"dead_audit" if other_device else "audit:n1"} if stops else set())
     assert any(isinstance(finding, OpenPoint) for finding in findings)
 
 

@@ -80,7 +80,7 @@ def iter_expiry_risks(stores: Sequence[StoreSpec]) -> Iterator[Risk]:
     labels = dict.fromkeys(store.label for store in stores if any(map(store.get, TEMPORARY_CREDENTIALS)))
     if labels:
         text = f"A key for {', '.join(labels)} is a temporary token. When it expires, the backups or a recovery fail."
-        yield Risk(EXPIRING_KEY, text, Fix("Use a key that does not expire, or give the nodes a role."))
+        yield Risk(EXPIRING_KEY, text)
 
 
 def iter_kit_risks(

@@ -14,7 +14,6 @@ from urllib.parse import urlsplit
 from ....base.errors import KubectlError, ProtectionError
 from ....net.kubectl import Kubectl
 from ....net.kubernetes_objects import get_field
-from ....report.model import Fix
 from ....report.risks import Risk, confirm
 from ....settings.declaration import Options
 from ....settings.parsers import to_bool
@@ -138,5 +137,4 @@ def _check_chart_agent(
     if not shared:
         return []
     text = f"The chart's own snapshot agent deletes old objects in {uri}, which includes {', '.join(shared)}."
-    fix = Fix("Set snapshotAgent.enabled=false in the Helm values, or give that agent a separate prefix.")
-    return [Risk("chart_agent_deletes_snapshots", text, fix)]
+    return [Risk("chart_agent_deletes_snapshots", text)]

@@ -130,8 +130,7 @@ def check_audit_stanzas(nodes: Sequence[VaultClient], path: Path) -> None:
             f"Cannot restore: the configuration of {node.connection.url} {problem}. OpenBao removes any audit device "
             "that has no stanza. The hashes in that device's old log can then no longer be checked. No snapshot was "
             "sent. Copy the source cluster's audit stanzas unchanged to every node, restart OpenBao on all nodes, and "
-            "run this again. To restore anyway, set vault_recovery_allow_audit_removal (module option "
-            "allow_audit_removal) to true."
+            "run this again. To restore anyway, accept the risk audit_removal (module option allow_audit_removal)."
         )
 
 

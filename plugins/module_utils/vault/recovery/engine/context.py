@@ -320,8 +320,9 @@ class Context:
         """Add a note to the result."""
         self.report(Note(text))
 
-    def require(self, *risks: Risk) -> None:
-        """Return if the operator accepts the risks. A run asks about each name once. Raises RiskError."""
+    @property
+    def consent(self) -> Consent:
+        """The operator's word on risks, also from the settings and from the variables of the nodes."""
         own = self.settings.consents
         consent = replace(
             self.terminal.consent,
@@ -329,8 +330,17 @@ class Context:
             report=self.terminal.report,
             is_plan=self.run.check_mode,
         )
+        hostvars, hosts = self.inventory.hostvars, (*self.settings.hosts, *self.settings.production)
+        return consent.with_hosts([hostvars[host.name] for host in hosts if host.name in hostvars])
+
+    def accepts(self, name: str) -> bool:
+        """Return whether the operator has accepted a risk in this run, or a variable does."""
+        return name in self.run.settled_risks or self.consent.is_accepted(Risk(name, ""))
+
+    def require(self, *risks: Risk) -> None:
+        """Return if the operator accepts the risks. A run asks about each name once. Raises RiskError."""
         new = [replace(risk, text=self.hide(risk.text)) for risk in risks if risk.name not in self.run.settled_risks]
-        consent.require(*new)
+        self.consent.require(*new)
         self.run.settled_risks += [risk.name for risk in new]
         self.use_facts()
 

@@ -130,7 +130,6 @@ class Settings(declaration.Settings):
     method: str = declare("auto", one_of("auto", "api"))
     accept_unauthenticated_log: bool = declare(False, to_strict_bool)
     allow_other_product: bool = declare(False, to_strict_bool)
-    allow_audit_removal: bool = declare(False, to_strict_bool)
     transit_url: str | None = declare(None, or_none(to_text), may_be_empty=True)
     origin_isolated: bool = declare(False, to_strict_bool)
     takeover: bool | None = declare(None, or_none(to_strict_bool))
@@ -261,7 +260,6 @@ class Settings(declaration.Settings):
         """The values of the recovery's own variables that accept a risk."""
         values: dict[str, object] = {
             "vault_recovery_accept_risks": ",".join(self.accept_risks),
-            "vault_recovery_allow_audit_removal": self.allow_audit_removal,
             "vault_recovery_allow_other_product": self.allow_other_product,
             "vault_recovery_confirm": self.restore.confirm,
             "vault_recovery_origin_isolated": self.origin_isolated,

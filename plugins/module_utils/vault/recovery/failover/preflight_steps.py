@@ -11,7 +11,7 @@ from typing import Any
 from ....base.disk.paths import make_directory
 from ....base.errors import RecoveryError
 from ....report.model import Fact
-from ....report.risks import Risk, Setting
+from ....report.risks import Risk
 from ....vault_api.nodes.health import read_autopilot
 from ....vault_api.products import OPENBAO, VAULT
 from ....vault_api.sites import voters
@@ -175,9 +175,7 @@ def ask_consent(context: Context) -> None:
     """Raise RiskError unless the operator confirms the plan, with the harms that it lists."""
     to = context.settings.get(FailoverOptions).to
     text = f"The run makes {name_site(to)} the active site, as the plan describes."
-    context.require(
-        Risk(f"change_site:{to}", text, setting=Setting("vault_failover_confirm", f"site-{to}"), is_purpose=True)
-    )
+    context.require(Risk(f"change_site:site-{to}", text))
 
 
 def _check_answers(context: Context) -> None:

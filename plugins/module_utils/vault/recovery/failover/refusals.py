@@ -176,7 +176,8 @@ def _check_fence(sites: Sites, case: Case) -> Iterator[str]:
 
 def find_seal_risks(sites: Sites, case: Case) -> Iterator[Risk]:
     """Yield a risk for each host that is to become active, and cannot use the seal key."""
-    for member in () if isinstance(case, AlreadyActive) else sites.target:
-        seal = member.report["seal"]
-        if seal["result"] == FAILED:
-            yield Risk("seal_key", f"{member.name} cannot use the seal key: {seal['detail'].rstrip('.')}.")
+    members = () if isinstance(case, AlreadyActive) else sites.target
+    failing = [member for member in members if member.report["seal"]["result"] == FAILED]
+    for member in failing:
+        name = "wrong_seal_key" if len(failing) == len(members) else f"seal_key:{member.name}"
+        yield Risk(name, f"{member.name} cannot use the seal key: {member.report['seal']['detail'].rstrip('.')}.")

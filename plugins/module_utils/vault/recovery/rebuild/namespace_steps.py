@@ -18,7 +18,7 @@ from ....base.hiding.command_output import hide_in_output
 from ....net import helm
 from ....net.kubectl import Kubectl
 from ....net.kubernetes_objects import get_field, get_phase
-from ....report.model import Fix, OpenPoint
+from ....report.model import OpenPoint
 from ....report.risks import Risk
 from ....vault_api.nodes.cluster import wait_for
 from ....vault_api.pods.statefulset import make_kubectl, pin_context
@@ -172,17 +172,13 @@ def _iter_problems(context: Context, moved: MovedRelease | None) -> Iterator[str
 def check_consent(context: Context) -> None:
     """Raise RiskError, unless the operator agrees to the installation, or has set the purpose of the run instead."""
     progress, kubectl = context.journal.get(NamespaceRun), _get_kubectl(context)
-    name, text = (
-        f"install_release:{kubectl.context or ''}",
-        f"The run installs {progress.release} in {_locate(kubectl)}.",
-    )
+    name, text = kubectl.context or "", f"The run installs {progress.release} in {_locate(kubectl)}."
     if progress.lost_context:
         # The current context may be any cluster, and the values can have secrets.
         text += f" The kit's context is {progress.lost_context}."
-        context.require(Risk(name, text, Fix("To choose a context, name it in vault_recovery_kubernetes.")))
+        context.require(Risk(f"other_context:{name}", text))
     elif context.takes_over is None:
-        advice = "Without a terminal, set vault_recovery_takeover to true, or to false for a rehearsal."
-        context.require(Risk(name, text, Fix(advice), is_purpose=True))
+        context.require(Risk(f"install_release:{name}", text))
 
 
 def install(context: Context) -> None:

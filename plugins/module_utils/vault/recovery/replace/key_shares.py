@@ -29,7 +29,6 @@ from .membership import find_leader
 _CHALLENGE = "sys/storage/raft/bootstrap/challenge"
 _CHALLENGE_SIZES = (44, 52)
 """A nonce and a tag around a value of 16 or 24 bytes. Another format must not make the right shares look wrong."""
-_RISK = "key_shares"
 
 
 def read_challenge(leader: VaultClient) -> bytes:
@@ -65,14 +64,14 @@ def check(context: Context) -> None:
     try:
         challenge = read_challenge(leader)
     except VaultError as error:
-        context.require(Risk(_RISK, _describe_untested(error)))
+        context.require(Risk("key_shares", _describe_untested(error)))
         return
     if decrypt_with_shares(shares, challenge):
         context.say(["The key shares fit the cluster's seal."])
         return
     problem = f"The key shares do not fit the seal of the leader {leader.connection.url}."
     advice = "Check each share for a typing error, and use this cluster's shares from its last rekey."
-    context.require(Risk(_RISK, problem, Fix(advice)))
+    context.require(Risk("wrong_key_shares", problem, Fix(advice)))
 
 
 def _are_right(context: Context, shares: Sequence[str]) -> bool | None:

@@ -9,7 +9,7 @@ import os
 
 from ....base.errors import RecoveryError
 from ....pki.own_pki import list_sign_paths
-from ....report.risks import Risk, Setting
+from ....report.risks import Risk
 from ....vault_api.login.auth import find_token
 from ...node.new_host.blank_host import HostState
 from ..engine.context import Context
@@ -34,8 +34,7 @@ def check_consent(context: Context) -> None:
     if named.issuperset(expected) or only_continues:
         return
     text = f"The run makes {progress.host} a voter, and removes {', '.join(progress.lost) or 'no peer'} permanently."
-    setting = Setting("vault_replace_confirm", ",".join(expected))
-    context.require(Risk(f"replace_node:{'+'.join(expected)}", text, setting=setting, is_purpose=True))
+    context.require(Risk(f"replace_node:{','.join(expected)}", text))
 
 
 def signs_certificate(context: Context) -> bool:

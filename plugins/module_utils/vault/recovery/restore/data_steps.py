@@ -143,7 +143,7 @@ def restore(context: Context) -> None:
     with _token(context) as token:
         leader, nodes = context.client(_get_leader(context), token), [context.client(url) for url in urls]
         peers = upload.gather_peers(leader, nodes, cluster_id, timeout)
-        if not context.settings.allow_audit_removal:
+        if not context.accepts("audit_removal"):
             with before_upload():
                 upload.check_audit_stanzas([leader, *map(leader.for_node, urls)], Path(chosen["path"]))
         create_marker([leader.for_node(url) for url in urls], context.directory, time.time())

@@ -50,37 +50,35 @@ def _compare(chosen: ChosenSnapshot, newer: PassedOver) -> list[str]:
 def _describe_risk(settings: Settings, older: ChosenSnapshot) -> Risk:
     newer = passed_over.list_offered(older)[0]
     request = spell_request(settings, newer)
-    fix = Fix("To restore the newer state, choose it on a terminal.")
+    fix = Fix()
     if request != settings.snapshot:
         fix = Fix(
             "To restore the newer state, add:", shlex.join(["-e", format_variable("vault_recovery_snapshot", request)])
         )
     text = f"The older state {older['name']} lacks the writes until {format_time(parse_time(newer['until']))}."
-    return Risk(_name_risk(older), text, fix)
+    return Risk(f"older_state:{older['name']}", text, fix)
 
 
 def find_obstacles(context: Context) -> list[Risk]:
-    """Return the same risk if the run cannot use a newer state, and others if the chosen one is in doubt."""
+    """Return a risk for each reason why the run cannot use a newer state, and for each doubt about the chosen one."""
     risks = _find_forgery(context.state["chosen"])
     # A rehearsal or a copy loses no write.
     if context.takes_over is not False:
         risks += _find_copy(context.state["chosen"])
-        risks += _find_unauthentic(context) or _find_missing_keys(context) or _find_unreadable(context)
+        risks += _find_unauthentic(context) + _find_missing_keys(context) + _find_unreadable(context)
     return risks
 
 
 def _find_forgery(chosen: ChosenSnapshot) -> list[Risk]:
     if "unauthentic" not in chosen:
         return []
-    advice = "If the key has changed, use the newest kit. Otherwise, find out who has written to the store."
-    return [Risk(f"unauthentic_snapshot:{chosen['name']}", chosen["unauthentic"], Fix(advice))]
+    return [Risk(f"unauthentic_snapshot:{chosen['name']}", chosen["unauthentic"])]
 
 
 def _find_copy(chosen: ChosenSnapshot) -> list[Risk]:
     if "possible_copy" not in chosen:
         return []
-    advice = "If it is not from production, name the right snapshot in vault_recovery_snapshot."
-    return [Risk(f"possible_copy:{chosen['name']}", chosen["possible_copy"], Fix(advice))]
+    return [Risk(f"possible_copy:{chosen['name']}", chosen["possible_copy"])]
 
 
 def _find_unauthentic(context: Context) -> list[Risk]:
@@ -94,7 +92,7 @@ def _find_unauthentic(context: Context) -> list[Risk]:
     )
     advice = "Find out who has stored it. If the key has changed, use the newest kit. If you trust the snapshot, add:"
     option = shlex.join(["-e", format_variable("vault_recovery_snapshot", states[0]["name"])])
-    return [Risk(_name_risk(older), context.hide(text), Fix(advice, option))]
+    return [Risk(f"skipped_unauthentic:{older['name']}", context.hide(text), Fix(advice, option))]
 
 
 def _find_unreadable(context: Context) -> list[Risk]:
@@ -107,8 +105,7 @@ def _find_unreadable(context: Context) -> list[Risk]:
     newer = passed_over.name_state(states[0])
     reason = states[0]["detail"].rstrip(".")
     text = f"The state {older['name']} may lack writes, because the run cannot use {newer}: {reason}."
-    advice = "To restore more, repair that store, or add one with an intact copy to vault_recovery_other_stores."
-    return [Risk(_name_risk(older), context.hide(text), Fix(advice))]
+    return [Risk(f"skipped_unreadable:{older['name']}", context.hide(text))]
 
 
 def _find_missing_keys(context: Context) -> list[Risk]:
@@ -117,14 +114,8 @@ def _find_missing_keys(context: Context) -> list[Risk]:
     if not states or not context.settings.request.wants_newest:
         return []
     text = f"The older state {older['name']} lacks {passed_over.name_state(states[0])}, for which this run has no key."
-    advice = "To restore the newer state, add its private age key to vault_recovery_age_identity."
-    if states[0]["is_log"]:
-        advice = states[0]["detail"]
-    return [Risk(_name_risk(older), text, Fix(advice))]
-
-
-def _name_risk(older: ChosenSnapshot) -> str:
-    return f"older_state:{older['name']}"
+    fix = Fix(states[0]["detail"] if states[0]["is_log"] else "")
+    return [Risk(f"skipped_encrypted:{older['name']}", text, fix)]
 
 
 def _list_questions(context: Context) -> list[Question]:

@@ -12,8 +12,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from ....report.model import Fix
-from ....report.risks import Risk, Setting
+from ....report.risks import Risk
 from ...node.check_results import FAILED, NOT_CHECKED, PASSED
 from ..engine.settings import LIVING_SOURCE
 
@@ -24,11 +23,7 @@ def describe_living_source(finding: str) -> Risk:
         f"{finding} A restored copy is a second cluster with the same ID and older data. It revokes leases that are "
         "in use. If the restored nodes can reach the source cluster, they permanently leave their own cluster."
     )
-    advice = (
-        "If the source cluster works, do not recover it. If it has lost its quorum, use recover_vault_quorum. "
-        "Continue only if you want a copy, and have isolated the new nodes from the source cluster."
-    )
-    return Risk(LIVING_SOURCE, text, Fix(advice), Setting("vault_recovery_origin_isolated", "true"))
+    return Risk(LIVING_SOURCE, text)
 
 
 def check_origin(

@@ -19,7 +19,7 @@ from ....base.text import count
 from ....base.times import format_utc
 from ....net.addresses import split_host_port
 from ....report.model import Fact, Fix, OpenPoint
-from ....report.risks import Risk, Setting, load_risk
+from ....report.risks import Risk, load_risk
 from ....vault_api.login import generate_root
 from ....vault_api.nodes.addresses import spelled_as
 from ....vault_api.nodes.cluster import read_cluster
@@ -485,7 +485,7 @@ def judge_risks(context: Context, findings: Sequence[Finding]) -> None:
     risks = [finding for finding in findings if isinstance(finding, Risk)]
     if context.settings.is_drill:
         # The nodes of a drill cannot reach the databases, so they revoke nothing.
-        risks = [risk for risk in risks if risk.name != LEASES]
+        risks = [risk for risk in risks if risk.kind.name != LEASES]
     if context.run.action != VERIFY:
         risks += newer_state.find_obstacles(context)
     # The question shows the risks.
@@ -542,8 +542,6 @@ def _check_audit_stanzas(context: Context, checks: list[dict[str, Any]]) -> Iter
             "audit_removal",
             f"The nodes lack audit stanzas. {' '.join(missing)} As the leader, OpenBao removes any audit "
             "device that has no stanza.",
-            Fix("Copy the source cluster's audit stanzas to every node, and restart OpenBao."),
-            Setting("vault_recovery_allow_audit_removal", "true"),
         )
 
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from .....report.model import Fix
-from .....report.risks import Risk, Setting
+from .....report.risks import Risk
 from .....vault_api.nodes.health import NodeState
 from .action import Refusal
 from .action_facts import get_active_urls, get_cluster_ids, get_cluster_name
@@ -94,7 +94,7 @@ def describe_replacement(inputs: PlanInputs) -> Risk:
     advice = _explain_self_initialization(nodes[0]).strip()
     if get_cluster_ids(nodes) == {inputs.origin_id}:
         advice = "The snapshot was taken from this cluster. If its data is correct, there is nothing to do."
-    return Risk(REPLACE_CLUSTER + name, text, Fix(advice), Setting("vault_recovery_confirm", name), is_purpose=True)
+    return Risk(REPLACE_CLUSTER + name, text, Fix(advice))
 
 
 def _describe_members(nodes: Sequence[NodeState]) -> str:

@@ -13,7 +13,7 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple, Optional
 
 from .....report.model import Fix
-from .....report.risks import Risk, Setting
+from .....report.risks import Risk
 from .....vault_api.failures import describe_other_storage
 from .....vault_api.nodes.health import NodeState
 from .....vault_api.products import COMPATIBLE_PRODUCTS, OPENBAO, VAULT, parse_version
@@ -206,7 +206,6 @@ def _check_other_product(nodes: Nodes, other: NodeState, manifest: Manifest) -> 
         "other_product",
         f"{difference}. The two products store their data differently.",
         Fix(f"Install {known_product(manifest)}, unless you have tested this pair of versions."),
-        Setting("vault_recovery_allow_other_product", "true"),
     )
     return Check(_VERSION_CHECK, skip_reason=difference, risk=risk)
 

@@ -19,7 +19,7 @@ from .....base.text import shorten_output
 from .....base.times import format_time, parse_time
 from .....base.untrusted import sanitize
 from .....report.charts import duration
-from .....report.model import Note, OpenPoint, Remark
+from .....report.model import Fix, Note, OpenPoint, Remark
 from .....report.risks import Risk
 from .....vault_api.client import VaultClient
 from .....vault_api.login.key_shares import describe_invalid
@@ -97,7 +97,9 @@ def find_risks(
     node_time, rekey = now + max(clocks.values(), default=0), snapshot.get("rekey")
     leases = _check_leases(passport, dependencies["lease_expiry"], taken_at, node_time, name_data(snapshot))
     return [
-        *_check_audit_devices(dependencies, has_audit_salt, hosts),
+        *_check_audit_devices(
+            dependencies, hosts, has_salt=has_audit_salt, has_stanzas=bool(manifest.get("audit_stanzas"))
+        ),
         *_check_plugins(passport, dependencies, hosts),
         *_check_seal_key(passport, hosts),
         *_check_clocks(clocks, hosts, snapshot.get("store_clock_offset"), taken_at - now, name_data(snapshot)),
@@ -112,7 +114,7 @@ def find_risks(
 def describe_finding(finding: Finding) -> dict[str, Any]:
     """Return the form for the record."""
     if isinstance(finding, Risk):
-        return {"kind": finding.name, "message": finding.text, "stops": True}
+        return {"kind": finding.kind.name, "message": finding.text, "stops": True}
     return {"kind": finding.kind, "message": finding.text, "stops": False}
 
 
@@ -127,14 +129,14 @@ def check_built_in_plugins(snapshot: ChosenSnapshot, product: str, version: str)
 
 
 def check_key_shares(snapshot: ChosenSnapshot, key_shares: Sequence[str]) -> Iterator[Finding]:
-    """Yield a risk if the key shares cannot unseal a snapshot with a Shamir seal."""
+    """Yield a refusal if the key shares cannot unseal a snapshot with a Shamir seal."""
     passport = get_passport(snapshot)
     matches = shares_match(key_shares, passport["key_check"]) if key_shares else None
     if matches is None and passport["seal_type"] == "shamir":
         yield UNCHECKED_SHARES
     elif matches is False:
         reason = describe_invalid(key_shares, "key_shares") or explain_key_shares(snapshot)
-        yield Risk("key_shares", f"The key shares do not unseal this snapshot. {reason}")
+        yield Risk("wrong_key_shares", f"The key shares do not unseal this snapshot. {reason}")
 
 
 def group_results(hosts: Hosts, section: str, index: int) -> dict[str | None, str]:
@@ -147,14 +149,14 @@ def group_results(hosts: Hosts, section: str, index: int) -> dict[str | None, st
     return {problem: ", ".join(names) for problem, names in groups.items() if problem != ""}
 
 
-def _report_fault(name: str, text: str, *, stops: bool) -> Iterator[Finding]:
-    """An accepted risk does not repair the node."""
-    if stops:
-        yield Risk(name, text)
-    yield OpenPoint(text)
+def _name_risks(kind: str, refusal: str, failing: Sequence[str], hosts: Hosts) -> list[str]:
+    """Return a name for each failing host. If no host is left, the restore is known to fail."""
+    return [refusal] if failing and len(failing) == len(hosts) else [f"{kind}:{host}" for host in failing]
 
 
-def _check_audit_devices(dependencies: Mapping[str, Any], has_salt: bool, hosts: Hosts) -> Iterator[Finding]:
+def _check_audit_devices(
+    dependencies: Mapping[str, Any], hosts: Hosts, *, has_salt: bool, has_stanzas: bool
+) -> Iterator[Finding]:
     if has_salt and "audit_devices" in dependencies["unreadable"]:
         yield Note(
             "Not checked: the cluster has or had audit devices, but no manifest lists them. Every node needs the log "
@@ -163,24 +165,32 @@ def _check_audit_devices(dependencies: Mapping[str, Any], has_salt: bool, hosts:
         )
     elif has_salt and not dependencies["audit_devices"]:
         yield Note("The cluster once had an audit device. According to the manifest, none is enabled.")
-    failing = [result for result in hosts.values() if any(result.get("audit_devices", ()))]
+    checked = {host: result["audit_devices"] for host, result in hosts.items() if "audit_devices" in result}
     # Vault serves requests as long as at least one audit device logs them.
-    stops = any("" not in result["audit_devices"] for result in failing)
+    mute = [host for host, problems in checked.items() if any(problems) and "" not in problems]
+    # An unchecked device may work, and OpenBao replaces a device by the node's stanza.
+    is_certain = not has_stanzas and all(all(checked[host]) for host in mute)
+    messages = []
     for index, device in enumerate(dependencies["audit_devices"]):
         target = audit_target(device)
         for problem, names in group_results(hosts, "audit_devices", index).items():
             if problem:
-                message = f"The audit device {device['path']} cannot log to {target} on {names}: {problem}."
-                yield from _report_fault("audit", message, stops=stops)
+                messages.append(f"The audit device {device['path']} cannot log to {target} on {names}: {problem}.")
             else:
                 requirement = f"the server must be able to log to {target} for the audit device {device['path']}"
                 yield Note(f"Not checked on {names}: {requirement}.")
-    if directories := sorted({directory for result in failing for directory in result["creatable_directories"]}):
-        offer = (
+    advice = ""
+    if directories := sorted({one for host in checked for one in hosts[host].get("creatable_directories", ())}):
+        advice = (
             "To let the playbook create the directories, set vault_recovery_create_directories to "
             f"{','.join(directories)}."
         )
-        yield Risk("audit", offer) if stops else Note(offer)
+    for name in _name_risks("audit", "dead_audit", mute, hosts if is_certain else {}):
+        yield from (Risk(name, message, Fix(advice)) for message in messages)
+    # An accepted risk does not repair the node.
+    yield from map(OpenPoint, messages)
+    if advice and not mute:
+        yield Note(advice)
 
 
 def _check_plugins(passport: Passport, dependencies: Mapping[str, Any], hosts: Hosts) -> Iterator[Finding]:
@@ -201,7 +211,10 @@ def _check_plugins(passport: Passport, dependencies: Mapping[str, Any], hosts: H
         for problem, names in group_results(hosts, "plugins", index).items():
             if problem:
                 message = f"The plugin {name} cannot start on {names}: {problem}. Install {requirement}.{impact}"
-                yield from _report_fault("plugins", message, stops=is_official(plugin))
+                lacking = [host for host in hosts if any(hosts[host].get("plugins", [])[index : index + 1])]
+                for risk in _name_risks("plugins", "missing_plugin", lacking, hosts) if is_official(plugin) else ():
+                    yield Risk(risk, message)
+                yield OpenPoint(message)
             else:
                 yield Note(f"Not checked on {names}: the plugin {name} needs {requirement}.")
 
@@ -209,9 +222,9 @@ def _check_plugins(passport: Passport, dependencies: Mapping[str, Any], hosts: H
 def _check_seal_key(passport: Passport, hosts: Hosts) -> Iterator[Finding]:
     key_id, is_static = passport["key_id"], passport["seal_type"] == "static"
     unchecked = []
+    has_it = {host: has_key(result.get("key_ids", ()), key_id, passport["seal_type"]) for host, result in hosts.items()}
     for host, result in hosts.items():
-        keys = result.get("key_ids", ())
-        matches = has_key(keys, key_id, passport["seal_type"])
+        keys, matches = result.get("key_ids", ()), has_it[host]
         if matches is None or not (is_static or result.get("kms")):
             unchecked.append(host)
         if key_id and matches is False:
@@ -221,7 +234,8 @@ def _check_seal_key(passport: Passport, hosts: Hosts) -> Iterator[Finding]:
                 else "The restore works only if the node still has permission to decrypt with the snapshot's key."
             )
             difference = f"This snapshot was sealed with the key {key_id}, but {host} has the key {', '.join(keys)}."
-            yield Risk("seal_key", f"{difference} {advice}") if is_static else Note(f"{difference} {advice}")
+            name = "wrong_seal_key" if set(has_it.values()) == {False} else f"seal_key:{host}"
+            yield Risk(name, difference, Fix(advice)) if is_static else Note(f"{difference} {advice}")
         if problem := result.get("kms", {}).get("problem"):
             yield Note(f"{host} cannot reach the KMS of its {passport['seal_type']} seal: {problem}.")
     if key_id and unchecked:
@@ -249,10 +263,11 @@ def _check_clocks(
             text = (
                 f"The clock of {name} is {duration(abs(offset))} {'ahead of' if offset > 0 else 'behind'} the clock of "
                 f"{reference}. A wrong clock makes leases and tokens expire at the wrong time, and can invalidate "
-                "certificates and signed requests. Synchronize the clocks."
+                "certificates and signed requests."
             )
             is_harmful = abs(offset) > CLOCK_LIMIT and name != "the snapshot store"
-            yield Risk("clock", text) if is_harmful else Note(text)
+            node = reference if name == "the KMS" else name
+            yield Risk(f"clock:{node}", text) if is_harmful else Note(f"{text} Synchronize the clocks.")
     # Raft's certificates are valid from 30 seconds before their creation. A node that is further behind rejects them.
     if nodes and (spread := max(nodes.values()) - min(nodes.values())) > 30:
         yield Note(f"The clocks of the nodes differ by {spread} s, so they may reject each other's certificates.")
