@@ -3,12 +3,14 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Recover real servers without the leases of a login path. moto simulates S3 and the KMS."""
 
+import json
 import secrets
 from dataclasses import asdict
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.steps import Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.rewrite import open_snapshot, rewrite
+from lab.backup import back_up
 from lab.disasters import start_worlds
 from lab.playbook import make_origin, take_snapshot
 from lab.processes import wait_for
@@ -66,6 +68,42 @@ def test_the_playbook_replaces_a_living_cluster_and_its_plan_holds(lab, origin, 
     wait_for("the account is revoked", lambda: own_account not in lab.postgres.query(accounts))
     assert childs_account in lab.postgres.query(accounts)
     assert list_valid(origin, child)
+
+
+def test_the_accounts_of_a_token_that_expires_and_of_its_grandchild_can_be_kept(lab, origin, tmp_path):
+    cluster, root = origin.cluster, origin.cluster.client()
+    role = root.read("database/roles/readonly")["data"]
+    options = {"db_name": role["db_name"], "creation_statements": role["creation_statements"], "default_ttl": "24h"}
+    root.sys.create_or_update_policy("all", 'path "*" { capabilities = ["read", "update"] }')
+
+    def create_token(parent, ttl):
+        return cluster.client(token=parent.auth.token.create(policies=["all"], ttl=ttl)["auth"]["client_token"])
+
+    def issue(name, client):
+        root.write(f"database/roles/{name}", **options)
+        return [client.read(f"database/creds/{name}")["data"]["username"]]
+
+    short = create_token(root, "200s")
+    accounts = [issue("own", short), issue("grandchild", create_token(create_token(short, "24h"), "24h"))]
+    safe = issue("lasting", create_token(root, "24h"))
+    back_up(root, cluster.ca_file, tmp_path)
+    accessor = short.auth.token.lookup_self()["data"]["accessor"]
+    recovery = Recovery.of(origin, tmp_path, snapshot=str(tmp_path / "snapshots"))
+    cluster.wipe_and_start()
+    paths = ["database/creds/grandchild", "database/creds/own"]
+
+    refused = recovery.run()
+    assert refused.rc != 0, refused.output
+    assert json.dumps({"vault_recovery_drop_leases": paths}) in refused.flat_output
+    outcome = recovery.run(drop_leases=paths)
+
+    assert outcome.rc == 0, outcome.output
+    assert "delete the old accounts" in outcome.flat_output
+    # A revocation does the same as the token's expiry.
+    cluster.client().auth.token.revoke_accessor(accessor)
+    cluster.client().sys.revoke_prefix("database/creds/lasting")
+    wait_for("the control is revoked", lambda: safe not in lab.postgres.query("SELECT rolname FROM pg_roles"))
+    assert all(account in lab.postgres.query("SELECT rolname FROM pg_roles") for account in accounts)
 
 
 def test_logins_in_the_log_are_dropped_and_later_backups_do_not_bring_them_back(lab, origin, tmp_path):

@@ -98,7 +98,8 @@ argument_specs:
         default: auto
         version_added: 2.0.0
       vault_recovery_drop_leases:
-        description: Login paths whose leases and tokens are not restored, such as V(auth/approle/login).
+        description: >-
+          Login paths whose leases and tokens are not restored, such as V(auth/approle/login), and roles whose leases are not, such as V(database/creds/app).
         type: list
         elements: str
         default: []

@@ -9,42 +9,45 @@ Source: Vault's API documentation. docs/reference/snapshot-manifest.md describes
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
+from functools import cache
 from typing import Any
 
 from ...base.errors import VaultError
 from ...base.times import parse_time
-from ...base.untrusted import MAX_ITEMS, sanitize
+from ...base.untrusted import MAX_ITEMS, MAX_NUMBER, sanitize
 from ...vault_api.mounts.audit import MARKER, read_options
 from ...vault_api.survey import Survey
+from ..snapshot.archive import SnapshotInfo
+from ..snapshot.lease_tokens import LEASE_SAMPLE
 from ..snapshot.manifest import DEPENDENCIES
-from ..snapshot.passport import Passport, is_root_lease_path, secret_leases
+from ..snapshot.passport import is_root_lease_path, secret_leases
 
-LEASE_SAMPLE = 20
-"""Number of leases per path whose expiry time is recorded. Each lease requires one request."""
-
+_NEVER = MAX_NUMBER - 1
+"""The latest time that a manifest can have."""
 _MAX_SECTION_BYTES = 48 * 1024
 """Size limit for one section, which keeps the manifest below its maximum size."""
 
 
-def read_dependencies(survey: Survey, passport: Passport, recovery_role: str | None = None) -> dict[str, Any]:
+def read_dependencies(survey: Survey, info: SnapshotInfo, recovery_role: str | None = None) -> dict[str, Any]:
     """Return the fields of `manifest.DEPENDENCIES`. Errors are not raised, but recorded in ``unreadable``.
 
     Args:
         survey: access to the leader.
-        passport: passport of the snapshot, which names its plugins, quotas and lease paths.
+        info: the snapshot, which names its plugins, quotas and lease paths.
         recovery_role: path of the AppRole used to log in during a recovery, such as ``auth/approle/role/recovery``.
     """
+    passport = info.passport
+    lease_paths = list(filter(is_root_lease_path, secret_leases(passport)))
     readers: dict[str, Callable[[], object]] = {
         "audit_devices": lambda: [_describe_device(survey, *item) for item in survey.read("sys/audit").items()],
         "plugins": lambda: _read_plugins(survey) if passport["plugins"] else [],
         "mounts": survey.mounts,
         "quotas": lambda: [survey.read(f"sys/quotas/rate-limit/{name}") for name in passport["quotas"]],
         "recovery_login": lambda: read_login(survey, recovery_role) if recovery_role else {},
-        "lease_expiry": lambda: {
-            path: _read_expiry(survey, path) for path in filter(is_root_lease_path, secret_leases(passport))
-        },
+        "lease_expiry": lambda: {path: _read_expiry(survey, path) for path in lease_paths},
+        "token_expiry": lambda: _read_token_expiry(survey, info, lease_paths),
     }
     sections: dict[str, Any] = {"unreadable": {}}
     for name, read in readers.items():
@@ -81,6 +84,18 @@ def _read_expiry(survey: Survey, path: str) -> list[int]:
     # Lease IDs are random, so the first ones are a random sample.
     leases = map(survey.lease, survey.lease_ids(path)[:LEASE_SAMPLE])
     return sorted(parse_time(lease["expire_time"]) for lease in leases if lease)
+
+
+def _read_token_expiry(survey: Survey, info: SnapshotInfo, paths: Sequence[str]) -> dict[str, list[int]]:
+    """Return for some leases of each path when their token or one of its ancestors expires."""
+
+    @cache
+    def read(lease_id: str) -> int:
+        # A token that no longer exists has taken its leases with it, so a restore can do them no harm.
+        return parse_time((survey.lease(lease_id) or {}).get("expire_time")) or _NEVER
+
+    samples = {path: info.lease_tokens[path] for path in paths if path in info.lease_tokens}
+    return {path: sorted(min(map(read, ids), default=_NEVER) for ids in leases) for path, leases in samples.items()}
 
 
 def read_login(survey: Survey, role: str) -> dict[str, Any]:

@@ -202,7 +202,7 @@ def take_snapshot(
             info = download.verify(file.write)
             flagged = flag(path, info, source.origin)
             remove_stale_manifest(path, file)
-    origin = replace(source.complete_origin(), dependencies=read_dependencies(Survey(source.leader), info.passport))
+    origin = replace(source.complete_origin(), dependencies=read_dependencies(Survey(source.leader), info))
     try:
         manifest = write_manifest(path, info, origin, taken_at, flagged, keyring.authenticate)
     except FileError as error:

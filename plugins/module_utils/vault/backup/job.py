@@ -453,7 +453,7 @@ class _Run:
                 self.report.remarks.append(Note(high_load))
         # Send these requests after the download, so that they cannot use up its token or its rate limit quota.
         origin = source.complete_origin()
-        dependencies = read_dependencies(Survey(source.leader), info.passport, self.settings.recovery_role)
+        dependencies = read_dependencies(Survey(source.leader), info, self.settings.recovery_role)
         # Do not report unreadable mounts, because a recovery can list them itself. Do not report unreadable
         # audit devices if the snapshot has no audit salt, because the cluster then has no audit devices.
         unneeded = {"mounts"} if "audit" in info.key_counts else {"mounts", "audit_devices"}

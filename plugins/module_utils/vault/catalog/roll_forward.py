@@ -25,7 +25,7 @@ from ..snapshot.chosen import Replay, describe_uncertainty
 from ..snapshot.keys import Keys
 from ..snapshot.manifest import Manifest, known_dependencies, manifest_path, read_manifest, verify
 from ..snapshot.names import SUFFIX, get_local_name
-from ..snapshot.passport import get_passport
+from ..snapshot.passport import get_passport, secret_leases
 from ..stores.base import Store
 from . import log_remainders
 from .choice import Reason, State, add_replay
@@ -359,8 +359,13 @@ def _update_manifest(base: FetchResult, info: SnapshotInfo, facts: Replay, outda
         manifest.update({"seal_type": info.passport["seal_type"], "seal_key_id": None})
     if version := find_upgrade(get_passport(base.to_dict())["versions"], info.passport["versions"]):
         manifest["vault_version"] = version + "".join((manifest.get("vault_version") or "").partition("+")[1:])
-    if outdated:
+    sampled = secret_leases(get_passport(base.to_dict()))
+    grown = [path for path, count in secret_leases(info.passport).items() if count > sampled.get(path, 0)]
+    if outdated or grown:
         dependencies = known_dependencies(manifest)
+        for path in grown:
+            # The tokens of the new leases may expire earlier than any that the backup has seen.
+            dependencies["token_expiry"].pop(path, None)
         dependencies["unreadable"].update(dict.fromkeys(outdated, "They have changed in the replayed log."))
         manifest["dependencies"] = dependencies
     is_authentic = base.vouched_by is Voucher.KEY and facts["authenticated"]

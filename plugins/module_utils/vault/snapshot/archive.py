@@ -20,7 +20,7 @@ import tarfile
 import zlib
 from collections.abc import Iterable
 from contextlib import suppress
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any, Callable
 
@@ -54,7 +54,8 @@ class SnapshotInfo:
     ID. ``state_size`` and ``state_sha256`` describe state.bin. ``size`` (bytes) and ``sha256`` describe the stored
     archive. ``key_counts`` is the number of keys by prefix. ``sealed`` is True if the archive contains the sealed
     checksums. ``passport`` has the fields of `passport.SCHEMA`. ``written_at`` is the Unix time at which the server
-    wrote the archive, from the first tar header, or 0 if it is unknown.
+    wrote the archive, from the first tar header, or 0 if it is unknown. ``lease_tokens`` is the result of
+    `LeaseTokens.sample`.
     """
 
     index: int
@@ -69,6 +70,7 @@ class SnapshotInfo:
     sealed: bool
     passport: Passport
     written_at: int = 0
+    lease_tokens: dict[str, list[list[str]]] = field(default_factory=dict)
 
     def to_dict(self) -> dict[str, Any]:
         """Return the fields as JSON-serializable values."""
@@ -126,6 +128,7 @@ class SnapshotReader:
             key_counts=self._key_counts,
             sealed=SEALED in self._seen,
             passport=self._entries.passport.finish(),
+            lease_tokens=self._entries.lease_tokens.sample(),
             written_at=self._written_at,
         )
 

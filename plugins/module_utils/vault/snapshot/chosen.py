@@ -78,10 +78,10 @@ class PassedOver(TypedDict):
 
 
 class DroppedLeases(TypedDict):
-    """The logins that a copy of a snapshot lacks.
+    """The leases that a copy of a snapshot lacks.
 
     Attributes:
-        leases: their number by login path.
+        leases: their number by login path or role.
         child_tokens, secret_leases: those that the dropped tokens have created directly. The copy still has them.
         source_path, source_sha256, source_size: the file that has everything.
     """

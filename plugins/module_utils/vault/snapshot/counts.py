@@ -15,6 +15,7 @@ from ...base.errors import SnapshotCorruptError
 from ...base.untrusted import DataError
 from ...formats.protobuf import read_varint
 from .expiring import LastingKeys
+from .lease_tokens import LeaseTokens
 from .passport import AUDIT_TABLES, KEY_ENTRIES, LEADERS, MAX_KEY_ENTRY_BYTES, PREFIXES, PassportCollector
 
 MAX_ENTRY = 128 * 2**20
@@ -25,6 +26,7 @@ MAX_PREFIXES = 256
 MAX_PREFIX_LENGTH = 128
 OTHER = "other"
 
+_LEASE_PREFIXES = frozenset({b"sys/expire", b"sys/token"})
 _KEY_TAG = 0x0A
 _VALUE_TAG = 0x12
 
@@ -56,6 +58,7 @@ class EntryCounter:
         self._other = 0
         self._lasting = LastingKeys()
         self.passport = PassportCollector()
+        self.lease_tokens = LeaseTokens()
 
     @property
     def entries(self) -> int:
@@ -128,6 +131,8 @@ class EntryCounter:
                     head = b"/".join(key.split(b"/", 2)[:2])
                 if head in PREFIXES:
                     self._add_to_passport(key, data, key_end, stop)
+                if head in _LEASE_PREFIXES:
+                    self.lease_tokens.add(key, stop - key_end)
                 if head in counts:
                     counts[head] += 1
                 else:

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Write a snapshot without the leases of some login paths, and without their tokens. This needs no key.
+"""Write a snapshot without the leases of some roles and login paths, and without those tokens. This needs no key.
 
 The lease of a login and its token have the same name. The accessor has another one, so it stays for auth/token/tidy.
 The indexes of the token's leases and children stay too, because that call needs them.
@@ -22,13 +22,10 @@ from ...base.errors import FileError, SnapshotError
 from ...base.text import escape_line
 from .archive import SnapshotInfo
 from .chosen import DroppedLeases
+from .lease_tokens import CHILDREN, LEASES, LEASES_BY_TOKEN
 from .rewrite import open_snapshot, rewrite
 
-# A snapshot is sorted, so the leases come before the three other kinds.
-_LEASES = b"sys/expire/id/"
-_LEASES_BY_TOKEN = b"sys/expire/token/"
 _TOKENS = b"sys/token/id/"
-_CHILDREN = b"sys/token/parent/"
 
 _LOGIN = re.compile(r"(auth/(?!token/).+?/(?:login|oidc/callback))/")
 """The mount can have several segments, and the name of a user can follow."""
@@ -45,7 +42,7 @@ def drop_leases(source: Path, sha256: str, paths: Sequence[str], dest: Path) -> 
     """Write the copy of a verified snapshot in bounded memory. See `rewrite`.
 
     Raises:
-        SnapshotError: a path is not a login path with leases, or the source has changed. Nothing is written.
+        SnapshotError: a path is no role and no login path with leases, or the source has changed. Nothing is written.
         FileError: a file cannot be written or read.
     """
     try:
@@ -81,36 +78,41 @@ class _Selection:
         self.size = self.tokens = self.child_tokens = self.secret_leases = 0
         self._database = database
         self._login_paths = [path for path in self.leases if _LOGIN.match(f"{path}/")]
-        self._all_logins: Counter[str] = Counter()
+        self._all_paths: Counter[str] = Counter()
 
     def add(self, key: bytes, size: int) -> None:
-        """Take the next entry of the snapshot."""
-        if key.startswith(_LEASES):
+        """Take the next entry. A snapshot is sorted, so the leases come before the three other kinds."""
+        if key.startswith(LEASES):
             self._add_lease(key, size)
         elif self._names_dropped_token(key, _TOKENS):
             self.tokens += 1
             self._drop(key, size)
-        elif self._names_dropped_token(key, _LEASES_BY_TOKEN):
+        elif self._names_dropped_token(key, LEASES_BY_TOKEN):
             self.secret_leases += 1
-        elif self._names_dropped_token(key, _CHILDREN):
+        elif self._names_dropped_token(key, CHILDREN):
             self.child_tokens += 1
 
     def require_leases(self, source: Path) -> None:
         """Raise SnapshotError if a path has selected nothing."""
         if unmatched := [path for path, count in self.leases.items() if not count]:
-            largest = ", ".join(f"{path} ({count})" for path, count in self._all_logins.most_common(_MAX_LISTED))
+            largest = ", ".join(f"{path} ({count})" for path, count in self._all_paths.most_common(_MAX_LISTED))
             raise SnapshotError(
-                f"Cannot leave out the leases of {', '.join(unmatched)}: {source.name} has no such login path with "
-                f"leases in the root namespace. Login paths with leases: {escape_line(largest) or 'none'}."
+                f"Cannot leave out the leases of {', '.join(unmatched)}: {source.name} has no such role or login "
+                f"path with leases in the root namespace. Paths with leases: {escape_line(largest) or 'none'}."
             )
 
     def _add_lease(self, key: bytes, size: int) -> None:
-        lease_id = key.removeprefix(_LEASES).decode()
+        lease_id = key.removeprefix(LEASES).decode()
         login = _LOGIN.match(lease_id)
-        if not login:
+        if lease_id.startswith("auth/") and not login:
             return
-        if login[1] in self._all_logins or len(self._all_logins) < _MAX_COUNTED:
-            self._all_logins[login[1]] += 1
+        origin = login[1] if login else lease_id.rpartition("/")[0]
+        if origin in self._all_paths or len(self._all_paths) < _MAX_COUNTED:
+            self._all_paths[origin] += 1
+        if not login and origin in self.leases:
+            # The server skips the token's index of a lease that it cannot find.
+            self.leases[origin] += 1
+            self._drop(key, size)
         paths = [path for path in self._login_paths if lease_id.startswith(f"{path}/")]
         for path in paths:
             self.leases[path] += 1

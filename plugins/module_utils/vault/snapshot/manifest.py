@@ -43,6 +43,7 @@ DEPENDENCIES: Mapping[str, Any] = {
     "quotas": [{"name": str, "path": str, "rate": int, "interval": int, "block_interval": int}],
     "recovery_login": {"role": str, "secret_ids": int, "newest_created": int, "last_expiry": int},
     "lease_expiry": {str: [int]},
+    "token_expiry": {str: [int]},
     "unreadable": {str: str},
 }
 """Schema of the field ``dependencies``. An invalid value in it does not make the snapshot unusable."""

@@ -19,6 +19,7 @@ from ...base.untrusted import MAX_ITEMS, load_json, sanitize
 from ...formats.protobuf import read_field
 from ...vault_api.products import OPENBAO, VAULT
 from .key_check import key_check_value
+from .lease_tokens import LEASES
 
 SCHEMA = {
     "seal_type": str,
@@ -67,7 +68,6 @@ OTHER = "other"
 _MAX_NAME_BYTES = 160
 _LISTS = {b"core/versions/": "versions", b"core/plugin-catalog/": "plugins", b"sys/quotas/rate-limit/": "quotas"}
 _NAMESPACE = re.compile(rb"(?:namespaces/[^/]+/)*")
-_LEASES = b"sys/expire/id/"
 _MOUNTS = b"core/mounts"
 """Vault keeps its mounts in this entry. OpenBao keeps each mount in an entry below it."""
 _TOKEN_HASH = re.compile(rb"h[0-9a-f]{64}")
@@ -173,8 +173,8 @@ class PassportCollector:
         match = _NAMESPACE.match(key)
         namespace = match[0] if match else b""
         name = key[len(namespace) :]
-        if name.startswith(_LEASES):
-            self._count_lease(namespace, name[len(_LEASES) :])
+        if name.startswith(LEASES):
+            self._count_lease(namespace, name[len(LEASES) :])
         elif namespace:
             self._sealed_namespaces += name == SEAL
         elif name == _MOUNTS:

@@ -103,10 +103,19 @@ def test_names_the_risk(snapshot: dict[str, Any], host: dict[str, Any], expected
 @pytest.mark.parametrize(("expiry", "stops"), [([NOW * 2] * 2, []), ([NOW, NOW * 2], [True]), ([], [True])])
 def test_leases_are_no_risk_if_none_is_about_to_expire(expiry, stops):
     passport = {"leases": {"db": 2, "ssh": 1}}
-    snapshot = {"taken_at": TAKEN, "passport": passport, **recorded(lease_expiry={"db": expiry, "ssh": [NOW * 2]})}
+    times = recorded(lease_expiry={"db": expiry, "ssh": [NOW * 2]}, token_expiry={"db": [], "ssh": [NOW * 2]})
+    snapshot = {"taken_at": TAKEN, "passport": passport, **times}
     risks = find_risks(snapshot, {"n1": {}}, {}, NOW)
     assert [isinstance(risk, Risk) for risk in risks] == stops
     assert not any("ssh" in risk.text for risk in risks)
+
+
+@pytest.mark.parametrize(("tokens", "expected"), [({"db": [NOW, NOW * 2]}, "db: 1 of 2"), ({}, "db: unknown of 2")])
+def test_a_lease_with_time_left_is_at_risk_with_its_token(tokens, expected):
+    times = recorded(lease_expiry={"db": [NOW * 2] * 2}, token_expiry=tokens)
+    [risk] = find_risks({"taken_at": TAKEN, "passport": {"leases": {"db": 2}}, **times}, {}, {}, NOW)
+    assert expected in risk.text
+    assert '{"vault_recovery_drop_leases": ["db"]}' in risk.fix.command
 
 
 def test_a_new_snapshot_excludes_the_harm_to_leases_of_unknown_expiry():

@@ -34,7 +34,7 @@ def read(inventory=INVENTORY, **options):
         ({"inventory": {"groups": {}}}, "vault_recovery_nodes"),
         ({"inventory": {**INVENTORY, "hostvars": {"one": {}}}}, "vault_api_addr"),
         ({"nodes": [URL, ""]}, "vault_recovery_nodes"),
-        ({"drop_leases": "database/creds/login"}, "vault_recovery_drop_leases"),
+        ({"drop_leases": "/"}, "vault_recovery_drop_leases"),
         ({"drop_leases": ["auth/approle/login", "auth/token/create"]}, "vault_recovery_drop_leases"),
         ({"nodes": "vault-1"}, "vault_recovery_nodes"),
         ({"canaries": "kv/a,kv/b"}, "vault_recovery_canaries"),

@@ -58,13 +58,22 @@ def test_only_the_leases_of_the_paths_and_their_tokens_are_dropped(tmp_path, pat
         assert [(key.decode(), value) for key, value, _size in copy.iter_entries()] == list_entries(without=names)
 
 
+def test_a_role_loses_only_its_leases(tmp_path):
+    dropped = drop(tmp_path, "database/creds/login")
+
+    assert (dropped["leases"], dropped["tokens"]) == ({"database/creds/login": 1}, 0)
+    with open_snapshot(tmp_path / "copy") as copy:
+        kept = {key.decode() for key, _value, _size in copy.iter_entries()}
+    assert dict(list_entries()).keys() - kept == {"sys/expire/id/database/creds/login/a"}
+
+
 def test_the_children_and_the_secrets_of_the_dropped_tokens_are_counted(tmp_path):
     dropped = drop(tmp_path, "auth/approle/login", "auth/approle/login")
 
     assert (dropped["leases"], dropped["child_tokens"], dropped["secret_leases"]) == ({"auth/approle/login": 2}, 1, 3)
 
 
-@pytest.mark.parametrize("path", ["auth/approle", "auth/jwt/login", "database/creds/login", PATHS["h7"], PATHS["h8"]])
+@pytest.mark.parametrize("path", ["auth/approle", "auth/jwt/login", "database/creds", PATHS["h7"], PATHS["h8"]])
 def test_a_wrong_path_lists_the_login_paths_without_their_users(tmp_path, path):
     with pytest.raises(SnapshotError, match=r"auth/team/ldap/login \(3\), auth/approle/login \(2\)"):
         drop(tmp_path, "auth/approle/login", path)

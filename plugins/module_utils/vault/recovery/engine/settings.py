@@ -379,11 +379,10 @@ class Settings(declaration.Settings):
                 f"vault_recovery_auth has unknown options: {names or 'a name without a value'}. Valid options are "
                 f"{', '.join(AUTH_OPTIONS)}."
             )
-        if others := [path for path in self.restore.drop_leases if not re.match(r"auth/(?!token(/|$))", path)]:
+        if others := [path for path in self.restore.drop_leases if re.match(r"auth/token(/|$)|$", path)]:
             yield (
-                "vault_recovery_drop_leases takes only login paths of the root namespace, such as auth/approle/login, "
-                f"and not {', '.join(map(repr, others))}. Revoke other leases instead: without its lease, a database "
-                "account would stay permanently."
+                "vault_recovery_drop_leases takes only login paths and roles of the root namespace, such as "
+                f"auth/approle/login or database/creds/app, and not {', '.join(map(repr, others))}."
             )
 
 

@@ -104,7 +104,13 @@ def iter_duties(journal: Mapping[str, Any]) -> Iterator[Fix]:
             "The cluster has a Shamir seal now, and needs the recovery key shares at every restart. To return to a "
             "KMS, follow the runbook vault-kms-lost.md."
         )
-    if snapshot.get("dropped_leases"):
+    dropped = snapshot.get("dropped_leases") or {}
+    if roles := ", ".join(path for path in dropped.get("leases", ()) if not path.startswith("auth/")):
+        yield Fix(
+            f"Give the applications of {roles} new credentials, and then delete the old accounts yourself. They have "
+            "no lease, so Vault neither renews nor revokes them."
+        )
+    if dropped.get("tokens"):
         yield Fix(
             "When the clients have logged in again, remove the accessors of the tokens that were left out. This also "
             "revokes their dynamic secrets:",

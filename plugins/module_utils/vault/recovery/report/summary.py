@@ -36,11 +36,13 @@ def name_data(snapshot: Mapping[str, Any]) -> str:
 
 
 def describe_dropped(snapshot: Mapping[str, Any]) -> list[tuple[str, str]]:
-    """Return the rows about the logins that a chosen or a recorded snapshot lacks."""
+    """Return the rows about the leases that a chosen or a recorded snapshot lacks."""
     dropped = snapshot.get("dropped_leases")
     if not dropped:
         return []
     leases = ", ".join(f"{count} at {path}" for path, count in dropped["leases"].items())
+    if not dropped["tokens"]:
+        return [("Leases left out", leases)]
     children, secrets = dropped["child_tokens"], dropped["secret_leases"]
     return [
         ("Leases left out", leases),

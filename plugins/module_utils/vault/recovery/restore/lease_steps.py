@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The step for vault_recovery_drop_leases: replace the chosen snapshot with a copy that lacks a flood of logins.
+"""The step for vault_recovery_drop_leases: replace the chosen snapshot with a copy that lacks some leases.
 
 The dynamic secrets of the dropped tokens stay until they expire, or until auth/token/tidy or sys/leases/tidy runs.
 """

@@ -9,6 +9,9 @@ store has a later snapshot with a manifest. What cannot be compared becomes a no
 
 from __future__ import annotations
 
+import json
+import math
+import shlex
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
@@ -30,7 +33,7 @@ from ....node.server.config import has_key
 from ....snapshot.chosen import ChosenSnapshot, get_earlier_upload, get_moment
 from ....snapshot.key_check import shares_match
 from ....snapshot.manifest import known_dependencies
-from ....snapshot.passport import Passport, get_passport, secret_leases
+from ....snapshot.passport import Passport, get_passport, is_root_lease_path, secret_leases
 from ...report.diagnosis import audit_target, explain_key_shares
 from ...report.summary import name_data
 
@@ -95,7 +98,7 @@ def find_risks(
     dependencies, taken_at = known_dependencies(manifest), parse_time(get_moment(snapshot))
     has_audit_salt = "audit" in (snapshot.get("key_counts") or manifest.get("key_counts") or {})
     node_time, rekey = now + max(clocks.values(), default=0), snapshot.get("rekey")
-    leases = _check_leases(passport, dependencies["lease_expiry"], taken_at, node_time, name_data(snapshot))
+    leases = _check_leases(passport, dependencies, taken_at, node_time, name_data(snapshot))
     return [
         *_check_audit_devices(
             dependencies, hosts, has_salt=has_audit_salt, has_stanzas=bool(manifest.get("audit_stanzas"))
@@ -276,33 +279,41 @@ def _check_clocks(
 
 
 def _check_leases(
-    passport: Passport, expiry: Mapping[str, Any], taken_at: int, now: float, data: str
+    passport: Passport, dependencies: Mapping[str, Any], taken_at: int, now: float, data: str
 ) -> Iterator[Finding]:
-    estimates, any_expired = [], False
+    estimates, any_expired = {}, False
     for path, count in secret_leases(passport).items():
-        times = expiry.get(path, [])
-        expired = sum(end <= now + LEASE_MARGIN for end in times)
-        if times and not expired:
-            continue
-        any_expired = any_expired or expired > 0
-        estimate = (
-            f"{'about ' if len(times) < count else ''}{round(count * expired / len(times))}" if times else "unknown"
-        )
-        estimates.append(f"{path}: {estimate} of {count}")
-    if estimates:
-        age = (
-            f"is {duration(max(0, now - taken_at))} old" if 0 < taken_at <= now + LEASE_MARGIN else "has an unknown age"
-        )
-        text = (
-            f"The {data} {age} and lacks all later lease renewals. The restored "
-            "cluster immediately revokes each expired lease and each lease of an expired token, even if an application "
-            f"still uses the credentials. Leases that are expired or about to expire: {'; '.join(estimates)}. To keep "
-            "the credentials valid, block the nodes' access to the databases and other target systems first "
-            "(on every node: ip rule add to ADDRESS dport PORT prohibit)."
-        )
-        # Without the expiry times, only a new snapshot excludes the harm.
-        is_new = abs(now - taken_at) <= LEASE_MARGIN
-        yield Risk(LEASES, text) if any_expired or not is_new else Note(text)
+        own, of_tokens = dependencies["lease_expiry"].get(path), dependencies["token_expiry"].get(path)
+        samples = [times for times in (own, of_tokens) if times]
+        share = max((sum(end <= now + LEASE_MARGIN for end in times) / len(times) for times in samples), default=0)
+        if share:
+            any_expired = True
+            is_exact = all(len(times) == count for times in samples)
+            estimates[path] = f"{'' if is_exact else 'about '}{math.ceil(round(count * share, 3))} of {count}"
+        elif not own or of_tokens is None:
+            estimates[path] = f"unknown of {count}"
+    if not estimates:
+        return
+    age = f"is {duration(max(0, now - taken_at))} old" if 0 < taken_at <= now + LEASE_MARGIN else "has an unknown age"
+    listed = "; ".join(f"{path}: {estimate}" for path, estimate in estimates.items())
+    text = (
+        f"The {data} {age} and lacks all later renewals. The restored cluster immediately revokes each expired lease "
+        "and each lease of an expired token, even if an application still uses the credentials. Leases that have "
+        f"expired or are about to, themselves or with their token: {listed}."
+    )
+    # Without the expiry times, only a new snapshot excludes the harm.
+    is_new = abs(now - taken_at) <= LEASE_MARGIN
+    yield Risk(LEASES, text, _offer_restore_without(list(estimates))) if any_expired or not is_new else Note(text)
+
+
+def _offer_restore_without(paths: Sequence[str]) -> Fix:
+    if not all(map(is_root_lease_path, paths)):
+        return Fix("To keep the credentials valid, see the runbook vault-restore-problems.md.")
+    option = shlex.quote(json.dumps({"vault_recovery_drop_leases": paths}))
+    advice = (
+        "To keep the credentials valid, recover without the leases of these roles, and delete their accounts later:"
+    )
+    return Fix(advice, f"-e {option}")
 
 
 def _check_static_roles(dependencies: Mapping[str, Any]) -> Iterator[Finding]:
