@@ -74,6 +74,7 @@ def test_the_accounts_of_a_token_that_expires_and_of_its_grandchild_can_be_kept(
     cluster, root = origin.cluster, origin.cluster.client()
     role = root.read("database/roles/readonly")["data"]
     options = {"db_name": role["db_name"], "creation_statements": role["creation_statements"], "default_ttl": "24h"}
+    root.write(f"database/config/{role['db_name']}", allowed_roles="*")
     root.sys.create_or_update_policy("all", 'path "*" { capabilities = ["read", "update"] }')
 
     def create_token(parent, ttl):

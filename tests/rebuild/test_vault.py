@@ -67,14 +67,15 @@ def test_the_hosts_serve_after_a_reboot(world, certified):
 
 @pytest.fixture(scope="module")
 def rehearsed(world, certified):
-    """Lose the hosts and the KMS. Without a terminal and without vault_recovery_takeover, the run is a rehearsal."""
+    """Lose the hosts and the KMS."""
     world.write("apps/later", value="later")
     checks.back_up(world)
     world.lose()
     world.lab.moto.stop()
     world.blank(1)
     kit, objects = checks.read_kit(world), world.list_objects()
-    run = world.start("-e", "vault_recovery_seal_lost=true", *RECOVER, vault_key_shares=world.shares, **world.answers)
+    options = {"vault_recovery_takeover": False, "vault_key_shares": world.shares, **world.answers}
+    run = world.start("-e", "vault_recovery_seal_lost=true", *RECOVER, **options)
     return SimpleNamespace(output=check(run.finish()).flat_output, kit=kit, objects=objects)
 
 

@@ -108,6 +108,7 @@ class RebuildHost:
                 holder=options["lock"]["holder"],
                 force_unlock=options["lock"]["force_unlock"],
                 join_ca_file=plan["join_ca_file"],
+                reachable=options["reachable"],
             )
             return self._call("vault.node.server_tasks.install", job)
 

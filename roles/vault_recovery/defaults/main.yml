@@ -26,6 +26,7 @@ vault_recovery_confirm: ""
 vault_recovery_origin_isolated: false
 vault_recovery_takeover: null
 
+vault_recovery_reachable: []
 vault_recovery_seal_lost: null
 vault_recovery_server_secrets: {}
 vault_recovery_pki_token: ""

@@ -118,10 +118,16 @@ argument_specs:
       vault_recovery_takeover:
         description: >-
           Whether the nodes replace production. In a recovery kit, V(true) installs their agents, and updates the kit. V(false) is for a rehearsal
-          or a copy, and changes neither the store nor the kit. On blank hosts, the default is to ask, and V(false) without a terminal.
+          or a copy, and changes neither the store nor the kit. On blank hosts, the default is to ask, and to fail without a terminal.
           For pods, the default is to ask, too. If their StatefulSet is missing, both values allow the installation of the kit's Helm release.
         type: bool
         version_added: 1.2.0
+      vault_recovery_reachable:
+        description: In a rehearsal on blank hosts, each further C(HOST:PORT) that the servers may reach, such as an HSM or the proxy of the KMS.
+        type: list
+        elements: str
+        default: []
+        version_added: 3.0.0
       vault_recovery_seal_lost:
         description: Whether servers on blank hosts get no seal, and use the escrow snapshot. The default is to ask, and V(false) without a terminal.
         type: bool

@@ -150,8 +150,10 @@ If the old servers still run, but have no data, omit `-i new-hosts`.
 The playbook asks all its questions before it changes a host. One question is the purpose of the new hosts:
 
 - Answer `takeover` if they replace production. The playbook then starts the backups on them, and updates this kit.
-- Answer `rehearsal` for a test, which changes neither the store nor the kit. The hosts must not reach production or
-  its databases, because a restored Vault revokes expired leases there."""
+- Answer `rehearsal` for a test, which changes neither the store nor the kit. The playbook keeps these servers away
+  from production's databases.
+
+Without a terminal, add `-e vault_recovery_takeover=true`, or `false` for a rehearsal."""
 
 _ONTO_PODS = """\
 {first}{deployment}

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The two nftables tables of a failover: the fence against lost hosts, and the block of a site's clients.
+"""The firewall of a host, and our nftables tables: a failover's fence, its block of the clients, and a rehearsal's.
 
 Each has a table of its own, so the rules of the host stay unchanged. A packet that any table drops is dropped.
 """
@@ -9,11 +9,13 @@ Each has a table of its own, so the rules of the host stay unchanged. A packet t
 from __future__ import annotations
 
 import ipaddress
+import re
 import shutil
 import socket
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
+from typing import NamedTuple
 
 from ...base.disk import service_paths
 from ...base.disk.owned_files import Content
@@ -22,12 +24,10 @@ from ...base.host.commands import Runner, require
 from ...base.host.systemd import Systemd
 
 FENCE, CLIENTS = "custodes_fence", "custodes_clients"
-_RULES_FILE, _UNIT = "/etc/custodes/fence.nft", "custodes-fence.service"
-_UNIT_FILE = f"/etc/systemd/system/{_UNIT}"
 _UNIT_TEXT = """\
-# Managed by custodes.security_dr.fail_over_vault. The failback removes this unit.
+# Managed by custodes.security_dr. {purpose}
 [Unit]
-Description=Block the hosts of the lost Vault site
+Description={description}
 Before={service}.service
 # This unit flushes all tables when it starts, restarts or reloads.
 After=nftables.service
@@ -55,6 +55,16 @@ def has_table(run: Runner, table: str) -> bool:
     return run(["nft", "list", "table", "inet", table])[0] == 0
 
 
+def has_own_firewall(run: Runner) -> bool:
+    """Return whether rules other than ours can refuse incoming packets. ufw and firewalld create such rules."""
+    tables = re.split(r"(?m)^table ", run(["nft", "list", "ruleset"]).stdout)
+    foreign = "".join(table for table in tables if not table.startswith("inet custodes_"))
+    # nft ends a chain with a brace after one tab.
+    rules = re.findall(r"(?s)hook input .*?\n\t}", foreign)
+    rules += re.findall(r"(?m)^(?::|-A )INPUT .*", run(["iptables-save"]).stdout)
+    return any(re.search(r"(?i)\b(?:drop|reject|jump|goto)\b|-j (?!ACCEPT|LOG)", text) for text in rules)
+
+
 def _format_table(table: str, chains: Mapping[str, Sequence[str]]) -> str:
     """Return commands that replace a table in one transaction."""
     hooks = [
@@ -64,38 +74,74 @@ def _format_table(table: str, chains: Mapping[str, Sequence[str]]) -> str:
     return f"table inet {table}\ndelete table inet {table}\ntable inet {table} {{\n{''.join(hooks)}}}\n"
 
 
+class LastingTable(NamedTuple):
+    """A table that a unit loads before the server starts. Its methods raise RecoveryError and FileError.
+
+    Attributes:
+        purpose: the comment of the unit.
+        is_required: the server does not run without the table.
+    """
+
+    name: str
+    description: str
+    purpose: str
+    is_required: bool = False
+
+    @property
+    def unit(self) -> str:
+        """The name of the unit."""
+        return f"custodes-{self.name}.service"
+
+    @property
+    def rules_file(self) -> str:
+        """The file that the unit loads."""
+        return f"/etc/custodes/{self.name}.nft"
+
+    def load(self, run: Runner, chains: Mapping[str, Sequence[str]], service: str) -> str:
+        """Replace the rules, and return them as the kernel has them."""
+        table, systemd = f"custodes_{self.name}", Systemd(run, RecoveryError)
+        service_paths.put(self.rules_file, Content(_format_table(table, chains).encode(), 0o644))
+        text = _UNIT_TEXT.format(**self._asdict(), service=service, nft=find_nft(), rules=self.rules_file)
+        if self.is_required:
+            text += f"RequiredBy={service}.service\n"
+        service_paths.put(f"/etc/systemd/system/{self.unit}", Content(text.encode(), 0o644))
+        systemd.require("enable", self.unit)
+        # The rules come from the unit, which shows that they also come at the next boot.
+        systemd.require("reload-or-restart", self.unit)
+        return require(run, ["nft", "list", "table", "inet", table], RecoveryError)
+
+    def remove(self, run: Runner) -> None:
+        """Delete the table and its files."""
+        table, unit_file = f"custodes_{self.name}", f"/etc/systemd/system/{self.unit}"
+        if Path(unit_file).exists():
+            Systemd(run, RecoveryError).require("disable --now", self.unit)
+        if has_table(run, table):
+            require(run, ["nft", "delete", "table", "inet", table], RecoveryError)
+        for path in (unit_file, self.rules_file):
+            service_paths.put(path, None)
+
+
 def set_fence(run: Runner, addresses: Sequence[str], service: str) -> None:
     """Block these IP addresses in both directions, also after a reboot, and verify it. An empty list lifts it.
 
     Raises:
         RecoveryError, FileError: the fence is not in the requested state.
     """
-    systemd = Systemd(run, RecoveryError)
+    fence = LastingTable("fence", "Block the hosts of the lost Vault site", "The failback removes this unit.")
     if not addresses:
-        if Path(_UNIT_FILE).exists():
-            systemd.require("disable --now", _UNIT)
-        if has_table(run, FENCE):
-            require(run, ["nft", "delete", "table", "inet", FENCE], RecoveryError)
-        for path in (_UNIT_FILE, _RULES_FILE):
-            service_paths.put(path, None)
+        fence.remove(run)
         return
     matches = [("ip6" if ip.version == 6 else "ip", ip) for ip in map(ipaddress.ip_address, addresses)]
     chains = {
         "input": [f"{family} saddr {ip} drop" for family, ip in matches],
         "output": [f"{family} daddr {ip} reject" for family, ip in matches],
     }
-    service_paths.put(_RULES_FILE, Content(_format_table(FENCE, chains).encode(), 0o644))
-    unit = _UNIT_TEXT.format(service=service, nft=find_nft(), rules=_RULES_FILE)
-    service_paths.put(_UNIT_FILE, Content(unit.encode(), 0o644))
-    systemd.require("enable", _UNIT)
-    # The rules come from the unit, which shows that they also come at the next boot.
-    systemd.require("reload-or-restart", _UNIT)
-    loaded = require(run, ["nft", "list", "table", "inet", FENCE], RecoveryError)
-    if open_addresses := [str(ip) for _family, ip in matches if "saddr" not in loaded or _can_send(ip.compressed)]:
+    loaded = fence.load(run, chains, service)
+    if open_addresses := [str(ip) for _family, ip in matches if "saddr" not in loaded or can_send(ip.compressed)]:
         raise RecoveryError(f"The table {FENCE} is loaded, but packets still leave for {', '.join(open_addresses)}")
 
 
-def _can_send(address: str) -> bool:
+def can_send(address: str) -> bool:
     """Return whether a packet leaves this host. Unlike a connection, this distinguishes a fence from a dead host."""
     family = socket.AF_INET6 if ":" in address else socket.AF_INET
     with suppress(OSError), socket.socket(family, socket.SOCK_DGRAM) as one:

@@ -23,6 +23,7 @@ from ...vault_api.products import read_variable
 from .agent.status import find_agent
 from .checks import inspect_server
 from .lock import RECOVERY_LOCK, lock_node
+from .new_host.isolation import is_isolated
 from .origin_query import query_nodes
 from .raft_data import PEERS, UPLOAD_DIRECTORY
 from .server.config import read_configuration
@@ -101,6 +102,7 @@ def inspect_node(
         if server and not lock["other_holder"]:
             directories = options.create_directories, options.directory_prefixes
             checks = inspect_server(server, cast("ChosenSnapshot", options.snapshot), *directories, writes, report)
+            checks["is_isolated"] = is_isolated(run, server.uid)
     except RecoveryError as error:
         checks = {"msg": str(error)}
     return {

@@ -38,6 +38,7 @@ class InstallJob:
         uploads: the path of a copy of each large file, by checksum.
         key: the ``type``, ``names`` and ``optional_names`` of the TLS key to create, or {} if the host needs none.
         holder, force_unlock: see `lock_node`.
+        reachable: in a rehearsal, each ``HOST:PORT`` that the server may reach besides its seal. Otherwise empty.
     """
 
     server: SavedServer
@@ -48,6 +49,7 @@ class InstallJob:
     holder: dict[str, Any]
     force_unlock: str = ""
     join_ca_file: str = ""
+    reachable: Sequence[str] = ()
 
 
 @dataclass(frozen=True, repr=False)

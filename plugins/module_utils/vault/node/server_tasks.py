@@ -20,7 +20,7 @@ from ...net.deadline import start_in_thread
 from ...vault_api.products import parse_version_output
 from .agent.environment import SYSTEM_PYTHON, describe_python
 from .lock import lock_node
-from .new_host import blank_host
+from .new_host import blank_host, isolation
 from .origin_query import query_nodes
 from .server.install import Installer
 from .server.saved import Account, Entry, InstalledProgram
@@ -112,6 +112,10 @@ def _build(task: HostTask, job: InstallJob) -> Result:
     blank_host.claim(task.run_program, job.installation, job.server, job.holder["id"])
     blank_host.install(installer, job.installation, job.uploads)
     blank_host.keep_checksums(job.installation)
+    if job.reachable:
+        isolation.isolate(task.run_program, job.installation, job.reachable)
+    else:
+        isolation.lift(task.run_program, job.server["service"])
     requests = []
     if key := job.key:
         files = blank_host.locate_tls(job.server, job.join_ca_file)

@@ -31,6 +31,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     RunResult,
     build_record,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import preflight_steps
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.route import Route
 from lab.archives import write_archive
@@ -69,6 +70,7 @@ LIVING = [{"url": OLD_URL, "cluster_id": "prod"}]
 def answer(host="a", **changes):
     facts = {"state": "blank", "evidence": "", "problems": [], "machine": "x86_64", "addresses": [IP], "ip": IP}
     facts |= {"resolved": {"a": [], "b": []}, "free_bytes": 2**40, "secret_files": [], "large_files": ["saved"]}
+    facts |= {"has_firewall": False, "has_nft": True}
     report = {"survey": facts, "origin_responses": [], "given_secrets": ["key"], "chain": "", "root": "", "ca": ""}
     for name, value in changes.items():
         (report if name in report else facts)[name] = value
@@ -91,7 +93,8 @@ def start(tmp_path, network):
         hosts = [Host(one["item"]["host"], url) for one in answers]
         store = {"type": "filesystem", "path": str(tmp_path)}
         settings = change_settings(
-            make_settings(str(tmp_path / "recovery"), "latest", hosts=hosts, store=store), **options
+            make_settings(str(tmp_path / "recovery"), "latest", hosts=hosts, store=store),
+            **{"takeover": False, **options},
         )
         progress = RebuildRun({"old": SERVER})
         settings = survey.accept_hosts(settings, progress, answers, {"a": {}, "b": {}})
@@ -157,7 +160,7 @@ def test_a_server_that_an_unfinished_recovery_has_emptied_is_not_replaced(start)
 
 @pytest.mark.parametrize(
     ("variable", "typed", "expected"),
-    [(None, None, False), (None, "rehearsal", False), (None, "takeover", True), (True, None, True)],
+    [(False, None, False), (None, "rehearsal", False), (None, "takeover", True), (True, None, True)],
 )
 def test_only_the_operator_makes_a_run_a_takeover(start, variable, typed, expected):
     context = start(answer(), takeover=variable)
@@ -171,6 +174,8 @@ def test_only_the_operator_makes_a_run_a_takeover(start, variable, typed, expect
         ({"machine": "aarch64"}, {}, "vault_binary"),
         ({"large_files": []}, {}, "vault_binary"),
         ({}, {"version": "2.1.0"}, "vault_binary"),
+        ({}, {"takeover": None}, "-e vault_recovery_takeover=true"),
+        ({"has_nft": False}, {"accept_risks": ["leases"]}, "not_isolated"),
         ({"given_secrets": []}, {}, "vault_recovery_server_secrets"),
         ({}, {"seal_lost": True}, "vault_escrow_stores"),
         ({"origin_responses": LIVING}, {}, "add: -e vault_recovery_origin_isolated=true"),
@@ -181,6 +186,31 @@ def test_a_run_stops_before_its_first_change(start, host, options, advice):
     message = advance(start(answer(**host), **options))
     assert advice in message
     assert "changed no node" in message
+
+
+@pytest.mark.parametrize("takeover", [True, False])
+def test_only_a_rehearsal_is_isolated_and_needs_no_risk_for_its_leases(start, takeover):
+    context = start(answer(), takeover=takeover, reachable=["hsm:1792"])
+    chosen = context.state["chosen"]
+    chosen["passport"]["leases"] = {"database/creds/app": 1}
+    chosen["manifest"]["dependencies"] = {"audit_devices": [{"address": "logs:514"}, {"address": "/run/socket"}]}
+    if takeover:
+        assert "database/creds/app" in advance(context)
+        context = start(answer(), takeover=True, reachable=["hsm:1792"])
+    assert advance(context) == "install_servers"
+    reachable = [f"http://{IP}:8200", f"{IP}:8201", "logs:514", "hsm:1792"]
+    assert context.run.request["operations"][0]["options"]["reachable"] == ([] if takeover else reachable)
+
+
+@pytest.mark.parametrize(
+    ("takeover", "is_isolated", "kinds"),
+    [(False, True, []), (False, False, ["Risk"]), (True, True, ["OpenPoint"]), (True, False, [])],
+)
+def test_the_hosts_must_show_the_isolation_that_fits_the_purpose(start, takeover, is_isolated, kinds):
+    context = start(answer(), takeover=takeover)
+    context.save({"rebuild": {}})
+    findings = preflight_steps._check_isolation(context, [{"item": "a", "is_isolated": is_isolated}])
+    assert [type(finding).__name__ for finding in findings] == kinds
 
 
 def test_the_name_of_the_risk_also_makes_the_nodes_a_copy(start):

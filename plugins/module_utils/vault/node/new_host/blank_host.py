@@ -27,6 +27,7 @@ from ....base.host.systemd import Systemd
 from ....base.waiting import attempts
 from ....net.addresses import resolve_name
 from ....proc.network import list_tcp_sockets
+from .. import firewall
 from ..own_addresses import list_own_addresses
 from ..raft_data import UPLOAD_DIRECTORY
 from ..server.install import Installer, has_checksum
@@ -79,6 +80,7 @@ class Survey(TypedDict):
         resolved: the IP addresses of the names of all hosts, as this host sees them.
         free_bytes: the least free space for the uploads, the large files and the data.
         secret_files, large_files: the paths and the checksums of those files that the host has.
+        has_firewall, has_nft: whether the host filters incoming packets, and has the program nft.
         notes: sentences for the plan, about further changes that this host needs.
     """
 
@@ -94,6 +96,8 @@ class Survey(TypedDict):
     free_bytes: int
     secret_files: list[str]
     large_files: list[str]
+    has_firewall: bool
+    has_nft: bool
     notes: list[str]
 
 
@@ -109,6 +113,8 @@ def survey(footprint: Footprint, recovery_id: str, address: str, names: Sequence
         "has_data": any(map(has_data, footprint["data_paths"])),
         "problems": list(_iter_problems(state, footprint)),
         "notes": list(_iter_notes(state, footprint)),
+        "has_firewall": firewall.has_own_firewall(run_program),
+        "has_nft": bool(firewall.find_nft()),
         "machine": platform.machine(),
         "hostname": socket.gethostname(),
         "addresses": addresses,

@@ -37,6 +37,7 @@ from ....formats.pem import select_certificates
 from ....proc.procfs import Proc
 from ....vault_api.configuration import list_config_paths
 from ....vault_api.products import parse_version_output, read_variable
+from ..firewall import has_own_firewall
 from ..new_host import system_cas
 from ..own_addresses import list_own_addresses
 from . import public_config
@@ -100,6 +101,7 @@ def capture(run: Runner, service: str | None, port: int, audit_logs: Sequence[st
         raise _refuse(f"{error.filename or 'a file'} is unreadable: {explain(error)}") from error
     except (ValueError, KeyError, subprocess.SubprocessError) as error:
         raise _refuse(str(error)) from error
+    server["has_firewall"] = has_own_firewall(run)
     if not check_mode:
         with suppress(FileError):
             write_json(CHECKSUMS, checksums)

@@ -82,9 +82,10 @@ class ListenerTls(TypedDict):
 
 
 class _LaterFields(TypedDict, total=False):
-    """The fields that a kit from before 2.0.0 lacks."""
+    """The fields that the kit of an earlier release can lack."""
 
     companions: list[str]
+    has_firewall: bool
 
 
 class SavedServer(_LaterFields):
@@ -100,6 +101,7 @@ class SavedServer(_LaterFields):
         seal_variables: the variables that only the seal uses.
         rotated_logs: the logs that another program rotates.
         companions: the enabled units of its host that ship logs or scan for intruders.
+        has_firewall: whether its host filters incoming packets.
     """
 
     product: str

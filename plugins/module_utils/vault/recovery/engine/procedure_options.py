@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from typing import Any, Union
 
 from ....base.durations import SECONDS
+from ....net.addresses import split_host_port
 from ....settings.declaration import Settings, declare
 from ....settings.parsers import or_none, to_list, to_strict_bool, to_text
 
@@ -25,6 +26,15 @@ def to_paths(value: Any) -> list[str]:
     return [str(value)]
 
 
+def _to_endpoints(value: object) -> list[str]:
+    endpoints = to_list(value)
+    try:
+        list(map(split_host_port, endpoints))
+    except ValueError:
+        raise ValueError("each item must be HOST:PORT") from None
+    return endpoints
+
+
 def _to_login_paths(value: object) -> list[str]:
     return [path.strip("/ ") for path in to_paths(value)]
 
@@ -37,6 +47,7 @@ class RestoreOptions(Settings):
 
     confirm: str = declare("", to_text)
     drop_leases: list[str] = declare([], _to_login_paths)
+    reachable: list[str] = declare([], _to_endpoints)
     seal_lost: bool | None = declare(None, or_none(to_strict_bool))
 
 

@@ -5,20 +5,24 @@
 
 from __future__ import annotations
 
+import re
+
 from ....base.disk.paths import remove_file
 from ....base.errors import RecoveryError, VaultError
 from ....vault_api.nodes.cluster import wait_for
 from ...node.server.saved import select
+from ...snapshot.manifest import known_dependencies
 from ..common import lock_steps
 from ..engine.context import Context
 from ..engine.operations import get_host, list_problems, on_hosts, read_ca
+from ..engine.procedure_options import RestoreOptions
 from ..engine.run import Operation
 from ..restore.host_steps import START_SECONDS
 from ..restore.progress import RestoreRun
 from ..restore.snapshot_choice import make_downloads
 from . import certificate_steps
 from .progress import RebuildRun
-from .rewrite import list_todo
+from .rewrite import get_raft_address, list_todo
 
 _SEAL_ADVICE = (
     " The new hosts must reach the seal, trust its CA, and have its credentials. Only if the seal key no longer "
@@ -35,6 +39,7 @@ def intend_install(context: Context) -> None:
 def request_install(context: Context) -> list[Operation]:
     """Ask each host to lock itself, to install its server, and to create its private key."""
     progress = context.journal.get(RebuildRun)
+    is_rehearsal = context.takes_over is False and isinstance(context.settings.procedure, RestoreOptions)
     operations = []
     for host, plan in progress.plans.items():
         survey = progress.reports[host]["survey"]
@@ -45,9 +50,19 @@ def request_install(context: Context) -> list[Operation]:
             "secret_files": survey["secret_files"],
             "files": {sha256: progress.files[sha256] for sha256 in checksums.difference(survey["large_files"])},
             "key": certificate_steps.describe_key(context, host),
+            "reachable": _list_reachable(context) if is_rehearsal and survey["has_nft"] else [],
         }
         operations += on_hosts(context, [host], "rebuild", step="install", **options)
     return operations
+
+
+def _list_reachable(context: Context) -> list[str]:
+    """Return what the servers of a rehearsal need. Without the receiver of its audit log, a server serves nothing."""
+    plans = context.journal.get(RebuildRun).plans.values()
+    devices = known_dependencies(context.state["chosen"].get("manifest") or {})["audit_devices"]
+    receivers = [one["address"] for one in devices if re.fullmatch(r"[^/]+:\d{1,5}", one["address"])]
+    peers = [address for plan in plans for address in (plan["api_url"], get_raft_address(plan))]
+    return [*peers, *receivers, *context.settings.restore.reachable]
 
 
 def note_install(context: Context) -> None:
@@ -90,6 +105,8 @@ def request_start(context: Context) -> list[Operation]:
 def note_start(context: Context) -> None:
     """Wait for the nodes of a recovery, which can also do without the seal."""
     advice = "" if context.run.is_shamir else _SEAL_ADVICE
+    if advice and context.takes_over is False:
+        advice += " In a rehearsal, list a proxy or an HSM that the seal needs in vault_recovery_reachable."
     await_start(context, advice)
     responses = {get_host(answer): answer["origin_responses"] for answer in context.answers}
     context.journal.get(RestoreRun).origin_responses = responses

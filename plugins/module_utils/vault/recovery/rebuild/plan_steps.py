@@ -9,7 +9,7 @@ import time
 from collections.abc import Iterable, Iterator, Mapping
 
 from ....base.errors import RecoveryError, StoreError
-from ....report.model import Fact
+from ....report.model import Fact, Fix, OpenPoint
 from ....vault_api.route import open_socket
 from ...backup.servers.server_files import download
 from ...node.check_results import FAILED
@@ -25,7 +25,7 @@ from ..restore.origin import check_origin, describe_living_source
 from ..restore.planning.method import Method, find_obstacle_of_server
 from ..restore.planning.plan_summary import count_nodes, iter_data, name_recovery
 from ..restore.planning.requirements import FREE_SPACE_FACTOR, Source
-from ..restore.planning.risks import check_key_shares, find_risks
+from ..restore.planning.risks import Finding, check_key_shares, describe_open_rehearsal, find_risks
 from ..restore.progress import RestoreRun
 from ..restore.snapshot_choice import make_downloads
 from . import questions
@@ -46,6 +46,7 @@ def prepare(context: Context) -> None:
     if finding := _find_living_source(context):
         context.require(describe_living_source(finding))
 
+    report_firewalls(context)
     progress.installs = _needs_installation(context)
     if progress.installs:
         get_programs(context, Source.of(context.state["chosen"]).manifest.get("vault_version") or "")
@@ -53,6 +54,16 @@ def prepare(context: Context) -> None:
         raise RecoveryError(
             "Cannot leave the seal out: an earlier run has initialized these servers with it. Reinstall the hosts."
         )
+
+
+def report_firewalls(context: Context) -> None:
+    """Report an open point for the new hosts that lack what protected the previous nodes."""
+    progress = context.journal.get(RebuildRun)
+    exposed = ", ".join(host for host, report in progress.reports.items() if not report["survey"]["has_firewall"])
+    if exposed and any(server.get("has_firewall") for server in progress.servers.values()):
+        text = f"The previous nodes had a firewall, and these hosts have none: {exposed}."
+        advice = "Set it up. Allow SSH, the API port for the clients, and the API and cluster ports between the nodes."
+        context.report(OpenPoint(text, Fix(advice)))
 
 
 def _needs_installation(context: Context) -> bool:
@@ -151,8 +162,17 @@ def show(context: Context, target: str, facts: Iterable[Fact]) -> None:
     """Show the plan of a run that builds its servers."""
     one_plan.show(context, name_recovery(context, target), [*iter_data(context), *facts])
     one_plan.add_key_shares(context)
-    preflight_steps.show_findings(context, find_risks(context.state["chosen"], {}, {}, time.time()))
+    preflight_steps.show_findings(context, _find_risks(context))
     one_plan.add(context, _iter_purposes(context))
+
+
+def _find_risks(context: Context) -> list[Finding]:
+    """The restore checks the isolation on the hosts, before they get the data."""
+    reports = context.journal.get(RebuildRun).reports
+    exposed = [host for host, report in reports.items() if not report["survey"]["has_nft"]]
+    is_rehearsal = bool(reports) and context.takes_over is False
+    findings = find_risks(context.state["chosen"], {}, {}, time.time(), is_isolated=is_rehearsal and not exposed)
+    return [*findings, describe_open_rehearsal(exposed)] if is_rehearsal and exposed else findings
 
 
 def settle_programs(context: Context, plans: Mapping[str, HostPlan], wanted_version: str, data_bytes: int) -> None:
@@ -210,7 +230,8 @@ def iter_installations(context: Context) -> Iterator[Fact]:
     for program, plans in by_program.items():
         hosts = ", ".join(planned["node_id"] for planned in plans)
         sources = ", ".join(dict.fromkeys(planned["source"] for planned in plans))
-        yield Fact("Hosts", f"Install {program} on {hosts}, as on {sources}.")
+        model = "as it was saved" if sources == hosts else f"as on {sources}"
+        yield Fact("Hosts", f"Install {program} on {hosts}, {model}.")
     for planned in progress.plans.values():
         yield from one_plan.label("Hosts", list_notes(planned))
         yield from one_plan.label("Later", planned["todo"])
@@ -229,10 +250,8 @@ def _iter_plan(context: Context) -> Iterator[Fact]:
         if progress.own_pki and context.takes_over is not False:
             text += f" In a takeover, the mount {progress.own_pki['mount']} can sign their certificates."
         yield Fact("TLS", text)
-    if context.takes_over is None:
-        yield Fact(
-            one_plan.DETAIL, "Without a terminal, the run is a rehearsal, unless vault_recovery_takeover is true."
-        )
+    if context.takes_over is not True:
+        yield Fact("Network", "In a rehearsal, the servers reach only each other, DNS, the seal and the audit log.")
 
 
 def _predict_method(context: Context) -> str:
@@ -263,11 +282,17 @@ def note_purpose(context: Context) -> None:
             "Cannot take over: the new hosts reach the source cluster, which still runs. Two clusters must not write "
             "to one store. Stop the source cluster, or choose a rehearsal."
         )
-    if context.settings.takeover is None and not questions.has_typed_purpose(context):
-        outcome = "does not start the backups" if context.takes_over is None else "is a REHEARSAL"
-        one_plan.add(context, [Fact("Purpose", f"This run {outcome}, because vault_recovery_takeover is not set.")])
-    else:
+    if context.takes_over is not None:
         one_plan.add(context, [fact._replace(label=one_plan.DETAIL) for fact in _iter_purposes(context)])
+    elif context.run.kubernetes or questions.is_converted(context):
+        # Existing pods and rebuild_vault keep the checks of production.
+        text = "This run does not start the backups, because vault_recovery_takeover is not set."
+        one_plan.add(context, [Fact("Purpose", text)])
+    else:
+        raise RecoveryError(
+            "Cannot recover onto these hosts: there is no terminal to ask for their purpose. If they replace "
+            "production, add -e vault_recovery_takeover=true. For a rehearsal, add -e vault_recovery_takeover=false."
+        )
 
 
 def check_secrets(context: Context) -> None:
@@ -287,5 +312,5 @@ def check_risks(context: Context) -> None:
     # The key shares may have selected an escrow snapshot, and with it an older state.
     one_plan.add(context, iter_data(context))
     preflight_steps.count_key_shares(context)
-    risks = [*find_risks(chosen, {}, {}, time.time()), *check_key_shares(chosen, context.settings.shares)]
+    risks = [*_find_risks(context), *check_key_shares(chosen, context.settings.shares)]
     preflight_steps.judge_risks(context, risks)

@@ -135,22 +135,14 @@ def get_binary(context: Context) -> str:
 
 
 def is_takeover(context: Context) -> bool | None:
-    """Return whether the operator has typed that the nodes replace production.
-
-    Without an answer, existing pods and rebuild_vault keep the checks of production, but start no backups.
-    """
+    """Return whether the operator has typed that the nodes replace production, or None without an answer."""
     answer = context.settings.typed.get(_TAKEOVER)
-    return None if answer is None and (context.run.kubernetes or is_converted(context)) else answer == _TAKEOVER
+    return None if answer is None else answer == _TAKEOVER
 
 
 def is_converted(context: Context) -> bool:
     """Return whether the servers are from a configuration snapshot."""
     return any(read_converted(context.inventory.hostvars, host.name) for host in context.settings.hosts)
-
-
-def has_typed_purpose(context: Context) -> bool:
-    """Return whether the operator has answered the question of `list_for_purpose`."""
-    return context.settings.typed.get(_TAKEOVER) is not None
 
 
 def get_pki_token(context: Context) -> str:

@@ -110,6 +110,7 @@ def plan(context: Context) -> None:
     progress, rebuild = context.journal.get(ReplaceRun), context.journal.get(RebuildRun)
     if rebuild.installs:
         plan_steps.settle_programs(context, rebuild.plans, f"version {progress.version}", 0)
+        plan_steps.report_firewalls(context)
     show(context)
 
 

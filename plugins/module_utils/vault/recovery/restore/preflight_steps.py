@@ -30,6 +30,7 @@ from ...catalog.copies import Copy
 from ...catalog.fetch import FetchResult
 from ...catalog.trials.evidence import read_trials, summarize_found
 from ...catalog.trials.proven import judge
+from ...node.new_host.isolation import LIFT_COMMAND
 from ...node.origin_query import query_nodes
 from ...snapshot.chosen import ChosenSnapshot
 from ...snapshot.manifest import Manifest, known_dependencies
@@ -56,7 +57,7 @@ from .plan import NOTHING, REPLACE, VERIFY
 from .planning import plan_summary
 from .planning.refusals import REPLACE_CLUSTER
 from .planning.requirements import SPACE_CHECK, find_missing_stanzas
-from .planning.risks import LEASES, UNCHECKED_SHARES, Finding, assess, describe_finding
+from .planning.risks import LEASES, UNCHECKED_SHARES, Finding, assess, describe_finding, describe_open_rehearsal
 from .pod_steps import check_absent, find_absent
 from .progress import RestorePlan, RestoreRun
 from .snapshot_choice import describe_found, find_snapshot, forget_unused_pick, is_decided
@@ -464,14 +465,31 @@ def check_risks_without_shares(context: Context) -> None:
 def _find_risks(context: Context) -> list[Finding]:
     checks = _list_node_checks(context)
     findings = _assess(context, context.state["chosen"], checks, context.run.action)
+    findings += _check_isolation(context, checks)
     return findings if context.run.action == VERIFY else [*_check_audit_stanzas(context, checks), *findings]
+
+
+def _check_isolation(context: Context, checks: list[dict[str, Any]]) -> Iterator[Finding]:
+    """The servers of a rehearsal must be isolated if the recovery has built them, and no others may be."""
+    isolated = [check["item"] for check in checks if check.get("is_isolated")]
+    exposed = [host for host in context.run.hosts.values() if host not in isolated]
+    is_rehearsal = context.takes_over is False
+    if is_rehearsal and exposed and "rebuild" in context.state and context.run.action != VERIFY:
+        yield describe_open_rehearsal(exposed)
+    if isolated and not is_rehearsal:
+        yield OpenPoint(
+            f"A rehearsal has isolated the servers on {', '.join(isolated)}, so they reach no database. If they "
+            f"replace production, run this there as root: {LIFT_COMMAND}"
+        )
 
 
 def _assess(
     context: Context, chosen: ChosenSnapshot, checks: list[dict[str, Any]], action: str | None
 ) -> list[Finding]:
     clients = [context.client(url) for url in context.running]
-    return assess(chosen, clients, checks, context.settings.shares, restored=action == VERIFY)
+    are_all_isolated = sum(bool(check.get("is_isolated")) for check in checks) == len(context.nodes)
+    is_isolated = are_all_isolated and context.takes_over is False
+    return assess(chosen, clients, checks, context.settings.shares, action == VERIFY, is_isolated)
 
 
 def show_findings(context: Context, findings: Iterable[Finding]) -> None:

@@ -60,6 +60,7 @@ def assess(
     node_checks: Sequence[Mapping[str, Any]],
     key_shares: Sequence[str],
     restored: bool,
+    is_isolated: bool = False,
 ) -> list[Finding]:
     """Read the clocks of the nodes, and return all findings.
 
@@ -78,13 +79,19 @@ def assess(
                 clocks[node.connection.url] = round(node_time - time.time())
             version = sanitize(health.get("version"), str)
             servers.add((detect_product(version, health) or "", version))
-    findings = find_risks(snapshot, hosts, clocks, time.time(), restored=restored)
+    findings = find_risks(snapshot, hosts, clocks, time.time(), restored=restored, is_isolated=is_isolated)
     findings += check_key_shares(snapshot, key_shares)
     return findings + [one for server in sorted(servers) for one in check_built_in_plugins(snapshot, *server)]
 
 
 def find_risks(
-    snapshot: ChosenSnapshot, hosts: Hosts, clocks: Mapping[str, int], now: float, *, restored: bool = False
+    snapshot: ChosenSnapshot,
+    hosts: Hosts,
+    clocks: Mapping[str, int],
+    now: float,
+    *,
+    restored: bool = False,
+    is_isolated: bool = False,
 ) -> list[Finding]:
     """Return all findings about restoring the snapshot, except those of `check_key_shares`.
 
@@ -93,6 +100,7 @@ def find_risks(
         hosts: see `Hosts`.
         clocks: seconds by which the clock of each node is ahead of the controller's clock.
         now: Unix time on the controller.
+        is_isolated: the servers reach no database.
     """
     manifest, passport = snapshot.get("manifest") or {}, get_passport(snapshot)
     dependencies, taken_at = known_dependencies(manifest), parse_time(get_moment(snapshot))
@@ -107,8 +115,8 @@ def find_risks(
         *_check_seal_key(passport, hosts),
         *_check_clocks(clocks, hosts, snapshot.get("store_clock_offset"), taken_at - now, name_data(snapshot)),
         *_check_date(snapshot),
-        *(() if restored else leases),
-        *_check_static_roles(dependencies),
+        *(() if restored or is_isolated else leases),
+        *(() if is_isolated else _check_static_roles(dependencies)),
         *_check_access(passport, dependencies, node_time),
         *([Note(rekey)] if rekey else []),
     ]
@@ -140,6 +148,16 @@ def check_key_shares(snapshot: ChosenSnapshot, key_shares: Sequence[str]) -> Ite
     elif matches is False:
         reason = describe_invalid(key_shares, "key_shares") or explain_key_shares(snapshot)
         yield Risk("wrong_key_shares", f"The key shares do not unseal this snapshot. {reason}")
+
+
+def describe_open_rehearsal(hosts: Sequence[str]) -> Risk:
+    """Return the risk of a rehearsal whose new hosts do not confine their servers."""
+    return Risk(
+        "not_isolated",
+        f"Nothing keeps the servers on {', '.join(hosts)} away from production's databases, where they would revoke "
+        "leases and rotate passwords.",
+        Fix("Install the package nftables on these hosts, or isolate them with your own firewall."),
+    )
 
 
 def group_results(hosts: Hosts, section: str, index: int) -> dict[str | None, str]:
