@@ -9,7 +9,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.fi
 
 
 def table(name, hook, policy, rule=""):
-    return f"table {name} {{\n\tchain c {{\n\t\ttype filter hook {hook} priority 0; policy {policy};\n\t\t{rule}\n\t}}\n}}\n"
+    head = f"type filter hook {hook} priority 0; policy {policy};"
+    return f"table {name} {{\n\tchain c {{\n\t\t{head}\n\t\t{rule}\n\t}}\n}}\n"
 
 
 @pytest.mark.parametrize(
