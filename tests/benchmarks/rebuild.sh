@@ -9,6 +9,7 @@
 # NAMES, ADDRESSES, SHARES  lists, separated by spaces     SET_UP  the commands for the user and the directories
 # BUCKET, BUCKET_KEY  the store's URL and its key          SNAPSHOT  the object to restore
 # CHECKSUM  the SHA-256 of the program                     TOKEN  a token of the lost cluster
+# BALANCER  the name that the clients verify
 set -euo pipefail
 cd
 
@@ -75,7 +76,7 @@ UNIT
 }
 
 sign_certificate() {
-  openssl req -new -key "$1/etc/secrets/tls/node.key" -subj "/CN=$1" -addext "subjectAltName=DNS:$1,IP:$2" |
+  openssl req -new -key "$1/etc/secrets/tls/node.key" -subj "/CN=$1" -addext "subjectAltName=DNS:$1,DNS:$BALANCER,IP:$2" |
     VAULT_ADDR=$first vault write -field=certificate pki/sign/servers csr=- |
     remote "$1" 'cat >/etc/secrets/tls/node.crt'
 }

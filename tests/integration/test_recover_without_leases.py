@@ -101,8 +101,8 @@ def test_the_accounts_of_a_token_that_expires_and_of_its_grandchild_can_be_kept(
     assert outcome.rc == 0, outcome.output
     assert "delete the old accounts" in outcome.flat_output
     # A revocation does the same as the token's expiry.
-    cluster.client().auth.token.revoke_accessor(accessor)
-    cluster.client().sys.revoke_prefix("database/creds/lasting")
+    root.auth.token.revoke_accessor(accessor)
+    root.sys.revoke_prefix("database/creds/lasting")
     wait_for("the control is revoked", lambda: safe not in lab.postgres.query("SELECT rolname FROM pg_roles"))
     assert all(account in lab.postgres.query("SELECT rolname FROM pg_roles") for account in accounts)
 
