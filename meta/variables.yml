@@ -274,6 +274,7 @@ playbooks:
     also: [vault_store, vault_store_credentials, vault_escrow_stores, vault_rpo, vault_key_shares, vault_api_addr, vault_product, vault_binary,
            vault_kit_password, vault_protect_vault]
     variables:
+      vault_server_tls_name: Name in this node's certificate, with which other nodes join it. Set it for each host.
       configuration_snapshot: >-
         Name of the configuration snapshot. Default: latest. After an intrusion, choose an earlier one, because the newest can contain the intruder's
         configuration and plugins.

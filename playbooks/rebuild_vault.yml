@@ -130,8 +130,7 @@
         __vault_server_old_node: "{{ __rebuild_host.source }}"
         # The recovery chooses the addresses.
         __vault_server_api_addr: https://{{ inventory_hostname }}:8200
-        # Of retry_join, it keeps only a name that all certificates share.
-        __vault_server_peers: "{{ [inventory_hostname] if vault_server_tls_name is defined and vault_api_addr is defined else [] }}"
+        __vault_server_peers: []
       when: not ansible_check_mode
 
 - name: Recover the cluster

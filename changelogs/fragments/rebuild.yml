@@ -8,7 +8,3 @@ bugfixes:
     Recovery: a blank host on which another program has the server's cluster port is refused. The recovery succeeded, although no peer could reach that node.
   - >-
     Recovery: a blank host whose data directory is on a tmpfs is refused, because its next reboot would erase the recovered data.
-breaking_changes:
-  - >-
-    Recovery: ``rebuild_vault`` omits the stanza ``service_registration`` of ``vault_server_extra_config``, so that production's clients cannot
-    find a rehearsal. To add it again, run ``deploy_vault`` after a takeover.

@@ -44,7 +44,7 @@ _WORK_DIRECTORY = Path(constants.DEFAULT_LOCAL_TMP, "custodes-rebuild")
 _CERTIFICATE, _KEY, _CA = (f"vault_server_{name}" for name in ("tls_cert", "tls_key", "ca_cert"))
 _PAIR = (_CERTIFICATE, _KEY)
 _OF_CLUSTER = [f"vault_server_{name}" for name in ("product", "cluster_name", "seal_type")]
-_ENVIRONMENT = "vault_server_environment"
+_ENVIRONMENT, _TLS_NAME = "vault_server_environment", "vault_server_tls_name"
 
 
 @dataclass(frozen=True, repr=False)
@@ -180,6 +180,7 @@ def _choose_for_host(task: Task, host: str, node: SavedHost, directory: str) -> 
         has_own_certificate=has_own_certificate,
         # Only this address is known to match the certificate.
         url=url if has_certificate else "",
+        tls_name=read_set(of_host, [_TLS_NAME]).get(_TLS_NAME, ""),
     )
     bring = [f"{option}: {text}" for option, text in lacking.items()]
     bring += [f"the seal key {path}" for path in source.seal_key_files]

@@ -70,6 +70,7 @@ def _read_servers(context: Context) -> RebuildRun:
             own_pki=recall_servers(kit).own_pki if kit else None,
             node_ids={host: one.node_id for host, one in converted.items()},
             urls={host: one.url for host, one in converted.items()},
+            tls_names={host: one.tls_name for host, one in converted.items()},
             files={sha256: path for one in converted.values() for sha256, path in one.files.items()},
         )
     if kit is None:

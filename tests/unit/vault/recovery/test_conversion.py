@@ -4,6 +4,7 @@
 """A node of a configuration snapshot becomes a saved server that the recovery can plan for any host."""
 
 import json
+import re
 import shutil
 from pathlib import Path
 from types import SimpleNamespace
@@ -21,6 +22,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     rewrite,
     survey,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild.progress import RebuildRun
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild.rewrite_secrets import (
     fill_secrets,
 )
@@ -32,6 +34,7 @@ api_addr = "https://new-1:8200"
 storage "raft" {{ path = "/opt/openbao/data" }}
 listener "tcp" {{ address = "0.0.0.0:8200" }}
 seal "static" {{ current_key = "file://{SEAL_KEY}" }}
+service_registration "consul" {{ token = "in-the-registration" }}
 telemetry {{ circonus_api_token = "in-the-configuration" }}
 """
 PROGRAM = {**make_root_entry("large", "/usr/bin/bao", "0755"), "sha256": "0" * 64, "size": 1, "machine": ""}
@@ -113,6 +116,20 @@ def test_a_chosen_node_id_and_address_reach_the_configurations(convert):
     assert (own.raft_options["node_id"], other.raft_options["node_id"]) == ("id-a", "b")
     assert own.api_addr == "https://a.example.com:443"
     assert "https://a.example.com:443" in str(plans["b"]["server"]["entries"])
+
+
+def test_each_node_keeps_its_registration_and_the_name_in_its_certificate(convert):
+    converted, names = convert('AWS_REGION="eu-west-1"\n'), {"a": "a.tls", "b": "b.tls", "c": "c.tls"}
+    progress = RebuildRun(dict.fromkeys(names, converted.server), tls_names=names, order=list(names))
+    progress.node_ids, progress.urls, progress.addresses = names, dict.fromkeys(names, ""), {one: one for one in names}
+    progress.reports = {name: {"survey": {"resolved": {}, "ip": ""}} for name in names}
+
+    plan = survey.plan_servers(progress, is_seal_lost=False)["b"]
+
+    installed = str(fill_secrets(plan, converted.secrets, [SEAL_KEY])["entries"])
+    assert re.findall(r'leader_tls_servername = "(.+?)"', installed) == ["a.tls", "c.tls"]
+    assert ("b.tls" in plan["server"]["names"], "in-the-registration" in installed) == (True, True)
+    assert "service_registration" not in str([plan["notes"], plan["todo"]])
 
 
 def test_the_server_is_valid_and_names_the_old_node(convert):

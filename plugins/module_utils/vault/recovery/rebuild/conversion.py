@@ -61,6 +61,7 @@ class Source:
         needs_environment: whether the recovery must get the values of its variables, which no snapshot has either.
         has_own_certificate: whether another tool writes the certificate and the key on the new host.
         url: the address that the new node must have, or "" to let the recovery choose.
+        tls_name: the name in its certificate that the peers verify, or "" for its address.
     """
 
     name: str
@@ -70,6 +71,7 @@ class Source:
     needs_environment: bool
     has_own_certificate: bool
     url: str
+    tls_name: str = ""
 
     def read(self, path: str) -> str:
         """Return the text of a file of the node, or "" if the snapshot lacks it. Raises OSError."""
@@ -112,7 +114,7 @@ class Converted:
     """The input of the recovery for one host.
 
     Attributes:
-        url: see `Source`.
+        url, tls_name: see `Source`.
         files: the path of each plugin on the controller, by its checksum.
         secrets: the values of the server's needs, as far as they are known. The journal must not get them.
     """
@@ -120,6 +122,7 @@ class Converted:
     server: SavedServer
     node_id: str
     url: str
+    tls_name: str
     files: dict[str, str]
     secrets: dict[str, str]
 
@@ -189,7 +192,7 @@ def convert(source: Source, deployment: Deployment, program: InstalledProgram) -
         "gaps": list(_iter_drop_ins(source, deployment.unit_file, files.entries)),
         "rotated_logs": [],
     }
-    return Converted(server, deployment.get("node_id"), source.url, files.plugins, files.secrets)
+    return Converted(server, deployment.get("node_id"), source.url, source.tls_name, files.plugins, files.secrets)
 
 
 def _iter_drop_ins(source: Source, unit_file: str, installed: Container[str]) -> Iterator[Gap]:

@@ -38,7 +38,7 @@ class RebuildRun(Stored):
 
     Attributes:
         servers, stored, own_pki: the content of the kit's servers.json.
-        node_ids, urls: those that rebuild_vault has chosen, by host.
+        node_ids, urls, tls_names: those that rebuild_vault has chosen, by host.
         addresses: the name or the IP address of each host in its URL.
         order: these hosts in the order of their nodes. The journal sorts a dictionary by its keys.
         installs: whether this run installs the servers. Once a node has data, a resumed run does not.
@@ -54,6 +54,7 @@ class RebuildRun(Stored):
     reports: dict[str, Report] = field(default_factory=dict)
     node_ids: dict[str, str] = field(default_factory=dict)
     urls: dict[str, str] = field(default_factory=dict)
+    tls_names: dict[str, str] = field(default_factory=dict)
     addresses: dict[str, str] = field(default_factory=dict)
     order: list[str] = field(default_factory=list)
     installs: bool = False

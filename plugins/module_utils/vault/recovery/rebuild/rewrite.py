@@ -36,6 +36,7 @@ class NewHost(NamedTuple):
     """A host's inventory name, the name or IP address under which others reach it, and `Survey.ip`.
 
     The default of `node_id` is the name. That of `url` has the address, and the port of the listener.
+    `tls_name` is the name that the peers verify, if it is known. `registrations` is as in `Identity`.
     """
 
     name: str
@@ -43,6 +44,8 @@ class NewHost(NamedTuple):
     ip: str = ""
     node_id: str = ""
     url: str = ""
+    tls_name: str = ""
+    registrations: Sequence[str] = ()
 
 
 class HostPlan(TypedDict):
@@ -191,7 +194,9 @@ class _Node:
         # OpenBao can deadlock if the node that is initialized also tries to join.
         peers = [] if server["product"] == OPENBAO and self is nodes[0] else nodes
         joins = [self._describe_join(peer, shared_name) for peer in peers if peer is not self]
-        identity = Identity(self._id, self.url, self._cluster_url, format_host(self.host.ip), joins)
+        identity = Identity(
+            self._id, self.url, self._cluster_url, format_host(self.host.ip), joins, self.host.registrations
+        )
         configs = rewrite_config(self._config, identity, is_seal_lost=is_seal_lost)
         lost_files = [entry["path"] for entry in server["entries"] if is_seal_lost and entry.get("is_for_seal")]
         server["entries"] = [entry for entry in server["entries"] if entry["path"] not in lost_files]
@@ -209,7 +214,7 @@ class _Node:
         plan["todo"] += add_boot_rules(server)
         server["names"] = self._list_names(shared_name)
         self._drop_unused_needs()
-        self._note_omissions(is_seal_lost=is_seal_lost)
+        plan["todo"] += self._note_omissions(is_seal_lost=is_seal_lost)
         return plan
 
     def _list_variables(self, *, is_seal_lost: bool) -> dict[str, str]:
@@ -223,7 +228,7 @@ class _Node:
     def _describe_join(self, peer: _Node, shared_name: str) -> dict[str, str]:
         join = {"leader_api_addr": peer.url}
         if peer.listener.has_tls:
-            join.update(leader_ca_cert_file=self._join_ca_file, leader_tls_servername=shared_name)
+            join.update(leader_ca_cert_file=self._join_ca_file, leader_tls_servername=peer.host.tls_name or shared_name)
         if peer.listener.needs_client_certificate:
             join["leader_client_cert_file"] = self.listener.get("tls_cert_file")
             join["leader_client_key_file"] = self.listener.get("tls_key_file")
@@ -232,7 +237,7 @@ class _Node:
     def _list_names(self, shared_name: str) -> list[str]:
         listeners = list_tcp_listeners(self._config)
         local = [one.host.strip("[]") for one in listeners if one.has_tls and is_loopback(one.host)]
-        return list(dict.fromkeys(filter(None, [self.host.address, shared_name, *local])))
+        return list(dict.fromkeys(filter(None, [self.host.address, self.host.tls_name or shared_name, *local])))
 
     def _drop_unused_needs(self) -> None:
         used = set()
@@ -240,7 +245,14 @@ class _Node:
             used.update([entry["path"], *PLACEHOLDER.findall(entry.get("content", ""))])
         self._server["needs"] = [need for need in self._server["needs"] if need["name"] in used]
 
-    def _note_omissions(self, *, is_seal_lost: bool) -> None:
+    def _note_omissions(self, *, is_seal_lost: bool) -> list[str]:
+        """Return the instructions."""
         items = [item for file in self._config.files for item in file.body.items]
-        if omitted := [" ".join(item.keys) for item in items if is_omitted(item, is_seal_lost=is_seal_lost)]:
-            self._notes.append(f"The configuration omits these stanzas: {', '.join(omitted)}.")
+        omitted = [item for item in items if is_omitted(item, self.host.registrations, is_seal_lost=is_seal_lost)]
+        if names := ", ".join(" ".join(item.keys) for item in omitted):
+            self._notes.append(f"The configuration omits these stanzas: {names}.")
+        return [
+            f'Add the stanza service_registration "{item.keys[-1]}" again, if clients find the nodes through it.'
+            for item in omitted
+            if item.keys[0] == "service_registration"
+        ]

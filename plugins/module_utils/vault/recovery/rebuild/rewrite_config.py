@@ -24,13 +24,17 @@ WILDCARDS = ("", _ANY_IPV4, "[::]")
 
 
 class Identity(NamedTuple):
-    """The place of a node in the new cluster. `ip` is as in a URL, or "". `joins` has the options of retry_join."""
+    """The place of a node in the new cluster. `ip` is as in a URL, or "". `joins` has the options of retry_join.
+
+    `registrations` names the stanzas that stay, although they announce the node to other systems.
+    """
 
     node_id: str
     api_addr: str
     cluster_addr: str
     ip: str
     joins: Sequence[Mapping[str, str]]
+    registrations: Sequence[str] = ()
 
 
 def read_config(server: SavedServer) -> Configuration:
@@ -38,10 +42,11 @@ def read_config(server: SavedServer) -> Configuration:
     return Configuration((entry["path"], entry["content"]) for entry in select(server["entries"], "config"))
 
 
-def is_omitted(item: hcl.Item, *, is_seal_lost: bool) -> bool:
+def is_omitted(item: hcl.Item, registrations: Sequence[str], *, is_seal_lost: bool) -> bool:
     """Return whether a rebuilt server lacks this stanza."""
     keys = tuple(map(str.lower, item.keys))
-    return keys[0] in CLUSTER_STANZAS or (is_seal_lost and is_seal_stanza(keys))
+    is_of_old_cluster = keys[0] in CLUSTER_STANZAS and keys[0] not in registrations
+    return is_of_old_cluster or (is_seal_lost and is_seal_stanza(keys))
 
 
 def rewrite_config(config: Configuration, identity: Identity, *, is_seal_lost: bool) -> dict[str, str]:
@@ -58,7 +63,7 @@ def rewrite_config(config: Configuration, identity: Identity, *, is_seal_lost: b
         for item in file.body.items:
             # The new host may load the files in another order, so a setting that was overridden must go too.
             is_replaced = item.keys[0].lower() in (*_ADDRESSES, "storage", "backend")
-            is_kept = not is_replaced and not is_omitted(item, is_seal_lost=is_seal_lost)
+            is_kept = not is_replaced and not is_omitted(item, identity.registrations, is_seal_lost=is_seal_lost)
             items += replacements.get(id(item), [item] if is_kept else [])
         texts[file.name] = format_config(items)
     return texts

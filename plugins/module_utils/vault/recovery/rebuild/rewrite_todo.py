@@ -24,8 +24,6 @@ def iter_todo(saved: Mapping[str, SavedServer], source: str, *, is_seal_lost: bo
             f"Point the load balancer or the DNS name of {url} at each new node. It was the api_addr, and a new node "
             "advertises its own address until you set that again."
         )
-    for stanza in read_config(server).list_stanzas("service_registration"):
-        yield f'Add the stanza service_registration "{stanza.type}" again, if clients find the nodes through it.'
     for log in server["rotated_logs"]:
         yield f"Set up the log rotation of {log} again, for example with logrotate. A full disk stops the server."
     for gap in server["gaps"]:

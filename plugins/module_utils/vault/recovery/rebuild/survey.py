@@ -136,7 +136,12 @@ def plan_servers(progress: RebuildRun, *, is_seal_lost: bool) -> dict[str, HostP
         address, survey = progress.addresses[name], progress.reports[name]["survey"]
         own = [ip for ip in survey["resolved"].get(address, ()) if ip in survey["addresses"]]
         ip = own[0] if own else survey["ip"]
-        hosts.append(NewHost(name, address, ip, progress.node_ids.get(name, ""), progress.urls.get(name, "")))
+        host = NewHost(name, address, ip)
+        if name in progress.node_ids:
+            # Only the options of the role still have the values of these stanzas. A rehearsal's server is isolated.
+            chosen = progress.node_ids[name], progress.urls[name], progress.tls_names[name]
+            host = NewHost(name, address, ip, *chosen, registrations=("service_registration", "cloud"))
+        hosts.append(host)
     return plan_hosts(progress.servers, hosts, is_seal_lost=is_seal_lost)
 
 
@@ -186,9 +191,10 @@ def _choose_address(settings: Settings, progress: RebuildRun, host: Host, names:
     if not report["chain"]:
         return usable[0]
 
-    leaf, shared_name = read_leaf(report["chain"]), find_shared_name(progress.servers)
+    leaf = read_leaf(report["chain"])
+    peer_name = progress.tls_names.get(host.name) or find_shared_name(progress.servers)
     # The controller verifies the first name of a pair, and the other nodes verify the second one.
-    pairs = {address: {settings.tls_server_name or address, shared_name or address} for address in usable}
+    pairs = {address: {settings.tls_server_name or address, peer_name or address} for address in usable}
     for address, verified in pairs.items():
         if all(matches_host(name, leaf) for name in verified):
             return address
