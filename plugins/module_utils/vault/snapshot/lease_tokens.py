@@ -47,7 +47,7 @@ class LeaseTokens:
             self._holders.setdefault(value_size, []).append(folder)
         elif folder.startswith(b"auth/"):
             self._token_leases[name] = folder
-        elif folder not in self._sizes:
+        elif folder and folder not in self._sizes:
             encrypted_id = bytes(len(key) - len(LEASES) + _ENCRYPTION_BYTES)
             self._sizes[folder] = len(encode_field(2, encrypted_id))
 
