@@ -211,9 +211,14 @@ BY_JOB = {
         Kind(
             "leases",
             "The restored cluster revokes leases whose credentials are still in use.",
-            "To keep the credentials valid, block the nodes' access to the target systems first.",
+            "To keep the credentials valid, list their roles in vault_recovery_drop_leases.",
             subject="MOUNT",
             rule=Rule.STANDING,
+        ),
+        Kind(
+            "not_isolated",
+            "The servers of a rehearsal can revoke leases and rotate passwords in production's databases.",
+            "Install the package nftables on the new hosts, or isolate them with your own firewall.",
         ),
         Kind("clock", "Leases and tokens expire at the wrong time.", "Synchronize the clocks.", subject="NODE"),
         Kind(

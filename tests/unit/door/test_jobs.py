@@ -63,7 +63,9 @@ def test_a_new_host_gets_its_installation(rebuild, monkeypatch):
     monkeypatch.setattr(rebuild_host, "fill_secrets", lambda *_given: installation)
     monkeypatch.setattr(server_tasks, "lock_node", Mock(return_value={"other_holder": None}))
     lock = {"holder": {"id": "run"}, "force_unlock": ""}
-    rebuild({"step": "install", "plan": PLAN, "lock": lock, "secret_files": [], "files": {}, "key": {}})
+    rebuild(
+        {"step": "install", "plan": PLAN, "lock": lock, "secret_files": [], "files": {}, "key": {}, "reachable": []}
+    )
     assert server_tasks.blank_host.claim.call_args.args[1:] == (installation, SERVER, "run")
 
 

@@ -114,7 +114,7 @@ def test_leases_are_no_risk_if_none_is_about_to_expire(expiry, stops):
 def test_a_lease_with_time_left_is_at_risk_with_its_token(tokens, expected):
     times = recorded(lease_expiry={"db": [NOW * 2] * 2}, token_expiry=tokens)
     [risk] = find_risks({"taken_at": TAKEN, "passport": {"leases": {"db": 2}}, **times}, {}, {}, NOW)
-    assert expected in risk.text
+    assert (risk.name, expected in risk.text) == ("leases:db", True)
     assert '{"vault_recovery_drop_leases": ["db"]}' in risk.fix.command
 
 

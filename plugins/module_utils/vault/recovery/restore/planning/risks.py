@@ -52,6 +52,7 @@ Finding = Union[Risk, Remark]
 
 UNCHECKED_SHARES = Note("Not checked: the key shares must have been valid when the snapshot was taken.")
 LEASES = "leases"
+_UNKNOWN = "unknown"
 
 
 def assess(
@@ -156,7 +157,6 @@ def describe_open_rehearsal(hosts: Sequence[str]) -> Risk:
         "not_isolated",
         f"Nothing keeps the servers on {', '.join(hosts)} away from production's databases, where they would revoke "
         "leases and rotate passwords.",
-        Fix("Install the package nftables on these hosts, or isolate them with your own firewall."),
     )
 
 
@@ -299,29 +299,37 @@ def _check_clocks(
 def _check_leases(
     passport: Passport, dependencies: Mapping[str, Any], taken_at: int, now: float, data: str
 ) -> Iterator[Finding]:
-    estimates, any_expired = {}, False
-    for path, count in secret_leases(passport).items():
-        own, of_tokens = dependencies["lease_expiry"].get(path), dependencies["token_expiry"].get(path)
-        samples = [times for times in (own, of_tokens) if times]
-        share = max((sum(end <= now + LEASE_MARGIN for end in times) / len(times) for times in samples), default=0)
-        if share:
-            any_expired = True
-            is_exact = all(len(times) == count for times in samples)
-            estimates[path] = f"{'' if is_exact else 'about '}{math.ceil(round(count * share, 3))} of {count}"
-        elif not own or of_tokens is None:
-            estimates[path] = f"unknown of {count}"
-    if not estimates:
-        return
+    """Yield a finding for each mount. One restore without the leases must remove all of them."""
+    counts = secret_leases(passport)
+    estimates = {path: _estimate_expired(dependencies, path, count, now) for path, count in counts.items()}
+    affected = [path for path, estimate in estimates.items() if estimate]
+    by_mount: dict[str, list[str]] = {}
+    for path in affected:
+        mounts = (mount["path"] for mount in dependencies["mounts"] if path.startswith(mount["path"]))
+        by_mount.setdefault(next(mounts, path.partition("/")[0]).rstrip("/"), []).append(path)
     age = f"is {duration(max(0, now - taken_at))} old" if 0 < taken_at <= now + LEASE_MARGIN else "has an unknown age"
-    listed = "; ".join(f"{path}: {estimate}" for path, estimate in estimates.items())
-    text = (
-        f"The {data} {age} and lacks all later renewals. The restored cluster immediately revokes each expired lease "
-        "and each lease of an expired token, even if an application still uses the credentials. Leases that have "
-        f"expired or are about to, themselves or with their token: {listed}."
-    )
-    # Without the expiry times, only a new snapshot excludes the harm.
     is_new = abs(now - taken_at) <= LEASE_MARGIN
-    yield Risk(LEASES, text, _offer_restore_without(list(estimates))) if any_expired or not is_new else Note(text)
+    for mount, paths in by_mount.items():
+        listed = "; ".join(f"{path}: {estimates[path]} of {counts[path]}" for path in paths)
+        text = (
+            f"The {data} {age} and lacks all later renewals. The restored cluster immediately revokes each expired "
+            "lease and each lease of an expired token, even if an application still uses the credentials. Leases that "
+            f"have expired or are about to, themselves or with their token: {listed}."
+        )
+        # Without the expiry times, only a new snapshot excludes the harm.
+        is_excluded = is_new and all(estimates[path] == _UNKNOWN for path in paths)
+        yield Note(text) if is_excluded else Risk(f"{LEASES}:{mount}", text, _offer_restore_without(affected))
+
+
+def _estimate_expired(dependencies: Mapping[str, Any], path: str, count: int, now: float) -> str:
+    """Return how many leases of a role the restore would revoke, such as ``about 4``, or "" for none."""
+    own, of_tokens = dependencies["lease_expiry"].get(path), dependencies["token_expiry"].get(path)
+    samples = [times for times in (own, of_tokens) if times]
+    expired = [count * sum(end <= now + LEASE_MARGIN for end in times) / len(times) for times in samples]
+    if not any(expired):
+        return "" if own and of_tokens is not None else _UNKNOWN
+    is_exact = all(len(times) == count for times in samples)
+    return f"{'' if is_exact else 'about '}{math.ceil(max(expired))}"
 
 
 def _offer_restore_without(paths: Sequence[str]) -> Fix:
