@@ -90,7 +90,7 @@ playbooks:
       monitoring_username: User for basic authentication.
       monitoring_password: Password for basic authentication.
       monitoring_assess_skip: Rows to omit, such as grafana_down.
-      monitoring_assess_fail_on: "Set to `nobody`, `unknown` or `late` to fail the run on that verdict or a worse one, for CI. Default: never."
+      monitoring_assess_fail_on: "Set to `nobody`, `unknown`, `notified` or `late` to fail the run on that verdict or a worse one, for CI. Default: never."
       monitoring_assess_directory: "Directory for monitoring-assessment.html and monitoring-assessment.json. Default: the working directory."
   assess_vault:
     only_reads: true

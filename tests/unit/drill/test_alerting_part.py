@@ -53,6 +53,13 @@ def test_each_alertmanager_has_its_own_verdict(mute, healthy, receiver):
     assert alertmanagers.resolved == [FIRST, SECOND]
 
 
+def test_a_route_to_a_chat_is_recorded_as_no_page():
+    alertmanagers = Alertmanagers("slack")
+    alertmanagers.follow_alert = lambda **_options: {"receivers": ["chat"], "only_notifies": True}
+    result = alertmanagers.play()
+    assert ["not paged" in text for text in result["deviations"]] == [True, True]
+
+
 def test_a_silence_that_has_kept_the_alert_back_is_named():
     alertmanagers = Alertmanagers()
     alertmanagers.mute = {FIRST}

@@ -18,7 +18,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.al
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.receipts import build_receipt
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.routing import route_alert
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment import delivery
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.outcomes import Outcome
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.outcomes import (
+    Outcome,
+    choose_best,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.receivers import Receivers
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.report import build_report
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.stack import (
@@ -118,6 +121,22 @@ def test_a_heartbeat_counts_only_if_it_arrives_and_is_not_refused(has_alert, fai
     monitor = Mock(config={}, notifiers=[simulate(config, {HOOK: (3, failed, 3, failed)}, [labels] * has_alert)])
     monitor.rulebook.list_active.return_value = [(SimpleNamespace(name="Watchdog"), {"labels": labels})]
     assert len(delivery.Delivery(Mock(monitors=[monitor]), 0).list_heartbeat_receivers()) == expected
+
+
+@pytest.mark.parametrize(
+    ("receiver", "counts", "verdict"),
+    [("mail", {}, "notified"), ("both", {}, "paged"), ("both", {HOOK: (1, 1, 1, 1), MAIL: (1, 0, 1, 0)}, "notified")],
+)
+def test_a_mail_is_no_page_and_hides_no_broken_pager(receiver, counts, verdict):
+    config = configure(to(receiver))
+    config["receivers"].append({"name": "mail", "email_configs": [{}]})
+    notifier = simulate(config, counts)
+    monitor = Mock(config={}, notifiers=[notifier], unread_notifiers=[], link_problems={notifier: ""})
+    monitor.rulebook.list_active.return_value = []
+    firing = Mock(monitor=monitor, labels={"alertname": "A"}, variations=[], delays={}, lasts=DAY, earliest=0)
+    firing.has_unknown_offset = False
+    stack = Mock(monitors=[monitor], notifiers=[notifier], identities={})
+    assert choose_best(delivery.Delivery(stack, 0).follow(Mock(delays={}, deadline=120), [firing])).verdict == verdict
 
 
 def test_the_work_grows_with_the_sum_of_the_alerts(monkeypatch):

@@ -69,7 +69,11 @@ def _route_alert(part: RunningPart, step: Step) -> Json:
 
 def _send_to_unqueried_receivers(part: RunningPart, step: Step) -> None:
     start_time = part.clock()
-    receivers = f"{', '.join(require_success(_route_alert(part, step))['receivers']):.1000}"
+    result = require_success(_route_alert(part, step))
+    receivers = f"{', '.join(result['receivers']):.1000}"
+    if result.get("only_notifies"):
+        receivers += " (notified, not paged)"
+        part.record({"deviations": [f"{step.subject} sends DR_DRILL_TEST only to a mail or a chat: {receivers}."]})
     if part.progress.dry_run:
         part.note(step.subject, f"DR_DRILL_TEST has a route to {receivers}")
         return

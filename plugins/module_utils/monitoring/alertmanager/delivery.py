@@ -35,6 +35,7 @@ from .receipts import build_receipt, store_receipt
 from .routing import (
     HAS_YAML,
     Route,
+    can_page,
     find_routes,
     is_silenced_by,
     list_ordinary_receivers,
@@ -245,6 +246,10 @@ class DeliveryTest:
             if is_silenced_by(silence, labels):
                 return f"The silence {silence.get('id')!s:.100} on {self._url} suppresses the alert."
         return ""
+
+    def would_page(self, labels: Mapping[str, str]) -> bool:
+        """Return whether an alert has a route to more than a mail or a chat."""
+        return any(can_page(route.integrations) for route in find_routes(self._config, labels))
 
     def follow(
         self, labels: Mapping[str, str], annotations: Mapping[str, str], wait: float, dry_run: bool = False

@@ -9,7 +9,7 @@ Source: Alertmanager's documentation, "Configuration", <route> and <matcher>.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from functools import lru_cache
 from typing import Any, NamedTuple
 
@@ -28,6 +28,11 @@ else:
 _INHERITED = {"receiver": "", "group_wait": "30s", "group_interval": "5m", "repeat_interval": "4h", "group_by": ()}
 _SILENCE_OPERATORS = {(True, False): "=", (False, False): "!=", (True, True): "=~", (False, True): "!~"}
 _MAX_EXAMPLES = 3
+_WAKE_NOBODY = (
+    *("email", "jira", "discord", "mattermost", "msteams", "msteamsv2"),
+    *("rocketchat", "slack", "telegram", "webex", "wechat"),
+)
+"""The integrations for mails, tickets and chats. What a webhook leads to is not known, so it counts as a pager."""
 _EMPTY_REGEX = re.compile(r"(?m)^([ -]*regex: )null$")
 _parse_matchers = lru_cache(maxsize=4096)(parse_matchers)
 
@@ -46,6 +51,11 @@ class Route(NamedTuple):
     group: tuple[Any, ...]
     muted_during: list[str]
     active_during: list[str]
+
+
+def can_page(integrations: Iterable[str]) -> bool:
+    """Return whether one of these types of integrations can wake a person."""
+    return any(kind not in _WAKE_NOBODY for kind in integrations)
 
 
 def select_sections(config: str, *names: str) -> str:

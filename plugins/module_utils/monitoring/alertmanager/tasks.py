@@ -21,6 +21,7 @@ from ..pods.servers import Servers
 from ..prometheus.api import Http
 from .api import API, RECEIVERS, Receiver, build_auth_headers
 from .delivery import PASSED, DeliveryTest
+from .routing import can_page
 
 
 @dataclass(frozen=True)
@@ -59,7 +60,7 @@ def follow_alert(
     if obstacle := test.find_obstacle(texts, objective):
         return {"obstacle": obstacle, "receivers": []}
     receivers = test.follow(texts, annotations, objective, task.check_mode)
-    return {"changed": True, "obstacle": "", "receivers": receivers}
+    return {"changed": True, "obstacle": "", "receivers": receivers, "only_notifies": not test.would_page(texts)}
 
 
 @on_host
@@ -121,6 +122,8 @@ def _summarize(plan: list[dict[str, Any]]) -> dict[str, Any]:
             for part in item["integrations"]
         ]
         note = " The test bypasses its time intervals: real alerts may be muted." if item["has_time_intervals"] else ""
+        if item["result"] in PASSED and not can_page(part["type"] for part in item["integrations"]):
+            note += " Notified, not paged: a mail or a chat wakes nobody."
         lines.append(f"{item['name']} ({', '.join(kinds)}): {item['result']}. {item['detail']}{note}")
     return {"receivers": plan, "summary": lines}
 

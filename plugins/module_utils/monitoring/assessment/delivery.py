@@ -13,10 +13,17 @@ from typing import Optional
 from ...base.errors import AlertingError
 from ...base.times import format_time, parse_exact_time
 from ..alertmanager.own import HEARTBEAT_ALERTS
-from ..alertmanager.routing import Route, iter_matchers, iter_silence_matchers, list_ordinary_receivers, route_alert
+from ..alertmanager.routing import (
+    Route,
+    can_page,
+    iter_matchers,
+    iter_silence_matchers,
+    list_ordinary_receivers,
+    route_alert,
+)
 from ..alertmanager.time_intervals import find_longest_wait
 from ..prometheus.matchers import Labels, matches
-from .outcomes import LATE, NOBODY, PAGED, UNKNOWN, Outcome, format_bound
+from .outcomes import LATE, NOBODY, NOTIFIED, PAGED, UNKNOWN, Outcome, format_bound
 from .prediction.forms import Failure
 from .prediction.rulebook import LoadedRule
 from .prediction.simulation import Firing
@@ -33,6 +40,10 @@ _DOUBT_FIX = (
     "Prometheus reaches Alertmanager."
 )
 _RECEIVER_FIX = "Find the failed requests in Alertmanager's log, repair the receiver, and run test_alert_delivery."
+_PAGER_FIX = (
+    "A mail or a chat wakes nobody. Route the alert to a pager, or make it critical with monitoring_rules_overrides. "
+    "If it has a route to a pager, check that receiver with test_alert_delivery."
+)
 _OFFSET_FIX = (
     "Run the assessment where the rule file is: use the inventory group prometheus, without monitoring_prometheus. "
     "Or use the alerts of deploy_monitoring."
@@ -183,7 +194,7 @@ class Delivery:
         if not any(route.integrations for route in routes):
             reason = f"{name} fires, but goes to the receiver {routes[0].receiver}, which notifies nobody"
             yield Outcome(NOBODY, reason, find_route_fix(notifier.config, labels))
-        for route in (one for one in routes if one.integrations):
+        for route in _separate_pagers(routes):
             delays = {**failure.delays, **firing.delays}
             latest = sum(delays.values())
             joins_group = present.has_group(route, labels, latest) or predicted.has_group(
@@ -264,6 +275,14 @@ class Delivery:
         return problem
 
 
+def _separate_pagers(routes: Iterable[Route]) -> Iterator[Route]:
+    """Yield a route's pagers apart from its other integrations, so that a working chat hides no broken pager."""
+    for route in routes:
+        for pages in (True, False):
+            if kinds := [kind for kind in route.integrations if can_page([kind]) == pages]:
+                yield route._replace(integrations=kinds)
+
+
 def _can_share_group(route: Route, firing: Firing) -> bool:
     """Return whether another failure, shortly before this one, can open the alert's group."""
     grouping = {name for name, _value in route.group[1]}
@@ -295,6 +314,8 @@ def _describe_arrival(name: str, route: Route, delays: dict[str, float], deadlin
         reason += f", but not during {', '.join(route.muted_during)}"
     if route.active_during:
         reason += f", but only during {', '.join(route.active_during)}"
+    if not can_page(route.integrations):
+        return Outcome(NOTIFIED, reason, _PAGER_FIX, name, route.receiver, seconds)
     if seconds <= deadline:
         return Outcome(PAGED, reason, "", name, route.receiver, seconds)
     longest = sorted(filter(delays.get, delays), key=delays.__getitem__, reverse=True)

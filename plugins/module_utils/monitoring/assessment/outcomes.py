@@ -9,7 +9,7 @@ import math
 from collections.abc import Iterable
 from typing import NamedTuple, Optional
 
-PAGED, LATE, UNKNOWN, NOBODY = VERDICTS = ("paged", "late", "unknown", "nobody")
+PAGED, LATE, NOTIFIED, UNKNOWN, NOBODY = VERDICTS = ("paged", "late", "notified", "unknown", "nobody")
 """From the best to the worst."""
 DEPLOY = "Run deploy_monitoring, which installs the collection's rules."
 NOT_SCRAPED, NO_RULE = "it is not scraped", "no rule fires"

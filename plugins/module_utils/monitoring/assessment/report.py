@@ -12,16 +12,17 @@ from ...base.text import join_names
 from ...report.commands import format_playbooks
 from ...report.model import Evidence, Fix, Level, Notice, Report, Row, Scale, Section, Verdict
 from ...report.repeats import share_causes
-from .outcomes import DEPLOY, LATE, NO_RULE, NOBODY, NOT_SCRAPED, PAGED, UNKNOWN
+from .outcomes import DEPLOY, LATE, NO_RULE, NOBODY, NOT_SCRAPED, NOTIFIED, PAGED, UNKNOWN
 from .unrouted import SETTING
 
 NAME = "monitoring-assessment"
-SCALE = Scale({PAGED: Level.GOOD, LATE: Level.DOUBTFUL, UNKNOWN: Level.DOUBTFUL, NOBODY: Level.BAD})
+SCALE = Scale({PAGED: Level.GOOD, **dict.fromkeys((LATE, NOTIFIED, UNKNOWN), Level.DOUBTFUL), NOBODY: Level.BAD})
 _PREDICTION = "This is a prediction from the present rules, series and routes. To prove it, see docs/guides/drills.md."
 _REFERENCE = "docs/reference/monitoring-assessment.md"
 _HEADLINES = {
     PAGED: "Each examined failure would page in time",
     LATE: "Some pages would be late",
+    NOTIFIED: "Some failures would only send a mail or a chat message",
     UNKNOWN: "Some pages cannot be predicted",
     NOBODY: "Some failures would page nobody",
 }
@@ -98,7 +99,7 @@ def _is_unproven(case: Record) -> bool:
 
 def _describe_receivers(rows: Sequence[Record]) -> list[Notice]:
     """Return the evidence that the rows share. A row with a failing receiver has it as its reason."""
-    cases = [case for row in rows for case in row["cases"] if case["verdict"] in (PAGED, LATE)]
+    cases = [case for row in rows for case in row["cases"] if case["verdict"] in (PAGED, LATE, NOTIFIED)]
     texts = {f"{case['receiver']}: {case['receiver_evidence']}" for case in cases if case.get("receiver_evidence")}
     return list(map(Notice, sorted(texts)))
 
@@ -141,7 +142,7 @@ def _iter_rows(row: Record, deployment: Fix) -> Iterator[Row]:
             # These words are about another system in each row, so they are not a shared cause.
             evidence, aside = Evidence(""), reason
         details = [f"Affects {subjects}."] if len(cases) < total else []
-        if worst["verdict"] in (PAGED, LATE):
+        if worst["verdict"] in (PAGED, LATE, NOTIFIED):
             aside = "receiver unproven" if any(map(_is_unproven, cases)) else ""
         # A setting gets its own line, so that it can be pasted.
         advice, name, value = worst["fix"].partition(SETTING)

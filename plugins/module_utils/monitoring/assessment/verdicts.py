@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from ...base.errors import AlertingError
 from ..prometheus.matchers import Labels
 from .delivery import HEARTBEAT_FIX, Delivery
-from .outcomes import DEPLOY, LATE, NO_RULE, NOBODY, PAGED, UNKNOWN, UNWATCHED, Outcome, choose_best
+from .outcomes import DEPLOY, LATE, NO_RULE, NOBODY, NOTIFIED, PAGED, UNKNOWN, UNWATCHED, Outcome, choose_best
 from .prediction.forms import Failure
 from .prediction.promtool import Promtool
 from .prediction.series import Copier, Effect
@@ -97,7 +97,9 @@ class Judge:
                 # Only a server with other rules could add an alert that inhibits this page.
                 if best.verdict == PAGED and self._are_replicas:
                     break
-            if best.verdict == PAGED or (best.verdict == LATE and horizon >= _LONG_HISTORY):
+            # After a warning to a chat, a critical alert may still page in time.
+            is_settled = best.verdict == LATE or (best.verdict == NOTIFIED and horizon >= failure.deadline)
+            if best.verdict == PAGED or (is_settled and horizon >= _LONG_HISTORY):
                 break
         standing = sorted(rule.name for simulation in simulations for rule in simulation.standing)
         if best is silence and standing:
@@ -142,7 +144,7 @@ def _combine(failure: Failure, outcomes: Sequence[Outcome]) -> Outcome:
     good_forms = [form for form, one in zip(failure.forms, outcomes) if one.verdict == best.verdict]
     conditions = min(map(bad_form.list_differences, good_forms), key=len)
     text = " and ".join(condition.text for condition in conditions)
-    if worst.verdict == LATE:
+    if worst.verdict in (LATE, NOTIFIED):
         return worst._replace(reason=f"{worst.reason}, if {text}")
     fix = conditions[0].fix or f"Add an alert for: {failure.rule}"
     if worst.reason == NO_RULE or worst is failure.unseen:
