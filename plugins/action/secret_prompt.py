@@ -12,6 +12,7 @@ from typing import Any
 
 from ansible.errors import AnsiblePromptInterrupt, AnsiblePromptNoninteractive
 from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import INTERRUPTED
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import collect_shares
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal.prompts import read_answer
@@ -48,6 +49,6 @@ class ActionModule(Action):
             display.display("No operator can answer, so the answer is empty.")
         except AnsiblePromptInterrupt:
             # no_log hides the message of the result.
-            display.error(message := "The prompt was interrupted.")
-            return {"failed": True, "msg": message}
+            display.error(INTERRUPTED)
+            return {"failed": True, "msg": INTERRUPTED}
         return {"changed": False, "user_input": answer}

@@ -18,6 +18,9 @@ from .text import escape_message
 
 _Error = TypeVar("_Error", bound="CustodesError")
 
+INTERRUPTED = "The prompt was interrupted."
+"""The message after Ctrl-C at a prompt."""
+
 
 class Code(Enum):
     """Failures that a procedure acts on. Messages are for people, so no decision reads them."""

@@ -43,6 +43,8 @@ def conclude(settings: Settings, results: Json, remarks: Sequence[Remark], check
     has_heartbeat = settings.mode in settings.heartbeats
     if check_mode:
         return Conclusion(["Check mode writes no record."], Outcome(remarks, results["last_failure"]), has_heartbeat)
+    if results["record"].get("is_canceled"):
+        return Conclusion([], Outcome(remarks, "The drill was canceled before it began, so it has no record."), False)
     record, file = results["record"]["record"], results["record"]["record_file"]
     note = [] if settings.mode == "drill" else ["This rehearsal has checked only the prerequisites of each part."]
     summary = [*note]

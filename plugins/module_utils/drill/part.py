@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from datetime import datetime
 from typing import Any, Optional, cast
 
+from ..base.errors import INTERRUPTED
 from ..base.hiding.command_output import hide_in_output
 from ..base.hiding.redaction import Redactor
 from ..base.text import escape_line, shorten_output
@@ -152,12 +153,17 @@ def result_from_fault(task: Mapping[str, Any], recorded_fault: Optional[Mapping[
     return {"fault": fault, "failure_reason": f"{lost_message}: {fault['description']}."}
 
 
+def is_interrupted(result: Result) -> bool:
+    """Return whether the operator has pressed Ctrl-C at a prompt of the part."""
+    return INTERRUPTED in result.get("failure_reason", "")
+
+
 def judge(part: Mapping[str, Any], result: Result, stop_on_failure: bool) -> dict[str, str]:
     """Return the ``summary`` of a finished drill part, and the ``abort_reason`` (empty if the drill continues)."""
     reason = result.get("failure_reason") or result.get("skip_reason") or ""
     measured = "" if part["measured"] is None else f", {part['measured']:.1f} s of {part['objective']['maximum']:g}"
     abort_reason = result.get("skip_reason") or ""
-    if stop_on_failure and part["verdict"] == "failed":
+    if (stop_on_failure or is_interrupted(result)) and part["verdict"] == "failed":
         abort_reason = f"the part {part['name']} failed: {reason or 'it missed its objective'}"
     if result.get("stop_reason"):
         abort_reason = f"the part {part['name']} was stopped: {result['stop_reason']}"

@@ -103,6 +103,8 @@ class Code(Enum):
 
 CLEANUP = (Code.ROLL_BACK, Code.ENSURE_ROLLED_BACK, Code.RESOLVE_ALERT, Code.REMOVE_MINER, Code.SCAN_AGAIN)
 """These steps also run for a subject that has failed."""
+PREPARATIONS = (Code.CHECK_ISOLATION, Code.LOCK, Code.DELETE_SNAPSHOTS, Code.UNLOCK)
+"""These steps surround the first prompt of a restore into the DR cluster. They test nothing, and leave no change."""
 
 
 class Step(NamedTuple):

@@ -15,6 +15,7 @@ from typing import Any
 from ansible.errors import AnsibleError
 
 from ...module_utils.base.door.marks import EMPTY, FilePath, on_controller
+from ...module_utils.base.errors import INTERRUPTED
 from ...module_utils.drill import steps, subjects
 from ...module_utils.drill.faults.fault_options import fault_options
 from ...module_utils.drill.history.record import Drill
@@ -27,6 +28,7 @@ from .. import run_state
 from ..ansible_core import Result
 from ..door.task import Task
 from ..logs.searches import search_marker_here
+from ..sandbox.proof import prove_for_drill
 from .records import WholeDays
 from .settings import reading_settings
 
@@ -118,6 +120,13 @@ def ensure_fault(task: Task, part: str, state: str) -> Result:
 
 
 @on_controller
+def prove(task: Task, directory: FilePath) -> Result:
+    """Restore the newest snapshot on one isolated node. Once the restore starts, even a killed drill gets a record."""
+    drill = Drill(Path(directory), task.check_mode)
+    return prove_for_drill(task, lambda: drill.update_part(lambda result: {**result, "is_restoring": True}))
+
+
+@on_controller
 def record_failure(task: Task, directory: FilePath, failed_task: Json) -> Result:
     """Add the messages of a failed task to the ``result`` of the running part."""
     drill = Drill(Path(directory), task.check_mode)
@@ -148,6 +157,8 @@ def finish(
     if task.check_mode:
         return {"summary": f"{part}: no verdict in check mode; -v shows the results of its tasks", "abort_reason": ""}
     drill = Drill(Path(directory))
+    if drill.is_canceled():
+        return {"summary": f"{part}: not started", "abort_reason": INTERRUPTED}
     _drill_id, result = drill.read_part()
     result = merge(result, {"owner": finding_owner, "due_days": finding_days})
     finished = drill.finish_part(part, result, datetime.now(timezone.utc))["part"]

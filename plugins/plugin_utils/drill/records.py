@@ -71,6 +71,9 @@ def finish(
 ) -> Result:
     """Return the result of `Drill.finish`, and a ``metrics_problem`` if the metrics cannot be written."""
     drill = Drill(Path(directory).absolute(), task.check_mode)
+    if drill.is_canceled():
+        drill.discard()
+        return {"record": {"outcome": "canceled", "verdict": "no record"}, "record_file": "", "is_canceled": True}
     result = drill.finish(abort_reason, datetime.now(timezone.utc), Assignment(finding_owner, finding_days))
     if metrics_file and not task.check_mode:
         try:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import os
 import shutil
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import asdict, replace
 from pathlib import Path
@@ -57,13 +57,21 @@ _VARIABLES = (
 
 
 @on_controller
-def prove_kit(task: Task, servers: Mapping[str, Any] = EMPTY, for_drill: bool = False) -> Result:
+def prove_kit(task: Task, servers: Mapping[str, Any] = EMPTY) -> Result:
     """Prove the newest snapshot, the recovery kit, the key shares and a new server program.
 
     Args:
         servers: the result of `vault.proof.tasks.read_server_configuration`, by the name of each node.
-        for_drill: return the checks for a drill to judge, without a page and without a second program.
     """
+    return _prove_kit(task, servers, lambda: None, for_drill=False)
+
+
+def prove_for_drill(task: Task, on_restore: Callable[[], object]) -> Result:
+    """Return the checks for a drill to judge, without a page and a second program. `on_restore` follows the prompts."""
+    return _prove_kit(task, EMPTY, on_restore, for_drill=True)
+
+
+def _prove_kit(task: Task, servers: Mapping[str, Any], on_restore: Callable[[], object], *, for_drill: bool) -> Result:
     variables: dict[str, Any] = {}
     secrets: list[Any] = []
     stack = ExitStack()
@@ -102,6 +110,7 @@ def prove_kit(task: Task, servers: Mapping[str, Any] = EMPTY, for_drill: bool = 
             record = _prove(caller, request)
             return record["wrong_shares"] if may_correct and _has_refused_shares(record) else None
 
+        on_restore()
         correct_key_shares(shares, find_wrong)
         del record["wrong_shares"]
         if not for_drill:

@@ -15,7 +15,7 @@ from ansible.errors import AnsiblePromptInterrupt, AnsiblePromptNoninteractive
 from ansible.module_utils.parsing.convert_bool import boolean
 from ansible.utils.display import Display
 
-from ...module_utils.base.errors import ProtectionError
+from ...module_utils.base.errors import INTERRUPTED, ProtectionError
 from ...module_utils.base.playbooks import runner
 from ...module_utils.base.text_files import decode_text
 from .progress import ASKING
@@ -74,4 +74,4 @@ def ask(question: str, is_secret: bool) -> str | None:
     except AnsiblePromptNoninteractive:
         return None
     except AnsiblePromptInterrupt:
-        raise ProtectionError("The prompt was interrupted.") from None
+        raise ProtectionError(INTERRUPTED) from None

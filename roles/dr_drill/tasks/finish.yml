@@ -50,7 +50,7 @@
     markdown: "{{ __dr_drill_directory }}/report.md"
   register: __dr_drill_report_result
   failed_when: false
-  when: dr_drill_reports | bool and not ansible_check_mode
+  when: dr_drill_reports | bool and not ansible_check_mode and not __dr_drill_record.is_canceled | default(false)
 
 - name: Call the webhook for the end of the drill
   ansible.builtin.include_tasks: hook.yml

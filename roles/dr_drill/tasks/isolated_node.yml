@@ -7,8 +7,8 @@
 
 - name: Restore the newest snapshot on one isolated node
   custodes.security_dr._call:
-    on_controller: sandbox.proof.prove_kit
-    for_drill: true
+    on_controller: drill.parts.prove
+    directory: "{{ __dr_drill_directory }}"
   delegate_to: "{{ __vault_sandbox.host | default('localhost') }}"
   become: "{{ __vault_sandbox.host is defined }}"
   check_mode: "{{ __dr_drill_step.dry_run }}"

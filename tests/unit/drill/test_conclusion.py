@@ -44,3 +44,7 @@ def test_the_error_omits_the_failed_subjects_but_no_other_error(prefix, stop_on_
 def test_a_part_that_the_hosts_lack_needs_nothing():
     summary = conclude_logs(not_drilled={"host_detection": [], "monitoring": ["a second server"]}).summary
     assert summary[12:14] == ["not found: host_detection", "not drilled: monitoring needs a second server"]
+
+
+def test_an_interrupted_prompt_aborts_the_drill():
+    assert "was aborted" in conclude_logs("The prompt was interrupted.").outcome.failure

@@ -14,7 +14,7 @@ from typing import Any
 
 import jsonschema
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError, FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import INTERRUPTED, DrillError, FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks import playbook_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks.playbook_lock import (
     Holder,
@@ -135,6 +135,38 @@ class TestVerdict:
 
     def test_rehearsal_passes_without_a_measured_value(self, directory: Path) -> None:
         assert run_drill(directory, {}, mode="rehearsal")["verdict"] == "passed"
+
+
+def start_vault_part(directory, done=(), **result):
+    drill = Drill(directory)
+    drill.start(make_details(scope=["vault"]), [], START)
+    drill.start_part("vault", "Vault", OBJECTIVE, time_at(1))
+    drill.update_part(lambda _previous: {"progress": {"done": dict.fromkeys(done, 1.0)}, **result})
+    return drill
+
+
+@pytest.mark.parametrize(
+    ("state", "has_begun"),
+    [
+        ({}, False),
+        ({"done": ["CHECK_ISOLATION", "LOCK"]}, False),
+        ({"done": ["CHECK_ISOLATION", "LOCK", "WIPE_EARLIER"]}, True),
+        ({"is_restoring": True}, True),
+    ],
+)
+def test_only_a_drill_that_has_begun_gets_a_record(directory, state, has_begun):
+    drill = start_vault_part(directory, **state)
+    assert not drill.is_canceled()
+    drill.update_part(lambda result: {**result, "failure_reason": INTERRUPTED})
+    assert drill.is_canceled() != has_begun
+    Drill(directory).start(make_details(), [], time_at(60))
+    assert len(chain.read_records(directory)) == has_begun
+
+
+def test_a_kill_hides_no_failure_and_needs_no_record_before_the_first_part(directory):
+    start_vault_part(directory, failure_reason="The store is empty.")
+    assert Drill(directory).start(make_details(), [], time_at(60))["killed_record"]
+    assert not Drill(directory).start(make_details(), [], time_at(120))["killed_record"]
 
 
 class TestKilled:
@@ -321,5 +353,6 @@ class TestForgery:
 
     def test_hash_of_a_killed_drill_is_returned(self, directory: Path) -> None:
         Drill(directory).start(make_details(), [], START)
+        Drill(directory).start_part("logs", "Logs", OBJECTIVE, time_at(1))
         result = Drill(directory).start(make_details(), [], time_at(60))
         assert result["killed_record_sha256"] == chain.read_records(directory)[0][1]["sha256"]

@@ -25,8 +25,9 @@ from ...base.host import textfile
 from ...base.playbooks import playbook_lock
 from ...base.times import format_exact_time, parse_timestamp
 from ...base.untrusted import MAX_BYTES
-from ..part import list_obstacles
+from ..part import is_interrupted, list_obstacles
 from ..parts.data_loss import MISSED, judge_loss
+from ..procedure import PREPARATIONS
 from . import chain, earlier
 from .coverage import PART_LABELS, History
 from .fields import KILLED, SKIP_NOTE, Backups, DrillRecord, Objective, Part
@@ -59,7 +60,7 @@ class Drill:
         self.check_mode = check_mode
 
     def start(self, details: Mapping[str, Any], closed: Sequence[Mapping[str, Any]], now: datetime) -> Json:
-        """Take the lock and create the journal. If the previous drill was killed, write its record first.
+        """Take the lock and create the journal. If the previous drill was killed after it began, write its record.
 
         Args:
             details: mode, scope, operator, reason, versions, environment, window, approver, participants, and
@@ -81,6 +82,8 @@ class Drill:
             killed_drill = self._read_journal()
             if killed_drill is not None and self._record_file(killed_drill).exists():
                 # The drill was killed after it wrote the record. This run cannot vouch for that record.
+                remove_file(self.directory / JOURNAL)
+            elif killed_drill is not None and not _has_begun(killed_drill):
                 remove_file(self.directory / JOURNAL)
             elif killed_drill is not None:
                 add_prevented_parts(killed_drill, KILLED, Assignment(), now)
@@ -195,6 +198,16 @@ class Drill:
         self._save_journal(drill)
         return {"changed": True, "drill": drill, "part": part}
 
+    def is_canceled(self) -> bool:
+        """Return whether the operator has interrupted a prompt before the drill began. Raises FileError, DrillError."""
+        drill = self._current_drill()
+        return not self.check_mode and is_interrupted(drill.get(PENDING_RESULT_KEY, {})) and not _has_begun(drill)
+
+    def discard(self) -> None:
+        """End the drill without a record, and release the lock. Raises FileError."""
+        remove_file(self.directory / JOURNAL)
+        playbook_lock.release(self.directory, playbook_lock.current_holder(), LOCK)
+
     def finish(self, abort_reason: Optional[str], now: datetime, assignment: Optional[Assignment] = None) -> Json:
         """Write the record and release the lock.
 
@@ -274,6 +287,16 @@ class Drill:
     def _save_journal(self, drill: DrillRecord) -> None:
         if not self.check_mode:
             write_json(self.directory / JOURNAL, drill)
+
+
+def _has_begun(drill: DrillRecord) -> bool:
+    """Return whether the drill has tested or changed anything. The first step of each part does neither."""
+    result = drill.get(PENDING_RESULT_KEY, {})
+    if len(drill["parts"]) != 1 or "progress" not in result:
+        return bool(drill["parts"])
+    has_failed = bool(result.get("failure_reason")) and not is_interrupted(result)
+    steps = result["progress"]["done"].keys() - {code.name for code in PREPARATIONS}
+    return bool(steps or has_failed or result.get("skip_reason") or result.get("is_restoring"))
 
 
 def _get_failure_reason(part: Part, result: Mapping[str, Any], mode: str) -> Optional[str]:

@@ -17,7 +17,7 @@ from . import vault_steps
 
 
 def record_proof(part: RunningPart, _step: Step, outcome: Json) -> None:
-    """Record the result of sandbox.proof.prove_kit. Raises DrillError unless the data is back."""
+    """Record the result of drill.parts.prove. Raises DrillError unless the data is back."""
     checks, source = {check["id"]: check for check in outcome["proof"]["checks"]}, outcome["source"]
     lines = {name: "{title}: {result}. {detail}".format(**check) for name, check in checks.items()}
     results = {name: check["result"] for name, check in checks.items()}
