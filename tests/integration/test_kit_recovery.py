@@ -130,6 +130,8 @@ def test_one_command_gives_a_report_that_passes_the_audit_of_the_guide(lab, tmp_
     (kit / "group_vars/all/local.yml").write_text(json.dumps(own))
     shares = [(f"key share {number}.", share) for number, share in enumerate([*cluster.keys, ""], 1)]
 
+    assert "canceled" in run_in_kit(kit, "dr-drill.yml", (shares[0][0], "\x03"), rc=2).output
+    assert not list(kit.glob("dr-drills/*.json"))
     drilled = run_in_kit(kit, "dr-drill.yml", *shares)
 
     [file] = kit.glob("dr-drills/drill-*.json")
