@@ -3,6 +3,12 @@ breaking_changes:
   - >-
     Monitoring - An alert that reaches only a mail or a chat has the new verdict ``notified``, and no longer ``paged`` or ``late``.
     ``monitoring_assess_fail_on=late`` fails on it. Route the alert to a pager, or omit its row with ``monitoring_assess_skip``.
+  - >-
+    Drills - A drill with a fault stops at the risk ``shared_alertmanager_login`` if ``dr_drill_alertmanager_options`` has a password, because the hosts get it.
+    Accept the risk for a login that can only read.
+security_fixes:
+  - >-
+    Drills - The hosts of a fault get a login that ends with the fault, and none in a dry run. They got the monitoring's password, so replace that.
 bugfixes:
   - >-
     Drills - A drill that is interrupted or killed before it has done anything, such as at its first prompt, leaves no record.

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import atexit
 import fcntl
+import hmac
 import json
 import secrets
 from collections.abc import Container, Iterable, Iterator
@@ -42,7 +43,7 @@ class _State:
     Attributes:
         is_in_job: a playbook of the collection has begun, and will show the remarks at its end.
         answers: the operator's answers by their questions.
-        secret: the value of `get_secret`.
+        secret: the seed of `get_secret`.
     """
 
     is_in_job: bool = False
@@ -139,11 +140,11 @@ def ask_once(question: str, host: str = "") -> str | None:
     return answer
 
 
-def get_secret(size: int) -> str:
-    """Return `size` random bytes in hexadecimal, which are equal for all hosts of this run."""
+def get_secret(purpose: str, size: int) -> str:
+    """Return up to 32 random bytes in hexadecimal. All hosts of this run get the same ones for a purpose."""
     with _open_state() as state:
-        state.secret = state.secret or secrets.token_hex(size)
-        return state.secret
+        state.secret = state.secret or secrets.token_hex(32)
+        return hmac.digest(state.secret.encode(), purpose.encode(), "sha256")[:size].hex()
 
 
 def show_lines(lines: Iterable[Line]) -> None:

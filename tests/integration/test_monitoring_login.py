@@ -7,6 +7,7 @@ import grp
 import json
 import os
 import shutil
+import subprocess
 import sys
 import time
 from contextlib import ExitStack
@@ -15,7 +16,12 @@ from threading import Thread
 
 import pytest
 import requests
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import format_utc
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.faults.stop_condition import (
+    SPEC,
+    StopCondition,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import watchdog
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.config import (
     Secrets,
@@ -163,6 +169,19 @@ def test_the_jobs_find_the_login_without_the_variables_of_the_deployment(tmp_pat
         # Only the task that reads the password has items whose output is hidden.
         assert ("(item=(censored" in result.output or "(item=None)" in result.output) == is_guarded, result.output
         assert not [text for text in (PASSWORD, "HTTP 401", "DEPRECATION") if text in result.output], result.output
+
+
+def test_the_login_of_a_drill_ends_without_a_restart(tmp_path, start):
+    server, lent = start(Alertmanager(tmp_path / "am", "http://127.0.0.1:1/"), is_guarded=True), "7a" * 24
+    defaults = {name: spec.get("default") for name, spec in SPEC.items()} | {"urls": [server.url]}
+    condition = StopCondition(defaults | {"url_username": files.DRILL_USERNAME, "url_password": lent})
+    files.add_drill_user(lent)
+    condition.start()
+    subprocess.run(files.build_revocation(), check=True)
+    with pytest.raises(DrillError, match="HTTP 401"):
+        condition.start()
+    assert not files.store_password(PASSWORD, check_mode=False)
+    assert StopCondition(defaults | {"lacks_login": True}).describe_standing() == ""
 
 
 @pytest.fixture

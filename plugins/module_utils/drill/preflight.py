@@ -19,6 +19,11 @@ from .history import earlier
 from .history.fields import SURVEY, SURVEY_VERSION
 from .settings import PARTS, STOP_NOTHING, Json, Settings, is_command
 
+_SHARED_LOGIN = Risk(
+    "shared_alertmanager_login",
+    "Each host of a fault gets the password in dr_drill_alertmanager_options, which stays valid after the drill.",
+)
+
 
 def check(settings: Settings, now: datetime, consent: Consent) -> Json:
     """Return the values for the record, and the ``failover_hosts`` and ``vault_hosts`` if those plays must run.
@@ -30,6 +35,9 @@ def check(settings: Settings, now: datetime, consent: Consent) -> Json:
         raise DrillError(f"{' '.join(problems)} The drill was not started.")
     if settings.affects_production:
         consent.require(_describe_outage(settings))
+    has_own_password = settings.alertmanager_login.get("url_password") and not settings.login_lenders
+    if settings.mode == "drill" and has_own_password and any(map(settings.list_watching_urls, settings.scope)):
+        consent.require(_SHARED_LOGIN)
     window = f"{settings.window['begin']} to {settings.window['end']}" if settings.affects_production else ""
     hosts: Json = {}
     if "failover" in settings.scope:

@@ -49,6 +49,8 @@ class Code(Enum):
     CHECK_RECEIVER = "Check that the receiver responds"
     ROLL_BACK_EARLIER = "Roll back any fault left by a killed drill"
     CHECK_FAULT = "Check that the fault can be injected"
+    LEND_LOGIN = "Let Alertmanager accept a login that ends with the fault"
+    REVOKE_LOGIN = "End the login of the fault's hosts"
     INJECT = "Inject the fault"
     ROLL_BACK = "Roll back the fault"
     ENSURE_ROLLED_BACK = "Make sure that the fault is rolled back"
@@ -311,6 +313,7 @@ def _cleanup(part: str, settings: Settings, progress: Progress) -> Iterator[Step
     if progress.dry_run:
         return
     yield from _for_each_fault_host(Code.ENSURE_ROLLED_BACK, part, settings)
+    yield from _for_each_lender(Code.REVOKE_LOGIN, part, settings)
     if part == "alerting":
         yield from _for_each_alertmanager(Code.RESOLVE_ALERT, settings)
     if part == "host_detection":
@@ -331,8 +334,14 @@ def _cleanup(part: str, settings: Settings, progress: Progress) -> Iterator[Step
 
 
 def _inject(part: str, settings: Settings, dry_run: bool) -> Iterator[Step]:
+    if not dry_run:
+        yield from _for_each_lender(Code.LEND_LOGIN, part, settings)
     for code in [Code.CHECK_FAULT] if dry_run else [Code.ROLL_BACK_EARLIER, Code.INJECT]:
         yield from _for_each_fault_host(code, part, settings)
+
+
+def _for_each_lender(code: Code, part: str, settings: Settings) -> list[Step]:
+    return [Step(code, "on_host", host) for host in settings.login_lenders if settings.list_watching_urls(part)]
 
 
 def _for_each_fault_host(code: Code, part: str, settings: Settings) -> list[Step]:

@@ -141,6 +141,8 @@ class Settings(declaration.Settings):
     records: str = ""
     has_signature: bool = False
     alertmanager_ca_cert: str = ""
+    login_lenders: Sequence[str] = ()
+    lent_password: str = ""
     vault_connection: VaultConnection = field(default_factory=VaultConnection)
     production_hosts: Sequence[str] = ()
     has_second_site: bool = False
@@ -239,6 +241,11 @@ class Settings(declaration.Settings):
     def alertmanager_login(self) -> Json:
         """The user name and the password for Alertmanager, as module options."""
         return {key: value for key, value in self.alertmanager_options.items() if key.startswith("url_")}
+
+    def list_watching_urls(self, part: str) -> Sequence[str]:
+        """Return the Alertmanagers that the hosts of a part's fault query for its stop condition."""
+        fault = self.fault(part)
+        return list(fault.get("alertmanagers", self.alertmanagers)) if fault else []
 
     def to_alertmanager(self, **options: object) -> Json:
         """Return the options of a module that calls Alertmanager."""

@@ -412,6 +412,11 @@ BY_JOB = {
             rule=Rule.PURPOSE,
             variable="dr_drill_confirm",
         ),
+        Kind(
+            "shared_alertmanager_login",
+            "The hosts of a drill's fault get your password for Alertmanager, which stays valid afterward.",
+            "Accept this for a login that can only read. For a server of deploy_monitoring, set no password.",
+        ),
     ),
     "Logs": (
         Kind(

@@ -116,7 +116,8 @@ def run_step(task: Task, part: str, step: Json, outcome: Mapping[str, Any] = EMP
 def ensure_fault(task: Task, part: str, state: str) -> Result:
     """Bring the fault of a part into a state on the task's host."""
     with reading_settings(task) as settings:
-        return task.call("drill.faults.fault_tasks.ensure_fault", {**fault_options(part, settings), "state": state})
+        options = fault_options(part, settings, injects=state == "injected" and not task.check_mode)
+        return task.call("drill.faults.fault_tasks.ensure_fault", {**options, "state": state})
 
 
 @on_controller

@@ -17,17 +17,18 @@ from ...filter.controller_path import controller_path
 from ...module_utils.base.errors import CustodesError, LogsError
 from ...module_utils.drill.plan.values import apply_plan
 from ...module_utils.drill.settings import Json, Settings, VaultConnection
-from ...module_utils.monitoring.login.files import USERNAME
+from ...module_utils.monitoring.login.files import PASSWORD_BYTES, USERNAME
 from ...module_utils.settings.declaration import Basis, Variables
 from ...module_utils.vault.catalog.request import LATEST
 from ...module_utils.vault_api.sites.record import GROUPS
+from .. import run_state
 from ..ansible_core import to_plain
 from ..door.task import Task
 from ..inputs.paths import operator_path
 from ..inputs.texts import merged_default
 from ..inputs.variables import Reader
 from ..logs.searches import find_shared_search
-from ..monitoring.login import find_drill_password
+from ..monitoring.login import find_drill_password, list_lenders
 from ..values import hide
 
 _CERTIFICATE, _KEY = "vault_recovery_auth.cert_auth_public_key", "vault_recovery_auth.cert_auth_private_key"
@@ -113,6 +114,13 @@ def _add_password(settings: Settings) -> Settings:
     """Neither the plan nor the kit has the generated password, so each run reads it from the servers."""
     options = settings.alertmanager_options
     has_own_login = options.get("url_password") or options.get("url_username", USERNAME) != USERNAME
-    password = "" if has_own_login else find_drill_password(settings.alertmanagers, settings.hostvars["localhost"])
-    login = {"url_username": USERNAME, "url_password": password} if password else {}
-    return replace(settings, alertmanager_options={**options, **login})
+    controller = settings.hostvars["localhost"]
+    password = "" if has_own_login else find_drill_password(settings.alertmanagers, controller)
+    if not password:
+        return settings
+    return replace(
+        settings,
+        alertmanager_options={**options, "url_username": USERNAME, "url_password": password},
+        login_lenders=list_lenders(controller),
+        lent_password=run_state.get_secret("drill", PASSWORD_BYTES),
+    )

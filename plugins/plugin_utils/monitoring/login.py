@@ -247,6 +247,12 @@ def find_drill_password(urls: Sequence[str], variables: Mapping[str, Any]) -> st
     return order.choose_password(hosts) if are_known else ""
 
 
+def list_lenders(variables: Mapping[str, Any]) -> list[str]:
+    """Return the hosts whose Alertmanager has the estate's password, and so can accept a login for a drill."""
+    items = [result[_ITEM] for result in _list_results(variables) if result[_ITEM].get("has_alertmanager")]
+    return sorted({item["name"] for item in items} & _find_holders(variables).keys())
+
+
 @as_lookup
 def provide_password(*, variables: Mapping[str, Any]) -> str:
     """Return the password for the host of a server, which is new if no host has one. Raises AlertingError."""
@@ -255,7 +261,7 @@ def provide_password(*, variables: Mapping[str, Any]) -> str:
     own = _read_hosts(variables).get(variables["inventory_hostname"])
     if own and own.problem and not own.is_guarded:
         raise AlertingError(f"Cannot tell whether the monitoring has a password, because {own.problem}")
-    return find_password(variables=variables) or run_state.get_secret(files.PASSWORD_BYTES)
+    return find_password(variables=variables) or run_state.get_secret("monitoring", files.PASSWORD_BYTES)
 
 
 @as_lookup

@@ -122,3 +122,12 @@ def test_fault_passes_its_own_settings_on(tmp_path):
     wanted = {"cluster": "c", "expected_alerts": [{"team": "shop"}], "url_password": "p", "ca_cert_content": "PEM"}
     assert wanted.items() <= options["stop_condition"].items()
     assert "stop_condition" not in fault_options("logs", settings(logs_fault={**fault, "alertmanagers": []}))
+
+
+@pytest.mark.parametrize(("injects", "password"), [(True, "lent"), (False, None)])
+def test_the_hosts_of_a_fault_never_get_the_generated_password(injects, password):
+    login = {"alertmanager_options": {"url_username": "custodes", "url_password": "lasting"}}
+    given = settings(login_lenders=["mon-1"], lent_password="lent", **login)
+    options = fault_options("logs", given, injects=injects)
+    assert options["stop_condition"].get("url_password") == password
+    assert "lasting" not in str(options)

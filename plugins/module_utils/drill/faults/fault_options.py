@@ -14,6 +14,7 @@ from ...base.disk.files import explain, read_regular
 from ...base.errors import FileError
 from ...base.untrusted import MAX_BYTES
 from ...formats.pem import decode_certificates
+from ...monitoring.login.files import DRILL_USERNAME
 from ...net.addresses import split_host_port
 from ..settings import Json, Settings
 from .fault_commands import FAULT_TYPES
@@ -39,15 +40,23 @@ _ANYWHERE = {
 }
 
 
-def fault_options(part: str, settings: Settings) -> Json:
-    """Return all options except the state. Raises FileError if the CA file of Alertmanager cannot be read."""
+def fault_options(part: str, settings: Settings, *, injects: bool = True) -> Json:
+    """Return all options except the state. Raises FileError if the CA file of Alertmanager cannot be read.
+
+    Only a host that `injects` the fault gets a password. A check and a rollback need none.
+    """
     fault = settings.fault(part)
-    urls = fault.get("alertmanagers", settings.alertmanagers)
+    urls = settings.list_watching_urls(part)
+    login = settings.alertmanager_login
+    if login and not injects:
+        login = {"lacks_login": True}
+    elif settings.login_lenders:
+        login = {"url_username": DRILL_USERNAME, "url_password": settings.lent_password}
     options = {
         **{name: fault.get(name) for name in FAULT_TYPES},
         "name": part.replace("_", "-"),
         "directory": fault.get("directory"),
-        "stop_condition": {"urls": urls, **_stop_condition(part, settings)} if urls else None,
+        "stop_condition": {"urls": urls, **login, **_stop_condition(part, settings)} if urls else None,
         "rollback_after": settings.rollback_after,
         "wait": settings.fault_wait,
     }
@@ -72,7 +81,6 @@ def _stop_condition(part: str, settings: Settings) -> Json:
     if part == "monitoring":
         on_target.append({"alertname": re.escape(settings.monitoring_labels["alertname"])})
     return {
-        **settings.alertmanager_login,
         **({"ca_cert_content": read_ca(settings.alertmanager_ca_cert)} if settings.alertmanager_ca_cert else {}),
         **({"cluster": fault["cluster"]} if "cluster" in fault else {}),
         "labels": settings.abort_labels,

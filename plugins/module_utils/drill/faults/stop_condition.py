@@ -28,6 +28,7 @@ SPEC: dict[str, dict[str, Any]] = {
     "ca_cert_content": {"type": "str"},
     "url_username": {"type": "str"},
     "url_password": {"type": "str", "no_log": True},
+    "lacks_login": {"type": "bool", "default": False},
     "labels": {"type": "dict", "default": {}},
     "ignore": {"type": "list", "elements": "str", "default": ["Watchdog"]},
     "expected_alerts": {"type": "list", "elements": "dict", "default": []},
@@ -54,7 +55,8 @@ class StopCondition:
     Args:
         options: see SPEC. An alert with the ``labels`` ends the fault, unless it is in ``ignore`` or expected.
             ``expected_alerts`` map labels to regular expressions. ``target_alerts`` have the same format, and are
-            expected only for the ``instances`` or the pods of the stopped service.
+            expected only for the ``instances`` or the pods of the stopped service. A rehearsal
+            ``lacks_login``, and only checks that Alertmanager responds. Its controller reads the alerts.
         kubernetes: ``workload`` and ``namespace`` of a Kubernetes fault.
         clock: returns monotonic seconds.
 
@@ -175,6 +177,8 @@ class StopCondition:
         return self._list_unexpected(alertmanager, inhibited=False) if earlier and not firing else firing
 
     def _list_unexpected(self, alertmanager: Alertmanager, *, inhibited: bool) -> set[_LabelSet]:
+        if self._options["lacks_login"] and alertmanager.demands_login():
+            return set()
         wanted = {name: str(value) for name, value in self._options["labels"].items()}
         alerts = filter_by_labels(alertmanager.list_active_alerts(inhibited=inhibited), wanted)
         return {frozenset(alert["labels"].items()) for alert in alerts if not self.is_expected(alert["labels"])}

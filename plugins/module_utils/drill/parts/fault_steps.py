@@ -60,6 +60,26 @@ def _summarize(by_host: Mapping[str, Json]) -> Json:
     return {**summary, "fault": fault}
 
 
-STEPS: StepTable = dict.fromkeys(
-    (Code.CHECK_FAULT, Code.INJECT, Code.ROLL_BACK, Code.ENSURE_ROLLED_BACK), _record_fault
-)
+def _lend_login(part: RunningPart, step: Step, _outcome: Json) -> None:
+    settings = part.settings
+    # The rollback timer of each host starts with its own injection.
+    duration = settings.rollback_after + 2 * settings.fault_wait * len(settings.list_fault_hosts(part.name))
+    _call_lender(part, step, "lend", {"password": settings.lent_password, "duration": duration})
+
+
+def _revoke_login(part: RunningPart, step: Step, _outcome: Json) -> None:
+    _call_lender(part, step, "revoke", {})
+
+
+def _call_lender(part: RunningPart, step: Step, function: str, arguments: Json) -> None:
+    """One Alertmanager is enough for the stop condition, and the login expires without a revocation too."""
+    result = part.calls.call(f"monitoring.login.loan.{function}", arguments, False)
+    if result.get("failed"):
+        part.record({"deviations": [f"Cannot {function} the drill's login on {step.host}: {result.get('msg')}"]})
+
+
+STEPS: StepTable = {
+    **dict.fromkeys((Code.CHECK_FAULT, Code.INJECT, Code.ROLL_BACK, Code.ENSURE_ROLLED_BACK), _record_fault),
+    Code.LEND_LOGIN: _lend_login,
+    Code.REVOKE_LOGIN: _revoke_login,
+}

@@ -60,6 +60,10 @@ class Alertmanager:
         self._send = send
         self._url = url
 
+    def demands_login(self) -> bool:
+        """Return whether the server refuses this client. Raises AlertingError if it does not respond."""
+        return self._send("GET", "/api/v2/receivers")[0] in (401, 403)
+
     def list_active_alerts(self, *, inhibited: bool = False) -> list[dict[str, Any]]:
         """Return labels, annotations and startsAt of firing alerts that are neither silenced nor inhibited.
 

@@ -20,9 +20,10 @@ from contextlib import suppress
 from ...base.disk import owned_files
 from ...base.disk.paths import set_up_directory
 from ...base.errors import AlertingError, FileError
-from ...base.untrusted import MAX_BYTES
+from ...base.untrusted import MAX_BYTES, load_json
 
 USERNAME = "custodes"
+DRILL_USERNAME = "custodes-drill"
 PASSWORD_BYTES = 24
 DIRECTORY = "/etc/custodes/monitoring"
 PASSWORD_FILE = f"{DIRECTORY}/password"
@@ -73,6 +74,18 @@ def store_password(password: str, *, check_mode: bool) -> bool:
         f"{DIRECTORY}/netrc": f"machine localhost login {USERNAME} password {password}\n",
     }
     return _write(secrets, 0o640, check_mode)
+
+
+def add_drill_user(password: str) -> None:
+    """Add the user of loan.py. It comes first, so that the JSON stays valid without its line."""
+    config = load_json(read_text(WEB_CONFIG), dict)
+    users = {DRILL_USERNAME: hash_password(password), USERNAME: config["basic_auth_users"][USERNAME]}
+    _write({WEB_CONFIG: _serialize({**config, "basic_auth_users": users})}, 0o640, check_mode=False)
+
+
+def build_revocation() -> list[str]:
+    """Return the command that removes the user of loan.py."""
+    return ["/bin/sed", "-i", f"/{DRILL_USERNAME}/d", WEB_CONFIG]
 
 
 def store_gossip_key(pem: str, *, check_mode: bool) -> bool:

@@ -19,7 +19,7 @@ from ...base.disk.paths import set_up_directory
 from ...base.errors import AlertingError
 from ...base.host.commands import Runner
 from ...base.host.systemd import Systemd
-from .files import DIRECTORY, GOSSIP_CONFIG, WEB_CONFIG, read_text
+from .files import DIRECTORY, GOSSIP_CONFIG, WEB_CONFIG, build_revocation, read_text
 
 UNITS = "/etc/systemd/system"
 DEFAULTS = "/etc/default"
@@ -98,6 +98,9 @@ class Unit:
     def apply(self, arguments: Sequence[str], wait: Callable[[], None]) -> None:
         """Restart the service with the arguments. If that or `wait` raises AlertingError, restore the previous ones."""
         header = "# Written by custodes.security_dr.\n[Service]\nExecStart=\n"
+        if any(DIRECTORY in argument for argument in arguments):
+            # After a power cut, no timer is left to end the login of a drill.
+            header += f"ExecStartPre=-+{' '.join(build_revocation())}\n"
         try:
             self._restart(header + self._format_command(arguments) if arguments else "")
             # systemd reports a successful start even if the process exits a moment later.
