@@ -100,6 +100,7 @@ def prepare_recovery(sites: Sites, directory: Path) -> Playbook:
         vault_key_shares=sites.key_shares,
         vault_recovery_canaries=[SECRET],
         vault_recovery_origin_isolated=True,
+        vault_recovery_method="write",
     )
     return replace(playbook, inventory=inventory)
 

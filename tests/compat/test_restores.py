@@ -30,7 +30,7 @@ def switch_server(origin: Origin, program: Program) -> None:
         node.command = [str(binary(program)), *node.command[1:]]
 
 
-def recover(origin: Origin, directory: Path, method: str = "auto") -> Finished:
+def recover(origin: Origin, directory: Path, method: str = "write") -> Finished:
     origin.cluster.wipe_and_start()
     directory.mkdir(exist_ok=True)
     return Recovery.of(origin, directory, method=method).run()

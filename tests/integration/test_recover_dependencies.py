@@ -22,7 +22,7 @@ from lab.processes import free_port, wait_for
 from lab.recovery import Recovery
 
 
-def recovery_of(origin: Origin, directory: Path, method: str = "auto") -> Recovery:
+def recovery_of(origin: Origin, directory: Path, method: str = "write") -> Recovery:
     origin.cluster.client().sys.create_or_update_policy("recovery-verify", documented_recovery_policy())
     return Recovery.of(origin, directory, snapshot=str(directory / "snapshots"), dynamic_canaries=[], method=method)
 

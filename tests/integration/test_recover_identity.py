@@ -88,7 +88,7 @@ def test_auto_unseal_continues_with_key_shares_after_a_kill_during_the_restore(l
     assert (read_names(cluster), accessors(cluster, token)) == ([name], tokens)
 
 
-@pytest.mark.parametrize("method", ["auto", "api"])
+@pytest.mark.parametrize("method", ["write", "api"])
 def test_other_cluster_at_the_same_address_is_refused_even_with_a_valid_login(lose_cluster, method):
     cluster, _name, _token, recovery = lose_cluster(nodes=1, awskms=False)
     recovery.run(method=method, before={Step.AWAIT_LEADER: kill, Step.JOIN: kill})

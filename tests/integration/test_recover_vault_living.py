@@ -61,7 +61,7 @@ def recovery(lab, origin, target, tmp_path, monkeypatch):
 
 @pytest.mark.parametrize(
     ("method", "step"),
-    [("auto", Step.WRITE), ("api", Step.INITIALIZE)],
+    [("write", Step.WRITE), ("api", Step.INITIALIZE)],
     ids=["written", "api"],
 )
 def test_node_that_joins_the_live_cluster_after_the_preflight_is_not_restored(origin, target, recovery, method, step):

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A node in a sandbox gets written data. A program of an untested series (**simulated**) gets an upload instead."""
+"""A node in a sandbox gets written data. A program that cannot read it (**simulated**) gets an upload instead."""
 
 import base64
 import os
@@ -12,9 +12,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     RestoredNodeError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import escrow
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox import written_data
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api import products
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.mounts.secrets import check_secret
 from lab.playbook import make_origin
 from lab.restored import node_options, restore
@@ -38,7 +38,7 @@ def origin(lab):
 @pytest.fixture(params=[True, False], ids=["written", "uploaded"])
 def is_written(request, monkeypatch):
     if not request.param:
-        monkeypatch.setattr(products, "WRITABLE_SERIES", {})
+        monkeypatch.setattr(written_data, "write_database", lambda *arguments: arguments[-1].write(b"unknown" * 4096))
     return request.param
 
 
@@ -77,3 +77,12 @@ def test_the_escrow_blames_another_seal_key_and_not_the_shares(origin, options, 
     other = {"current_key": make_seal()["static"]["current_key"]}
     with pytest.raises(RestoredNodeError, match="seal has the right key"):
         make_escrow(origin, {**options, "seal_credentials": other}, tmp_path)
+
+
+def test_a_program_that_finds_no_written_data_does_not_blame_the_key_shares(lab, tmp_path, monkeypatch):
+    origin = make_origin(lab, "sandbox-shamir", nodes=1, database=False, awskms=False)
+    origin.cluster.stop()
+    monkeypatch.setattr(written_data, "write_database", lambda *_arguments: None)
+    options = node_options(lab, origin.cluster, tmp_path / "work")
+    with restore(origin.snapshots, **options, key_shares=origin.keys) as client:
+        assert check_secret(client, origin.seed.canary).readable

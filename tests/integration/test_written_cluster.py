@@ -16,7 +16,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapsho
     write_database,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.rewrite import open_snapshot
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.products import can_write_data
 
 pytestmark = pytest.mark.both_products
 
@@ -105,5 +104,3 @@ def test_the_cluster_takes_changes_outlives_its_leader_and_is_backed_up(lab, sou
         assert set(names) & {*SECRETS, "new"} == set(expected)
     finally:
         cluster.destroy()
-    if cluster.server.tested:
-        assert can_write_data(cluster.server.product, cluster.server.version)

@@ -234,6 +234,8 @@ class Origin:
         """Return the recovery playbook, which logs in with the AppRole or generates a root token from key shares."""
         defaults: dict[str, Any] = {
             "vault_recovery_snapshot": str(self.snapshots),
+            # This directory has no evidence of a restore test.
+            "vault_recovery_method": "write",
             "vault_recovery_directory": str(directory / "recovery"),
             "vault_key_shares": list(self.keys[: self.threshold]),
             "vault_recovery_canaries": [self.seed.canary, self.seed.canary_v1],

@@ -101,6 +101,7 @@ class Recovery:
             canaries=[origin.seed.canary, origin.seed.canary_v1],
             dynamic_canaries=list(origin.seed.dynamic_canaries),
             redundancy_timeout=0,
+            method="write",
         )
         return cls(change_settings(defaults, **settings), variables)
 

@@ -449,6 +449,13 @@ situations:
       'vault_snapshot_log_trusted{destination="s3"}': [1, 0, 1]
       'vault_snapshot_log_last_proof_timestamp_seconds{destination="s3"}': "now-90000"
 
+  - alert: VaultLogArchiveNodeUnready
+    fault: A standby has a log that the agent cannot read
+    near_miss: The agent has read the log half a minute ago
+    job: node
+    series:
+      vault_snapshot_log_readable_timestamp_seconds: ["now-1", "fault-1", "now-30"]
+
   - alert: VaultStandbySiteLagging
     fault: The standby site reports no current copy
     near_miss: One comparison with the leader fails

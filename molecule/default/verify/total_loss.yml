@@ -77,6 +77,7 @@
           vault_key_shares: "{{ (lookup('ansible.builtin.file', lab_directory ~ '/init.json') | from_json).recovery_keys_b64 }}"
           vault_recovery_nodes: "{{ groups['vault'] | reverse | map('extract', hostvars, 'vault_api_addr') | list }}"
           vault_recovery_canaries: [secret/dr/canary]
+          vault_recovery_method: write
 
     - name: Verify that check mode names the missing keys
       ansible.builtin.command:

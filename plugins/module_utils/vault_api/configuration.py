@@ -20,6 +20,7 @@ from .products import read_variable
 from .seal import Seal
 
 _EARLIER_KEYWORDS = {"storage": "backend", "ha_storage": "ha_backend"}
+WAL = "raft_wal"
 _FLAGS = ("-config", "--config")
 SEAL_KEYWORDS = ("hsm", "seal", "kms")
 _VARIABLE = re.compile(r"""(?ms)^[ \t]*(\w+)[ \t]*=[ \t]*(?:"((?:[^"\\]|\\.)*)"|'([^']*)'|((?:[^\n\\]|\\.)*))""")
@@ -81,9 +82,18 @@ class Configuration:
         return next((stanza.options for stanza in self._list_storages() if stanza.type == "raft"), {})
 
     @property
+    def log_store(self) -> str:
+        """The chosen format of the Raft log, WAL or ``raft_boltdb``, or "". Since Vault 2.3, the default is WAL."""
+        options = self.raft_options
+        if "log_store" in options or WAL not in options:
+            return str(options.get("log_store", "")).strip()
+        return WAL if is_true(options[WAL]) else "raft_boltdb"
+
+    @property
     def has_auto_join(self) -> bool:
         """Whether the node asks a cloud for its peers. ``retry_join`` can also be a string with JSON."""
-        return bool(re.search(r"""auto_join['"]\s*:\s*['"][^'"]""", str(self.raft_options.get("retry_join"))))
+        pattern = r"""auto_join['"]\s*:\s*['"][^'"]|auto_join_plugin['"]\s*:"""
+        return bool(re.search(pattern, str(self.raft_options.get("retry_join"))))
 
     @property
     def api_addr(self) -> str:

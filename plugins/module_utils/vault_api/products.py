@@ -52,9 +52,6 @@ ENTERPRISE_RESTORE_FIXED_IN = ("1.19.23", "1.20.17", "1.21.12", "2.1.2")
 COMPATIBLE_PRODUCTS = {((VAULT, (1, 14)), (OPENBAO, (2, 6)))}
 """Pairs of source and target versions for which a restore from one product to the other is known to work."""
 
-WRITABLE_SERIES = {VAULT: {(1, 19), (1, 21), (2, 0)}, OPENBAO: {(2, 6), (2, 7)}}
-"""The series whose servers were tested on a data directory that this collection wrote. Its format is internal."""
-
 ROOT_NAMESPACE_PATH = re.compile(
     r"/?v1/sys/(audit|config/state|generate-root|health|init|leader|seal-status|step-down|storage|unseal)(/|$)"
 )
@@ -115,11 +112,9 @@ def has_namespaces(product: Optional[str], version: str) -> bool:
     return not version or is_enterprise(version) or _is_at_least(NAMESPACES_SINCE, product, version)
 
 
-def can_write_data(product: Optional[str], version: Optional[str]) -> bool:
-    """Return whether the server is known to start on a data directory that was written from a snapshot."""
-    if not product or not version or is_enterprise(version):
-        return False
-    return parse_version(version)[:2] in WRITABLE_SERIES.get(product, ())
+def format_program(product: Optional[str], version: Optional[str]) -> str:
+    """Return the name of a server program, such as ``OpenBao 2.7.2``, or "" if a part of it is unknown."""
+    return f"{product} {version}" if product and version else ""
 
 
 def find_restore_fix(product: str, version: str) -> Optional[str]:

@@ -91,10 +91,12 @@ argument_specs:
         default: false
       vault_recovery_method:
         description:
-          - How empty nodes get the snapshot. V(auto) writes their data directories where that is possible, and otherwise uses the server's API.
+          - How empty nodes get the snapshot. V(auto) writes their data directories if a restore test has proven that with their server version.
+            Otherwise, it uses the server's API.
+          - V(write) writes them without such a test, for example from a single snapshot file.
           - V(api) always takes the vendor's way. It initializes a temporary cluster, and uploads the snapshot to it.
         type: str
-        choices: [auto, api]
+        choices: [auto, api, write]
         default: auto
         version_added: 2.0.0
       vault_recovery_drop_leases:

@@ -105,6 +105,7 @@
       {{ [vault_server_seal_type] + __vault_server_extra_settings.seal_types
       + vault_server_environment | dictsort | selectattr(0, 'in', ['VAULT_SEAL_TYPE', 'BAO_SEAL_TYPE']) | map('last') | select | list }}
     protects_seal: "{{ vault_server_protect_data | bool }}"
+  register: __vault_server_checked
 
 - name: Check whether the host has Raft data
   ansible.builtin.stat:

@@ -77,6 +77,9 @@ __vault_server_unseal_advice: >-
   To unseal the nodes, set vault_server_unseal_keys. Or run 'bao operator unseal' with the cluster's key shares on one node after the other.
   Then run the playbook again, which checks that no node of this site votes.
 __vault_server_has_data: "{{ __vault_server_data.stat.exists | default(false) }}"
+__vault_server_keeps_old_log: >-
+  {{ vault_server_product == 'vault' and __vault_server_checked.keeps_old_log | default(false)
+  and 'raft_wal' not in vault_server_raft and 'log_store' not in vault_server_raft }}
 # Only an empty node joins. A node with data keeps its setting, so that a failover causes no restart at the next deployment.
 __vault_server_joins_other_site: >-
   {{ __vault_server_site | length > 0

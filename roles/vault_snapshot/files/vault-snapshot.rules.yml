@@ -83,6 +83,15 @@ groups:
       summary: The log archive in {{ $labels.destination }} has failed its proof, or has no recent one.
       description: A recovery may get only the data of the last snapshot. The reason is in the journal of custodes-raft-log.service on the leader.
       runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-log-archive-lagging.md
+  - alert: VaultLogArchiveNodeUnready
+    expr: abs(timestamp(vault_snapshot_log_readable_timestamp_seconds) - vault_snapshot_log_readable_timestamp_seconds) > 60
+    for: 5m
+    labels:
+      severity: warning
+    annotations:
+      summary: '{{ $labels.instance }} cannot archive the Raft log of Vault.'
+      description: While this node leads, a recovery gets only the data of the last snapshot. The reason is in its journal of custodes-raft-log.service.
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-log-archive-lagging.md
   - alert: VaultStandbySiteLagging
     expr: group by (cluster, vault) (last_over_time(vault_site_active[10m])) unless on (cluster, vault) time() - vault_site_copy_timestamp_seconds <= vault_site_copy_max_age_seconds
     for: 80s

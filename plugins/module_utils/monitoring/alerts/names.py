@@ -29,7 +29,8 @@ DISTINCT_NAMES = (
     "VaultPkiCrlExpiring|VaultPkiIssuerExpiring|VaultPkiNotSeen|VaultRequestsFailing|"
     "VaultRestoreTestFailed|VaultRestoreTestStale|VaultSnapshotDestinationFailed|VaultSnapshotFailed|"
     "VaultSnapshotMetricsMissing|VaultSnapshotShrinking|VaultSnapshotStale|VaultStandbySiteLagging|"
-    "VaultDiskTooSmall|VaultLeasesGrowing|VaultRestoreTestSlow|VaultAuditDeviceDisabled|VaultBucketAtRisk"
+    "VaultDiskTooSmall|VaultLeasesGrowing|VaultRestoreTestSlow|VaultAuditDeviceDisabled|VaultBucketAtRisk|"
+    "VaultLogArchiveNodeUnready"
 )
 COMPONENTS = "alertmanager|certificates|fluent_bit|grafana|loki|prometheus|vault"
 LABELS = (

@@ -27,6 +27,7 @@ class Host:
         is_leader_only: whether its agent skips the snapshot while another node leads.
         is_node: whether the inventory has it in a group of Vault nodes.
         audit_files: those that its server shows.
+        server_mark: identifies the program and the seal of that server, or "".
         shippers: its log shippers, or None if it was not inspected.
     """
 
@@ -40,6 +41,7 @@ class Host:
     audit_files: Sequence[str] = ()
     shippers: Shippers | None = None
     access_problem: str = ""
+    server_mark: str = ""
 
     def runs_peer(self, node_id: str, peer_host: str) -> bool:
         """Return whether a Raft peer is on this host. Names count only if the server's ID was not seen."""
@@ -58,6 +60,7 @@ def describe_host(name: str, url: str, facts: Mapping[str, Any]) -> Host:
         list(filter(None, aliases)),
         audit_files=server.get("audit_files", ()),
         shippers=facts.get("shippers"),
+        server_mark=server.get("mark", ""),
     )
     config = facts.get("configs", {}).get("snapshot")
     if not config:

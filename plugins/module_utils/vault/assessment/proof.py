@@ -9,7 +9,19 @@ from dataclasses import replace
 
 from ...base.times import format_utc
 from ..catalog.trials.evidence import summarize, summarize_cluster
-from ..catalog.trials.proven import COUNTS, ESCROW, LOGIN, SECRET, SHARES, Trial, find_escrow_proofs, judge, make_trial
+from ..catalog.trials.proven import (
+    COUNTS,
+    ESCROW,
+    LOGIN,
+    SECRET,
+    SHARES,
+    Servers,
+    Trial,
+    find_escrow_proofs,
+    judge,
+    judge_servers,
+    make_trial,
+)
 from ..snapshot.manifest import Manifest
 from ..snapshot.passport import describe_rotation, get_passport
 from .estate import SURVIVES, UNKNOWN, Estate, Verdict
@@ -25,7 +37,8 @@ def add_restores(estate: Estate, snapshot: Snapshot, verdict: Verdict) -> Verdic
         return replace(verdict, proven_at=snapshot.made_at)
     passport = {**snapshot.passport, "newer_key_id": get_passport(_summarize_today(estate))["newer_key_id"]}
     subject = summarize({**snapshot.manifest, "taken_at": format_utc(snapshot.taken_at), "passport": passport})
-    standing = judge(_list_trials(estate), subject, estate.now)
+    marks = [host.server_mark for host in estate.hosts or () if host.server_mark]
+    standing = judge_servers(_list_trials(estate), subject, estate.now, Servers(estate.cluster.version, marks))
     if loss := _describe_loss(estate):
         return _doubt(verdict, loss, "")
     if failure := standing.describe_failure():

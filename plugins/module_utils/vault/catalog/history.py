@@ -15,7 +15,7 @@ from ..stores.base import Store
 from .copies import iter_valid_copies
 from .inventory import take_inventory
 from .trials.evidence import read_trials, summarize
-from .trials.proven import Standing, Trial, judge
+from .trials.proven import Servers, Standing, Trial, judge_servers
 
 
 class History(TypedDict):
@@ -46,6 +46,6 @@ def read_history(store: Store) -> History:
     return history
 
 
-def judge_newest(history: History, logins_since: int) -> Standing:
-    """Return whether the newest snapshot is proven now."""
-    return judge(history["trials"], history["snapshot"], time.time(), logins_since=logins_since)
+def judge_newest(history: History, logins_since: int, today: Servers) -> Standing:
+    """Return whether the newest snapshot is proven now, for these servers."""
+    return judge_servers(history["trials"], history["snapshot"], time.time(), today, logins_since)

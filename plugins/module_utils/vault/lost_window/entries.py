@@ -37,7 +37,7 @@ _EXPORTED_TEXTS = ("line", "_raw", "textPayload")
 """Fields in which the exports of Loki, Splunk and Google Cloud have a line, which can be a log shipper's record."""
 _EXPORTED_RECORDS = ("hits", "_source", "data", "result", "results", "events", "jsonPayload")
 """Fields in which the exports of log stores have their records."""
-_FIELDS = {"time", "type", "auth", "request", "response", "error", "forwarded", "forwarded_from"}
+_FIELDS = {"time", "type", "auth", "request", "response", "error", "forwarded", "forwarded_from", "forwarding"}
 _DIGEST_KEY = os.urandom(32)
 _EMPTY: Mapping[str, Any] = {}
 
@@ -247,7 +247,9 @@ def _read_entry(document: Mapping[str, Any], envelope: Mapping[str, Any]) -> Uni
     response = get_object(document, "response")
     data = get_object(response, "data")
     status = data.get("http_status_code")
-    has_failed = bool(document.get("error")) or ("error" in data and len(data) < 3)
+    # A standby that passes a request on logs an error, or since OpenBao 2.8 this flag. The leader logs the result.
+    is_passed_on = document.get("forwarding") in (True, "true")
+    has_failed = bool(document.get("error")) or is_passed_on or ("error" in data and len(data) < 3)
     has_failed = has_failed or (isinstance(status, int) and status >= 400)
     auth = get_object(document, "auth")
     return Entry(request_id, time, kind == "response", has_failed, auth, request, response, envelope)

@@ -18,16 +18,18 @@ from ...base.errors import RecoveryError, VaultConfigError
 from ...base.host.commands import Runner
 from ...base.host.systemd import Systemd
 from ...report.model import Remark
-from ...vault_api.configuration import is_true
+from ...vault_api.configuration import Configuration, is_true
 from ...vault_api.products import read_variable
+from . import log_directory
 from .agent.status import find_agent
 from .checks import inspect_server
 from .lock import RECOVERY_LOCK, lock_node
+from .membership import is_unserved
 from .new_host.isolation import is_isolated
 from .origin_query import query_nodes
 from .raft_data import PEERS, UPLOAD_DIRECTORY
 from .server.config import read_configuration
-from .server.identity import read_identity
+from .server.identity import Identity, read_identity
 from .server.process import ServerProcess, find_data_directory, find_server
 
 if TYPE_CHECKING:
@@ -41,17 +43,22 @@ class Membership(TypedDict):
 
     Attributes:
         id, address: its node ID, and the host and the port of its cluster address.
-        has_wal, is_non_voter: its settings raft_wal and retry_join_as_non_voter.
+        is_unserved: none of its listeners accepts a connection to that address.
+        is_non_voter: its setting retry_join_as_non_voter.
+        doubt: why the recovery cannot be sure of its files or its place, as the predicate of a sentence.
         peers_file: the path of a peers.json in its data directory.
         upload_bytes: the free space for an uploaded snapshot.
+        log_bytes: the free space of its directory raft/, or None unless that is on a mount of its own.
     """
 
     id: str
     address: str
-    has_wal: bool
+    is_unserved: bool
     is_non_voter: bool
+    doubt: str
     peers_file: str
     upload_bytes: int
+    log_bytes: int | None
 
 
 @dataclass(frozen=True)
@@ -118,19 +125,40 @@ def inspect_node(
 
 def _read_membership(server: ServerProcess) -> Membership | None:
     try:
-        config = read_configuration(server)
-        upload_bytes = shutil.disk_usage(UPLOAD_DIRECTORY).free
+        return describe_membership(server, read_configuration(server))
     except (VaultConfigError, OSError):
         return None
-    identity, options = read_identity(server, config), config.raft_options
+
+
+def describe_membership(server: ServerProcess, config: Configuration) -> Membership:
+    """Return the facts of a server. One that does not run has the process ID 0. Raises OSError."""
+    identity = read_identity(server, config)
+    data_path = identity.open_path if server.pid else identity.data_path
     has_variable = bool(read_variable(server.environment, "RAFT_RETRY_JOIN_AS_NON_VOTER"))
-    peers_file = Path(identity.open_path, PEERS)
-    has_peers_file = bool(identity.open_path) and os.path.lexists(peers_file)
+    peers_file = Path(data_path, PEERS)
+    has_peers_file = bool(data_path) and os.path.lexists(peers_file)
+    doubt = _find_doubt(server, identity)
     return Membership(
         id=identity.node_id,
         address=identity.cluster_address,
-        has_wal=is_true(options.get("raft_wal")),
-        is_non_voter=has_variable or is_true(options.get("retry_join_as_non_voter")),
+        is_unserved=not doubt and is_unserved(identity.cluster_address, config),
+        is_non_voter=has_variable or is_true(config.raft_options.get("retry_join_as_non_voter")),
+        doubt=doubt,
         peers_file=str(peers_file) if has_peers_file else "",
-        upload_bytes=upload_bytes,
+        upload_bytes=shutil.disk_usage(UPLOAD_DIRECTORY).free,
+        log_bytes=log_directory.read_own_space(data_path) if data_path else None,
     )
+
+
+def _find_doubt(server: ServerProcess, identity: Identity) -> str:
+    is_openbao = "bao" in os.path.basename("".join(server.arguments[:1]))
+    for name in ("BAO_CLUSTER_ADDR", "BAO_RAFT_NODE_ID", "BAO_RAFT_PATH"):
+        if name in server.environment and not is_openbao:
+            return f"has the variable {name}, which only OpenBao reads"
+    paths = identity.open_path, identity.data_path
+    if all(paths) and not (os.path.isdir(identity.data_path) and os.path.samefile(*paths)):
+        return f"has its database in {identity.open_path}, but the path {identity.data_path} in its configuration"
+    entries = [os.path.join(identity.data_path, log_directory.NAME, name) for name in log_directory.ENTRIES]
+    if links := list(filter(os.path.islink, entries)):
+        return f"has the link {links[0]}, which is not followed"
+    return ""

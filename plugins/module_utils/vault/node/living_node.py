@@ -16,6 +16,7 @@ from ...base.host.commands import Runner
 from ...base.host.systemd import Systemd
 from ...formats.hcl import MAX_LENGTH
 from ...vault_api.configuration import Configuration, parse_environment
+from .agent.units import RAFT_LOG
 from .server.config import read_configuration
 from .server.identity import Identity, read_identity
 from .server.process import ServerProcess, find_server
@@ -54,6 +55,20 @@ def check(run: Runner, wanted: Deployment) -> None:
         _check_identity(present.source, identity, wanted, holders)
         if wanted.protects_seal:
             _check_seal(present, wanted)
+
+
+def keeps_old_log(wanted: Deployment) -> bool:
+    """Return whether Vault must be told to keep its log in raft.db, the only format that the log archive reads.
+
+    Since Vault 2.3, a node without that file gets raft_wal. A node with data and without an archive is left as it is,
+    because the setting needs a restart.
+    """
+    if Path(wanted.data_path, "raft/wal").exists() and not Path(wanted.data_path, "raft/raft.db").exists():
+        # The node would lose its log and its vote.
+        return False
+    was_chosen = bool(Configuration.parse(_read_text(wanted.config_file), wanted.config_file).log_store)
+    has_archive = any(Path("/etc/systemd/system").glob(f"{RAFT_LOG}*.service"))
+    return was_chosen or has_archive or not _has_data(wanted.data_path)
 
 
 def _iter_present(run: Runner, wanted: Deployment) -> Iterator[_Present]:

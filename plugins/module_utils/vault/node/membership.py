@@ -20,10 +20,13 @@ from ...base.errors import RecoveryError, VaultConfigError
 from ...base.host.commands import Runner
 from ...base.host.systemd import Systemd
 from ...net.addresses import resolve_name
+from ...proc.network import list_tcp_sockets
+from ...vault_api.configuration import Configuration
 from . import raft_data
 from .own_addresses import is_own
 from .server.config import read_configuration
 from .server.identity import Identity, read_identity
+from .server.listeners import Listener, list_tcp_listeners
 from .server.process import find_server
 
 
@@ -65,6 +68,31 @@ def describe_place(identity: Identity, peers: Sequence[Mapping[str, Any]]) -> Pl
     aliases = [peer["address"] for peer in peers if own and _resolve(peer["address"]) & own]
     is_local = any(is_own(ip) for ip, _port in own)
     return Place(node_id=identity.node_id, address=identity.cluster_address, aliases=aliases, is_local=is_local)
+
+
+def is_unserved(address: str, config: Configuration) -> bool:
+    """Return whether a cluster address certainly reaches no cluster port. Another host's address may be translated."""
+    try:
+        parts, listeners = urlsplit(f"//{address}"), list_tcp_listeners(config)
+        host, port = parts.hostname or "", parts.port
+    except ValueError:
+        return False
+    if port is None:
+        return bool(address)
+    if any(listener.cluster_port == port and _may_accept(listener, host) for listener in listeners):
+        return False
+    is_api_port = any(listener.port == port for listener in listeners)
+    has_proxy = not is_api_port and any(one.port == port for one in list_tcp_sockets())
+    return not has_proxy and any(is_own(ip) for ip, _port in _resolve(address))
+
+
+def _may_accept(listener: Listener, host: str) -> bool:
+    """Only IP addresses are compared, because the peers may resolve a name differently."""
+    bound = listener.get("cluster_address").rpartition(":")[0] if listener.get("cluster_address") else listener.host
+    with suppress(ValueError):
+        ip = ipaddress.ip_address(bound.strip("[]"))
+        return ip.is_unspecified or ip == ipaddress.ip_address(host)
+    return True
 
 
 def _read_identity(path: Path, run: Runner, service: str | None, port: int) -> Identity | None:

@@ -10,7 +10,9 @@ has open.
 
 from __future__ import annotations
 
+import errno
 import fcntl
+import functools
 import os
 import shutil
 import stat
@@ -30,6 +32,7 @@ from ...base.waiting import poll
 from ...formats.bolt import read_values
 from ...net.ports import probe_ports
 from ...vault_api.sites.stored_votes import CONFIGURATION, parse_configuration
+from . import log_directory
 from .raft_position import LOG, find_applied, find_logged, read_position
 
 DATABASE, PEERS = "vault.db", Path("raft", "peers.json")
@@ -233,7 +236,7 @@ def delete(path: Path, writes: bool = True) -> list[str]:
             names = [name for name in data_directory.names() if name in (DATABASE, PEERS.parts[0])]
             # The database comes first, so that it is deleted even if the directory cannot be deleted.
             for name in reversed(names) if writes else []:
-                data_directory.remove(name)
+                _try_unless_mounted(name, functools.partial(data_directory.remove, name))
     except OSError as error:
         raise FileError(f"Cannot delete Vault's data in {path}: {explain(error)}.") from error
     return names
@@ -248,7 +251,24 @@ def move_entries(data_directory: Directory, backup_name: str, entries: Sequence[
         status = data_directory.status
         set_permissions(data_directory, backup_directory, status.st_mode & 0o777, status.st_uid, status.st_gid)
         for name in entries:
-            data_directory.rename(name, backup_directory, _find_unused_name(backup_directory, name))
+            new_name = _find_unused_name(backup_directory, name)
+            rename = functools.partial(data_directory.rename, name, backup_directory, new_name)
+            if not _try_unless_mounted(name, rename):
+                with data_directory.open_subdirectory(name) as log:
+                    _copy_into(log, [*filter(log.contains, log_directory.ENTRIES)], backup_directory, new_name)
+                os.sync()
+                log_directory.clear(data_directory)
+
+
+def _try_unless_mounted(name: str, action: Callable[[], None]) -> bool:
+    """Return False if the entry is the log's mount point, which can be neither removed nor renamed."""
+    try:
+        action()
+    except OSError as error:
+        if name == log_directory.NAME and error.errno == errno.EBUSY:
+            return False
+        raise
+    return True
 
 
 def _find_unused_name(directory: Directory, name: str) -> str:

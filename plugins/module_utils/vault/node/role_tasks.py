@@ -18,9 +18,10 @@ Result = dict[str, Any]
 
 
 @on_host
-def check_node(task: HostTask, deployment: Flat[living_node.Deployment]) -> None:
-    """Fail if the deployment would harm a node with data."""
+def check_node(task: HostTask, deployment: Flat[living_node.Deployment]) -> Result:
+    """Fail if the deployment would harm a node with data. Return whether it ``keeps_old_log``."""
     living_node.check(task.run_program, deployment)
+    return {"keeps_old_log": living_node.keeps_old_log(deployment)}
 
 
 @on_host

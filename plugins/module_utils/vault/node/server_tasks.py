@@ -8,7 +8,6 @@ A recovery must not wait for the code that it does not need before Vault serves,
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any, cast
@@ -32,9 +31,6 @@ Result = dict[str, Any]
 
 _ORIGIN_SECONDS = 2.0
 _MIN_SECRET_LENGTH = 4
-
-_LOCAL_CLUSTER_ADDRESS = re.compile(rb"(?m)^Environment=.*_CLUSTER_ADDR=(\w+://)?(127\.|localhost|0\.0\.0\.0|\[::1?\])")
-"""For example, Environment=BAO_CLUSTER_ADDR=https://127.0.0.1:8201. The variable overrides the configuration."""
 
 
 @on_host
@@ -71,11 +67,6 @@ def describe_program(task: HostTask, path: str, unit_file: str) -> Result:
     tree = Tree(Account(name="root", groups=["root"], home="", shell=""), {})
     entry = tree.add_large(path)
     for drop_in in sorted(Path(f"{unit_file}.d").glob("*.conf")):
-        if _LOCAL_CLUSTER_ADDRESS.search(drop_in.read_bytes()):
-            raise RecoveryError(
-                f"Cannot rebuild this host: {drop_in} gives the server a cluster address that no peer can reach, and "
-                "Raft would keep that address. Only the program was installed. Remove that variable."
-            )
         if drop_in.name != "custodes-standby.conf":
             tree.add("secret", str(drop_in))
     program = InstalledProgram(product=found[0], version=found[1], path=entry["path"], entries=[*tree.entries.values()])

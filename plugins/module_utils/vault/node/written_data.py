@@ -16,10 +16,10 @@ from ...base.disk.files import explain
 from ...base.errors import FileError, RecoveryError
 from ...base.untrusted import DataError
 from ..snapshot.database import Member, Written, is_empty, read_written, write_database
-from .raft_data import BACKUP_PREFIX, DATABASE, PARTIAL_SUFFIX, PEERS, is_in_use, move_entries
+from . import log_directory
+from .raft_data import BACKUP_PREFIX, DATABASE, PARTIAL_SUFFIX, is_in_use, move_entries
 
 _PARTIAL = f".{DATABASE}{PARTIAL_SUFFIX}"
-_LOG_DIRECTORY = PEERS.parts[0]
 
 
 def write(path: Path, snapshot: Path, sha256: str, members: Sequence[Member]) -> None:
@@ -36,7 +36,7 @@ def write(path: Path, snapshot: Path, sha256: str, members: Sequence[Member]) ->
             # A large file takes minutes, in which someone may have started the server.
             _check_empty(directory)
             # A node that was interrupted while it joined has Raft state, but no data.
-            directory.remove(_LOG_DIRECTORY)
+            log_directory.clear(directory)
             directory.rename(_PARTIAL, directory, DATABASE)
             os.fsync(directory.handle)
         finally:
@@ -53,10 +53,10 @@ def withdraw(path: Path, timestamp: str | None) -> Path | None:
     """Remove a written database that no server has used. Any other data stays. Raises CustodesError.
 
     Args:
-        timestamp: names a subdirectory that gets the files. Without it, they are deleted.
+        timestamp: names a subdirectory that gets the database. Without it, the database is deleted.
 
     Returns:
-        That subdirectory, if it has got files.
+        That subdirectory, if it has got the database.
     """
     with _open_alone(path) as directory:
         directory.remove(_PARTIAL)
@@ -66,12 +66,11 @@ def withdraw(path: Path, timestamp: str | None) -> Path | None:
         if is_in_use(path / DATABASE):
             raise RecoveryError(f"Cannot remove {path / DATABASE}: a server has the file open. Stop that server.")
         # The database goes last, so that a killed run leaves no log without it.
-        names = [name for name in (_LOG_DIRECTORY, DATABASE) if directory.contains(name)]
+        log_directory.clear(directory)
         if timestamp is None:
-            for name in names:
-                directory.remove(name)
+            directory.remove(DATABASE)
             return None
-        move_entries(directory, BACKUP_PREFIX + timestamp, names)
+        move_entries(directory, BACKUP_PREFIX + timestamp, [DATABASE])
     return path / (BACKUP_PREFIX + timestamp)
 
 

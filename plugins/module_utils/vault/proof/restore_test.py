@@ -10,6 +10,8 @@ By default, the test also fails if a KV mount with ten or more secrets has lost 
 
 A recovery skips a snapshot whose result is ``damaged``. The result ``failed`` does not change its choice, because the
 cause can be the test's own host.
+
+The node gets a written data directory. If anything fails on that, the server's own restore decides the result.
 """
 
 from __future__ import annotations
@@ -20,7 +22,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import datetime, timezone
 from pathlib import Path
-from typing import Any, Optional, TypedDict, cast
+from typing import Any, NamedTuple, Optional, TypedDict, cast
 
 from ...base.disk.files import read_own_json, write_json
 from ...base.durations import SECONDS
@@ -42,7 +44,10 @@ from ...base.settings import Kind, read
 from ...base.times import format_now
 from ...base.untrusted import sanitize
 from ...report.model import Note, OpenPoint, Remark
+from ...vault_api.login.key_shares import is_refusal
 from ...vault_api.mounts.secrets import check_secret
+from ...vault_api.nodes.health import read_health
+from ...vault_api.products import format_program
 from ..backup.defaults import RESTORE_TEST_MAX_KEY_LOSS_PERCENT
 from ..backup.restore_schedule import ROUND_SECONDS, end_schedule, find_overdue_time
 from ..catalog.copies import isolate_store, iter_valid_copies, sort_newest_first
@@ -52,14 +57,23 @@ from ..catalog.inventory import get_likely_time, take_inventory
 from ..catalog.passed_over import omit_described
 from ..catalog.request import NEWEST, Request
 from ..catalog.trials.evidence import add_trial, read_record, summarize_found
-from ..catalog.trials.proven import COUNTS, RESTORE, RESTORE_TEST, Trial, find_last_passed_test, list_own, make_trial
+from ..catalog.trials.proven import (
+    COUNTS,
+    RESTORE,
+    RESTORE_TEST,
+    Trial,
+    find_last_passed_test,
+    list_own,
+    list_writable_programs,
+    make_trial,
+)
 from ..catalog.trials.restore_tests import DAMAGED, FAILED, PASSED, RESULTS
 from ..node.agent import units as agent_units
 from ..objects import secrets_compare, secrets_objects
 from ..sandbox.local_server import LocalServer
 from ..sandbox.node import Restored, restored_node
 from ..sandbox.node_options import NODE_SPEC, NodeOptions
-from ..sandbox.workspace import workspace
+from ..sandbox.workspace import temporary_directory, workspace
 from ..snapshot import manifest as manifests
 from ..snapshot.authentication import Keyring, Record
 from ..snapshot.manifest import Manifest, known_dependencies
@@ -68,6 +82,7 @@ from ..stores import open_store
 from ..stores.base import Store, get_restore_test_name
 from ..stores.installed import read_tested_stores
 from .mount_check import check_mounts
+from .writer_trial import finish_trial
 
 STATE_FORMAT = 1
 MIN_COMPARED_SECRETS = 10
@@ -91,6 +106,15 @@ class Report(TypedDict, total=False):
     secrets: dict[str, int]
     remarks: list[dict[str, str]]
     warnings: list[str]
+
+
+class _Outcome(NamedTuple):
+    """What a restore that has passed has shown. These are fields of `Trial`."""
+
+    secrets: dict[str, int]
+    program: str
+    server_mark: str
+    method: str
 
 
 @dataclass(frozen=True)
@@ -180,9 +204,11 @@ def skip_unless_due(settings: Settings) -> str:
     with suppress(FileError):
         history = read_history(settings.stores[0])
     tests = [trial for trial in history["trials"] if trial["by"] == RESTORE_TEST]
-    last_test = judge_newest({**history, "trials": tests}, settings.server.logins_since)
+    today = settings.server.describe()
+    last_test = judge_newest({**history, "trials": tests}, settings.server.logins_since, today)
     is_recent = time.time() - last_test.proven_at < ROUND_SECONDS
-    is_due = not is_recent or not judge_newest(history, 0).proof or Path(agent_units.RESTORE_TEST_REQUEST).exists()
+    is_proven = judge_newest(history, 0, today).proof is not None
+    is_due = not is_recent or not is_proven or Path(agent_units.RESTORE_TEST_REQUEST).exists()
     reason = settings.server.find_obstacle() if is_due else "a restore test has recently passed"
     if reason and settings.metrics_file:
         last = find_last_passed_test(tests, history["snapshot"])
@@ -217,12 +243,12 @@ def run(
     remarks: list[Remark] = []
     report["format"] = STATE_FORMAT
     report["started"] = format_now()
-    snapshot, checks, log_problem = None, [RESTORE], ""
+    snapshot, outcome, checks, log_problem = None, None, [RESTORE], ""
     try:
         try:
             with workspace(settings.node.directory, is_scheduled=is_scheduled) as directory:
                 snapshot = _download_newest(settings.stores, directory, report)
-                counts = _restore(settings, snapshot, environ, remarks)
+                outcome = _restore(settings, snapshot, environ, remarks)
         except CustodesError as error:
             if snapshot is None or not snapshot.replay:
                 raise
@@ -230,11 +256,11 @@ def run(
             log_problem = str(error)
             with workspace(settings.node.directory, is_scheduled=is_scheduled) as directory:
                 snapshot = download(settings.stores, Request.named(snapshot.copy.entry.name), directory)
-                counts = _restore(settings, snapshot, environ, remarks)
+                outcome = _restore(settings, snapshot, environ, remarks)
         baseline = {} if accept_loss else _find_baseline(settings.stores, snapshot, report, remarks)
         checks.append(COUNTS)
-        _check_losses(baseline, counts, settings.max_key_loss_percent)
-        report.update({"last_passed": int(time.time()), "secrets": counts})
+        _check_losses(baseline, outcome.secrets, settings.max_key_loss_percent)
+        report.update({"last_passed": int(time.time()), "secrets": outcome.secrets})
     except BusyError:
         raise
     except CustodesError as error:
@@ -242,7 +268,8 @@ def run(
             raise
         report.update({"result": DAMAGED if isinstance(error, ContentError) else FAILED, "problem": str(error)})
     report["seconds"] = round(time.monotonic() - started)
-    remarks += _publish(settings.stores, snapshot, report, _make_trial(settings, snapshot, report, checks), is_nightly)
+    trial = _make_trial(settings, snapshot, report, checks, outcome)
+    remarks += _publish(settings.stores, snapshot, report, trial, is_nightly)
     if log_problem and report["result"] == PASSED:
         problem = f"{report['snapshot']} passes only without its archived log, so recover it by name. {log_problem}"
         report.update({"result": FAILED, "problem": problem})
@@ -265,15 +292,43 @@ def _is_started_by_timer(environ: Mapping[str, str]) -> bool:
     return is_the_service and systemd.find(f"{agent_units.RESTORE_TEST}.timer").sub_state == "running"
 
 
-def _restore(
-    settings: Settings, snapshot: FetchResult, environ: Mapping[str, str], remarks: list[Remark]
-) -> dict[str, int]:
-    """Restore and check a snapshot, and return its numbers of secrets."""
+def _restore(settings: Settings, snapshot: FetchResult, environ: Mapping[str, str], remarks: list[Remark]) -> _Outcome:
+    """Restore and check a snapshot. Raises CustodesError."""
     remarks += map(Note, snapshot.describe_skipped())
     remarks += map(Note, omit_described(snapshot.log_notes, snapshot.to_dict()))
-    with restored_node(settings.get_node(), snapshot, environ) as node:
-        _check_content(node, settings.canaries, remarks)
-        return _count_secrets(secrets_objects.Cluster(node.client), remarks)
+    options = replace(settings.get_node(), method="write")
+    try:
+        with restored_node(options, snapshot, environ) as node:
+            return _check_node(node, settings, options, remarks)
+    except CustodesError as error:
+        if is_refusal(error):
+            raise
+        problem = str(error)
+    options = replace(options, method="api")
+    with temporary_directory(snapshot.path.parent) as other, restored_node(options, snapshot, environ, other) as node:
+        outcome = _check_node(node, settings, options, remarks)
+    text = f"Recoveries with {outcome.program} use the server's API, because it has failed on a written data directory."
+    remarks.append(Note(f"{text} The snapshot is sound. {problem}"))
+    return outcome
+
+
+def _check_node(node: Restored, settings: Settings, options: NodeOptions, remarks: list[Remark]) -> _Outcome:
+    _check_content(node, settings.canaries, remarks)
+    counts = _count_secrets(secrets_objects.Cluster(node.client), remarks)
+    health = read_health(node.client, use_token=False)
+    program = format_program(health.product, health.version)
+    method = options.method
+    needs_trial = method == "write" and not _is_writable(program, settings.stores)
+    if needs_trial and not finish_trial(node, settings.canaries, options.restore_timeout, remarks):
+        method = "api"
+    return _Outcome(counts, program, options.server_mark, method)
+
+
+def _is_writable(program: str, stores: Sequence[Store]) -> bool:
+    """A snapshot of a large database takes minutes, so only the first test with each program takes one."""
+    with suppress(FileError):
+        return program in list_writable_programs(read_record(stores[0], Keyring.of(stores)))
+    return False
 
 
 def _download_newest(stores: Sequence[Store], directory: Path, report: Report) -> FetchResult:
@@ -376,14 +431,17 @@ def _check_losses(previous: Mapping[str, int], counts: Mapping[str, int], max_pe
         )
 
 
-def _make_trial(settings: Settings, snapshot: FetchResult | None, report: Report, checks: Sequence[str]) -> Trial:
+def _make_trial(
+    settings: Settings, snapshot: FetchResult | None, report: Report, checks: Sequence[str], outcome: _Outcome | None
+) -> Trial:
     now = time.time()
     trial = make_trial(RESTORE_TEST, now, summarize_found(snapshot) if snapshot else {})
     trial["seconds"] = report["seconds"]
     if report["problem"]:
         trial.update({"failed": [*checks], "problem": report["problem"]})
-    else:
-        trial.update({"passed": [*checks], "secrets": report["secrets"]})
+    elif outcome:
+        trial.update({"passed": [*checks], "secrets": outcome.secrets, "program": outcome.program})
+        trial.update({"server_mark": outcome.server_mark, "method": outcome.method})
     if not settings.node.key_shares:
         trial["overdue_at"] = find_overdue_time(run_program, f"{agent_units.RESTORE_TEST}.timer", now)
     return trial

@@ -73,6 +73,7 @@ _ASSESS: Rules = {
 _ONE_USE = {"num_uses": 1, "ttl": "5m"}
 
 _SHARED: Rules = {_CANARY_PATH: "read", "sys/mounts": "read", "sys/auth": "read", "auth/token/revoke-self": "update"}
+_ON_RESTORED_NODE: Rules = {"sys/quotas/rate-limit/*": "delete", "sys/storage/raft/snapshot": "read"}
 _VERIFY: Rules = {
     **dict.fromkeys(("sys/storage/raft/autopilot/state", "sys/storage/raft/configuration"), "read"),
     **dict.fromkeys(("auth/token/lookup-self", "sys/internal/ui/resultant-acl"), "read"),
@@ -162,7 +163,7 @@ def plan_objects(client: VaultClient, recovery_role: str, *, follows: Optional[b
     policies = {
         SNAPSHOT: approle.plan_snapshot_policy(client, recovery_role),
         RECOVERY: format_rules({**_SHARED, **_VERIFY, **failover, **_for_mounts(kinds, _REVIEW), **checks}),
-        RESTORE_TEST: format_rules({**_SHARED, "sys/quotas/rate-limit/*": "delete", **_for_mounts(kinds, _COUNT)}),
+        RESTORE_TEST: format_rules({**_SHARED, **_ON_RESTORED_NODE, **_for_mounts(kinds, _COUNT)}),
     }
     steps = [*_plan_mount(client, kv), *_plan_policies(client, policies), *_plan_roles(client, method)]
     # The canary comes last, because its login may need the auth method.

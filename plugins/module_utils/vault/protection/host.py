@@ -26,7 +26,7 @@ from ...logs.host.shippers import Shippers, inspect_shippers
 from ...logs.host.takeover import Service
 from ...services.config import CREDENTIAL_SUFFIX
 from ...services.needs import has_fapolicyd
-from ...vault_api.configuration import Configuration, is_true, list_config_paths
+from ...vault_api.configuration import WAL, Configuration, list_config_paths
 from ...vault_api.products import parse_version, read_variable
 from ...vault_api.sites.record import RECORD_FILE, STAGE_DIRECTORY
 from ..backup.capacity import read_free_bytes
@@ -41,7 +41,7 @@ from ..node.server.audit_files import list_audit_files
 from ..node.server.config import read_configuration
 from ..node.server.identity import read_identity
 from ..node.server.process import find_server_unit
-from ..node.server.seal import get_program, read_audit_config, read_plugin_config, read_seals
+from ..node.server.seal import get_program, mark_server, read_audit_config, read_plugin_config, read_seals
 from ..node.tls.files import find_join_name
 from ..sandbox.bubblewrap import find_obstacle
 from ..snapshot.authentication import KEY_OPTION
@@ -75,6 +75,7 @@ class Server(TypedDict, total=False):
         is_in_container: whether the paths of the server mean other files on this host.
         join_name: the name that retry_join expects in the certificates of the other nodes, or "".
         has_wal: whether the log is in the format of raft_wal.
+        mark: see `mark_server`, or "" if the configuration is unknown.
         private_paths: the files and directories with its configuration and its keys.
         pod_machine: the operating system and the architecture of a server in a pod.
     """
@@ -97,6 +98,7 @@ class Server(TypedDict, total=False):
     has_auto_join: bool
     join_name: str
     has_wal: bool
+    mark: str
     private_paths: list[str]
     pod_machine: str
 
@@ -315,7 +317,6 @@ def _inspect_server(run: Runner, service: str | None, port: int) -> Server:
         is_same_program = os.path.samefile(f"/proc/{process.pid}/root{program}", program)
     identity = read_identity(process, config)
     data_path = identity.open_path
-    wants_wal = is_true(config.raft_options.get("raft_wal"))
     has_wal_files = bool(data_path) and os.path.isdir(f"{data_path}/raft/wal")
     api_addr = read_variable(process.environment, "API_ADDR") or config.api_addr
     return {
@@ -336,7 +337,8 @@ def _inspect_server(run: Runner, service: str | None, port: int) -> Server:
         "is_in_container": not is_same_program,
         "has_auto_join": config.has_auto_join,
         "join_name": find_join_name(config),
-        "has_wal": wants_wal or has_wal_files,
+        "has_wal": config.log_store == WAL or has_wal_files,
+        "mark": "" if config_problem else mark_server(process, config),
         "private_paths": _list_private_paths(process.arguments, config),
     }
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timezone
 from typing import Any, TypeVar
 
@@ -30,7 +30,7 @@ from ..catalog.history import EMPTY, History, judge_newest, read_history
 from ..catalog.lineage import Relation, identify, identify_cluster, relate
 from ..catalog.request import Request
 from ..catalog.trials.evidence import summarize_cluster
-from ..catalog.trials.proven import Standing, find_escrow_proofs
+from ..catalog.trials.proven import Servers, Standing, find_escrow_proofs
 from ..snapshot.passport import get_passport
 from ..stores import open_store
 from ..stores.installed import read_tested_stores
@@ -138,6 +138,7 @@ class Protection:
         escrow: how the best escrow snapshot fits today's keys, or None if there is no usable one.
         lacks_canary: the recovery's login finds no canary.
         spare_since: Unix time at which Vault issued the spare login. It needs a snapshot, but no new proof.
+        servers: today's program and seal, which a proof must have used.
     """
 
     logins: Mapping[str, access.Login]
@@ -147,17 +148,21 @@ class Protection:
     escrow: Fit | None
     lacks_canary: bool
     spare_since: int = 0
+    servers: Servers = field(default_factory=Servers)
 
     @property
     def standing(self) -> Standing:
         """The evidence for a snapshot that has today's logins."""
         lacks_login = any(name != access.SPARE for name in self.missing_roles)
-        return Standing() if lacks_login else judge_newest(self.history or EMPTY, self.logins_since)
+        return Standing() if lacks_login else judge_newest(self.history or EMPTY, self.logins_since, self.servers)
 
     @property
     def lacks_snapshot(self) -> bool:
-        """Whether the newest snapshot is known to be older than the logins."""
-        return self.history is not None and self.history["newest_at"] < max(self.logins_since, self.spare_since)
+        """Whether the newest snapshot is known to be older than the logins, or than an upgrade of the servers."""
+        if self.history is None:
+            return False
+        versions = {self.history["snapshot"].get("vault_version"), self.servers.version} - {"", None}
+        return len(versions) > 1 or self.history["newest_at"] < max(self.logins_since, self.spare_since)
 
 
 def check_hosts(run: Run) -> None:
@@ -256,7 +261,15 @@ def observe_protection(run: Run, reader: Reader, cluster: Cluster, stores: Seque
         escrow=None if cluster.is_shamir else _find_escrow(run, reader, cluster, escrow_stores, history or EMPTY),
         lacks_canary=RECOVERY in logins and not run.check_mode and _lacks_canary(reader.admin, logins[RECOVERY]),
         spare_since=spare_since,
+        servers=_describe_servers(run, cluster),
     )
+
+
+def _describe_servers(run: Run, cluster: Cluster) -> Servers:
+    """The leader's version counts, because it takes the snapshots."""
+    leader = next((node for node in cluster.nodes.values() if node.http_status == 200), cluster.health)
+    marks = [server.get("mark") for server in (cluster.server, *(host.facts["server"] for host in run.nodes))]
+    return Servers(leader.version or "", sorted(set(filter(None, marks))))
 
 
 def list_escrow_stores(run: Run) -> list[StoreSpec]:

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import os
 import platform
-import shutil
 import time
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
@@ -373,7 +372,8 @@ class Preparation:
         """Return the request of `proof.prove`."""
         source, name = plan.source, "bao" if plan.cluster.health.product == OPENBAO else "vault"
         fits = source and source.facts["machine"] == f"{platform.system()} {platform.machine()}"
-        remote = source.facts["server"].get("program", "") if source and fits and not shutil.which(name) else ""
+        servers = plan.protection.servers
+        remote = proof.choose_remote_program(source.facts["server"], name, servers.version) if source and fits else ""
         host = plan.sandbox.host or source
         request = {
             "host": host.name if host else "localhost",
@@ -381,6 +381,7 @@ class Preparation:
             "store": dict((plan.answers.stores if plan.sandbox.host else plan.answers.readers)[0]),
             "login": login,
             "logins_since": logins_since,
+            "servers": servers._asdict(),
             "programs": [remote, name],
             "key_shares": list(plan.answers.key_shares) if plan.share_use is ShareUse.PROOF else [],
             "missing": plan.missing_for_proof,

@@ -13,7 +13,7 @@ from pathlib import Path
 
 from ...base.disk.files import explain
 from ...base.untrusted import MAX_TIME, DataError
-from ...formats.bolt import read_leaf, read_values
+from ...formats.bolt import has_keys, read_leaf, read_values
 from ...formats.protobuf import Message
 from .entries import Entry, RaftLogError, UnknownOperationError
 
@@ -45,6 +45,11 @@ class NodeLog:
         with self._open(_STATE) as descriptor:
             [value] = read_values(descriptor, [(b"config", b"latest_indexes")])
             return Message(value or b"").get_number(2)
+
+    def check(self) -> None:
+        """Check that the log is in the file that this class reads. With raft_wal, the server has no such file."""
+        with self._open(_LOG) as descriptor:
+            has_keys(descriptor, b"logs")
 
     def read(self, after: int, max_bytes: int) -> list[Entry]:
         """Return the consecutive applied entries after an index, up to the one that reaches `max_bytes`.

@@ -15,6 +15,7 @@ PREFIX = "vault_snapshot_log_"
 _NODE_METRICS = {
     "shipping": "Whether this node is responsible for archiving the Raft log.",
     "rpo_seconds": "Recovery point objective of the log archive.",
+    "readable_timestamp_seconds": "Time at which the agent last could read the Raft log of this node, or 0.",
 }
 # Only the node that ships has these. They have the label `destination`.
 _DESTINATION_METRICS = {

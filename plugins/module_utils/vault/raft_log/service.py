@@ -119,6 +119,7 @@ class Service:
         self._last_leader: Leader | None = None
         self._leadership = Leadership(0, False, "")
         self._file_index = 0
+        self._readable_at = 0.0
         self._pruned_at = {shipper.label: time.time() for shipper in self.shippers}
         self._leads_since = 0.0
         self._is_follower = False
@@ -151,6 +152,10 @@ class Service:
         with self._attempt("read the state of the backups"):
             self._snapshot = self._node.read_snapshot()
         now, leader, is_follower = time.time(), None, False
+        # A standby must be able to archive before it becomes the leader.
+        with self._attempt("read the Raft log of this node"):
+            self._node.open_log().check()
+            self._readable_at = now
         with self._attempt("find the leader"):
             leader = self._node.observe()
             is_follower = leader is None
@@ -240,6 +245,7 @@ class Service:
             self._mailbox.write("status", at=now, problems=list(self._iter_problems(now)))
         if options.metrics_file:
             node = {"shipping": bool(self._leader), "rpo_seconds": options.rpo}
+            node["readable_timestamp_seconds"] = self._readable_at
             destinations = {shipper.label: self._measure(shipper, now) for shipper in self.shippers if self._leader}
             with self._attempt("write the metrics"):
                 textfile.write(metrics.locate(options.metrics_file), metrics.render(node, destinations, options.name))

@@ -10,18 +10,20 @@ nodes have their timers at different times, and a node skips its run if another 
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Any
 
-from ...base.errors import RestoredNodeError
+from ...base.errors import CustodesError, RestoredNodeError
 from ...base.host.commands import run_program
 from ...base.settings import Kind, read
 from ...vault_api.client import VaultClient
 from ...vault_api.connection import Connection
 from ...vault_api.nodes.health import NodeHealth, read_health
+from ..catalog.trials.proven import Servers
 from ..node.server.config import read_configuration
 from ..node.server.process import find_server_unit
-from ..node.server.seal import get_program, read_audit_config, read_plugin_config, read_seals
+from ..node.server.seal import get_program, mark_server, read_audit_config, read_plugin_config, read_seals
 from .node_options import NodeOptions
 
 _SPEC: dict[str, tuple[Kind, Any]] = {
@@ -63,6 +65,13 @@ class LocalServer:
         is_leader = health.http_status == 200
         return "this node is the leader" if is_leader and not self.is_only_node else ""
 
+    def describe(self) -> Servers:
+        """Return what identifies this server to a proof. It is empty if the server cannot be read."""
+        with suppress(CustodesError):
+            process, _unit = find_server_unit(run_program, self.service, self.port)
+            return Servers(self._read_health().version or "", [mark_server(process, read_configuration(process))])
+        return Servers()
+
     def complete(self, options: NodeOptions) -> NodeOptions:
         """Return the options with the server's program, seal and plugins. Raises CustodesError."""
         process, _unit = find_server_unit(run_program, self.service, self.port)
@@ -71,6 +80,7 @@ class LocalServer:
         status: Mapping[str, Any] = self._read_health().seal or {}
         reported = status.get("type")
         options = replace(options, vault_binary=get_program(process), extra_config=read_plugin_config(process, config))
+        options = replace(options, server_mark=mark_server(process, config))
         if reported == "shamir" and not status.get("recovery_seal"):
             return options
         # An old server reports only that it unseals itself.

@@ -60,7 +60,7 @@ from .audit_targets import find_failed_targets
 from .bubblewrap import Sandbox, list_needed_paths
 from .node_options import SEAL_TYPES, NodeOptions
 from .workspace import check_resources, remove_directory
-from .written_data import accepts_written_data, write_data
+from .written_data import write_data
 
 CLIENT_ADDRESS = "192.0.2.1"
 """The address from which the node sees all requests. No real client has it (RFC 5737), so a login that is bound to
@@ -82,8 +82,8 @@ _HOPELESS = rf"{_DAMAGED_TABLE}|{SEAL_FAILURE}|post-unseal setup failed"
 class Restored(NamedTuple):
     """A running node: a client, the snapshot, and the duration of each step in seconds.
 
-    The client is logged in if the options have a login or key shares. `restart` takes a program and the seconds to
-    wait for it, and runs it on the node's data. It raises RestoredNodeError.
+    The client is logged in if the options have a login or key shares. `restart` takes a program, or "" for the same,
+    and the seconds to wait for it. It runs that program on the node's data, and raises RestoredNodeError.
     """
 
     client: VaultClient
@@ -233,7 +233,10 @@ def restored_node(
         raise RestoredNodeError(f"{snapshot.path} was not verified.")
     _check_seal(info, options, snapshot.copy.entry.name)
     check_resources(directory, info.state_size)
-    with open_node(options, options.get_seal(info.passport, environ), manifest, directory) as node:
+    seal = options.get_seal(info.passport, environ)
+    with open_node(options, seal, manifest, directory) as node, ExitStack() as stack:
+        # A second attempt needs the disk space.
+        stack.callback(node.discard_data)
         node.load(snapshot.path, describe_content(info), snapshot.title)
         node.run_step("log in", node.log_in)
         # The copy would enforce the rate limits of its origin. The login may lack the permission to remove them.
@@ -344,22 +347,20 @@ class IsolatedNode(EphemeralNode):
     def load(self, path: Path, content: ChosenSnapshot, title: str) -> None:
         """Start the node with the data of a verified snapshot, and unseal it. For the errors, see `restored_node`."""
         self._title = title
-        start_empty = partial(self.start_empty, get_passport(content))
-        if not accepts_written_data(self._sandbox, self._binary):
-            self.run_step("start", start_empty)
-            self.run_step("restore", lambda: self._upload(path, content["index"]))
-            self.run_step("unseal", self._unseal)
-            return
-        self.run_step("restore", lambda: write_data(self._sandbox, path, content["sha256"], self.as_member(_NODE_ID)))
-        try:
-            self.run_step("unseal", self._start_on_data)
-        except ContentError:
-            raise
-        except RestoredNodeError:
-            # If an empty node fails too, the cause is the program or its access to the KMS, not the snapshot.
-            self._discard_data()
-            self.run_step("start", start_empty)
-            raise
+        method, member = self._options.method, self.as_member(_NODE_ID)
+        if method != "api":
+            self.run_step("restore", lambda: write_data(self._sandbox, path, content["sha256"], member))
+            try:
+                self.run_step("unseal", self._start_on_data)
+                return
+            except RestoredNodeError as error:
+                if method == "write" or is_refusal(error):
+                    raise
+            # The format of the written file is internal, so only the server's own restore can judge the snapshot.
+            self.discard_data()
+        self.run_step("start", partial(self.start_empty, get_passport(content)))
+        self.run_step("restore", lambda: self._upload(path, content["index"]))
+        self.run_step("unseal", self._unseal)
 
     def migrate_to_shamir(self) -> None:
         """Replace the auto-unseal of a loaded node. Its recovery key shares become the unseal key shares."""
@@ -400,7 +401,7 @@ class IsolatedNode(EphemeralNode):
         remove_file(self._log)
         self.timeout = timeout
         try:
-            self._binary = find_program(program)
+            self._binary = find_program(program or self._binary)
             self._start_on_data()
         except CustodesError as error:
             raise self.explain(str(error)) from error
@@ -430,9 +431,13 @@ class IsolatedNode(EphemeralNode):
         self._run(self._seal.stanza)
         if self._seal.type != "shamir":
             self.wait_active()
+        elif self._read_health().initialized is False:
+            # Otherwise, the key shares would get the blame.
+            raise RestoredNodeError("The node does not find its data.")
         self._unseal()
 
-    def _discard_data(self) -> None:
+    def discard_data(self) -> None:
+        """Stop the node, and delete its data and its log."""
         self.kill()
         remove_file(self._log)
         remove_directory(self._sandbox.data_directory)

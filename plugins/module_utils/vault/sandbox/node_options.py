@@ -46,6 +46,8 @@ class NodeOptions:
     `environment` is that of the server whose seal the node uses, or None for the environment of this process.
     With `opens_storage`, a root token can read the node's decrypted storage.
     `audit_config` has that server's audit stanzas, without which OpenBao removes the devices from an escrow snapshot.
+    `server_mark` identifies that server's program and seal.
+    `method` is ``write`` or ``api``, as in a recovery. With ``auto``, the node tries both in this order.
     """
 
     key_shares: Sequence[str] = field(default=(), repr=False)
@@ -63,6 +65,8 @@ class NodeOptions:
     namespace: str = ""
     opens_storage: bool = False
     audit_config: str = ""
+    server_mark: str = ""
+    method: str = "auto"
     environment: Mapping[str, str] | None = field(default=None, repr=False)
 
     @classmethod

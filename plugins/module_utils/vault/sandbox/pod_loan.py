@@ -25,7 +25,7 @@ from ...formats import hcl
 from ...net.ports import probe_ports
 from ...vault_api.pods.server import PodServer
 from ...vault_api.seal import Seal, select_sdk_variables
-from ..node.server.seal import AWS_FILES, PATH_OPTIONS, read_audit_config
+from ..node.server.seal import AWS_FILES, PATH_OPTIONS, mark_seal, read_audit_config
 from .aws_profile import resolve_profile
 from .network import parse_address
 from .node_options import NodeOptions
@@ -90,6 +90,11 @@ class Loan:
         values += [self.read_text(path).strip() for path in self.files]
         return [value for value in values if len(value) >= 8]
 
+    @property
+    def mark(self) -> str:
+        """A digest that changes with the seal."""
+        return mark_seal({**self.environment, **self.options}, self.files)
+
     def read_text(self, path: str) -> str:
         """Return one of the files, or ""."""
         return base64.b64decode(self.files.get(path, "")).decode(errors="replace")
@@ -132,6 +137,7 @@ class Loan:
                     file.write(base64.b64decode(content))
             local = replace(self, options=_relocate(self.options, root), environment=_relocate(self.environment, root))
         seal = Loan._merge(local, node, environ)
+        node = replace(node, server_mark=self.mark)
         return replace(node, seal_options=seal.options, environment=seal.environment, audit_config=self.audit_config)
 
     def _merge(self, node: NodeOptions, environ: Mapping[str, str]) -> Seal:

@@ -21,7 +21,7 @@ from ...base.untrusted import DataError, check_types
 from ..client import VaultClient
 from .health import NodeHealth
 
-_GENERATED = re.compile(r"vault-cluster-[0-9a-f]{8}")
+_GENERATED = re.compile(r"(vault|openbao)-cluster-[0-9a-f]{8}")
 
 
 def is_generated(name: str | None) -> bool:

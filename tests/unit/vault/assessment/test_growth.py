@@ -68,7 +68,7 @@ def test_a_snapshot_that_is_too_large_to_read_is_compared_with_the_previous_day(
 
 @pytest.mark.parametrize(
     ("size", "free", "expected"),
-    [(10, {"a": 30}, []), (10, {"a": 0, "b": None}, [True, False]), (10, {}, [False]), (None, {"a": 30}, [False])],
+    [(10, {"a": 2**26}, []), (10, {"a": 0, "b": None}, [True, False]), (10, {}, [False]), (None, {"a": 30}, [False])],
 )
 def test_a_disk_that_was_not_compared_is_not_fine(size, free, expected):
     assert find("disk_too_small", Growth(size), free_bytes=free) == expected

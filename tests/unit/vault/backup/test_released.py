@@ -183,6 +183,7 @@ def test_the_evidence_of_a_restore_test_opens_whole(tmp_path):
     directory = copy("7d3df535", "tested_store", tmp_path)
     [old] = json.loads((directory / "restore-evidence.snap.json").read_text())["trials"]
     [trial] = read_record(open_store(options(directory)))
+    assert trial["snapshot"].pop("vault_version") == ""
     assert {**old, "ended_at": datetime.fromisoformat(old["ended_at"]).timestamp()}.items() <= trial.items()
 
 

@@ -105,7 +105,9 @@ def test_the_records_in_the_store_open_whole(commit, store):
     record = {"format": 1, **read_kit_record(store)._asdict()}
     assert load(commit, "snapshot_store/kit-record.snap.json").items() <= record.items()
     [old], [trial] = load(commit, "snapshot_store/restore-evidence.snap.json")["trials"], read_record(store)
-    assert trial == {"escrow": "", "seconds": 0, **old, "ended_at": parse_datetime(old["ended_at"]).timestamp()}
+    assert trial["snapshot"].pop("vault_version") == ""
+    added = {"escrow": "", "seconds": 0, "program": "", "server_mark": "", "method": ""}
+    assert trial == {**added, **old, "ended_at": parse_datetime(old["ended_at"]).timestamp()}
 
 
 def test_the_note_of_the_restore_opens_whole(commit, monkeypatch):

@@ -6,7 +6,7 @@
 import errno
 import fcntl
 import os
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
@@ -70,7 +70,8 @@ def test_the_database_keeps_its_owner_and_mode_and_the_node_its_id(data, snapsho
     written_data.write(data, *snapshot, MEMBERS)
     after = (data / "vault.db").stat()
     assert (after.st_uid, after.st_gid, after.st_mode) == (before.st_uid, before.st_gid, before.st_mode)
-    assert sorted(path.name for path in data.iterdir()) == ["node-id", "vault.db"]
+    assert sorted(path.name for path in data.iterdir()) == ["node-id", "raft", "vault.db"]
+    assert read_files(data / "raft") == {"raft.db": b""}
     assert (data / "node-id").read_text() == "generated"
     assert [peer["id"] for peer in read_peers(data / "vault.db")[1]] == ["vault-1", "vault-2"]
     assert written_data.inspect(data) == (snapshot[1], True)
@@ -124,15 +125,17 @@ def test_a_full_disk_leaves_the_empty_node(data, snapshot, monkeypatch):
     assert read_files(data) == before
 
 
-@pytest.mark.parametrize("name", ["vault.db", ".vault.db.partial", "raft"])
+@pytest.mark.parametrize("name", ["vault.db", ".vault.db.partial", "raft/raft.db", "raft/wal"])
 def test_no_link_is_followed(data, snapshot, tmp_path, name):
     outside = tmp_path / "outside"
     outside.mkdir()
     (data / ".vault.db.partial").write_text("other")
-    (data / name).rename(outside / name)
-    (data / name).symlink_to(outside / name)
+    (data / "raft/wal").mkdir()
+    (data / "raft/wal/segment").write_text("log")
+    (data / name).rename(outside / "target")
+    (data / name).symlink_to(outside / "target")
     before = read_files(outside)
-    if name == "vault.db":
+    if name != ".vault.db.partial":
         with pytest.raises(FileError, match="is a link"):
             written_data.write(data, *snapshot, MEMBERS)
     else:
@@ -140,15 +143,28 @@ def test_no_link_is_followed(data, snapshot, tmp_path, name):
     assert read_files(outside) == before
 
 
+@pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
+@pytest.mark.parametrize("owner", [4242, 0, 4243])
+def test_a_linked_log_is_emptied_only_if_it_belongs_to_the_servers_user(data, snapshot, tmp_path, owner):
+    disk = (data / "raft").rename(tmp_path / "disk")
+    (data / "raft").symlink_to(disk)
+    os.chown(data, 4242, -1)
+    os.chown(disk, owner, -1)
+    with nullcontext() if owner == 4242 else pytest.raises(FileError, match="another user"):
+        written_data.write(data, *snapshot, MEMBERS)
+    assert (data / "raft").is_symlink()
+    assert read_files(disk) == {"raft.db": b"" if owner == 4242 else b"log"}
+
+
 @pytest.mark.parametrize("timestamp", ["1", None])
 def test_unused_data_is_moved_aside_or_deleted(data, snapshot, timestamp):
     written_data.write(data, *snapshot, MEMBERS)
-    (data / "raft").mkdir()
     (data / "raft/raft.db").write_text("a vote")
     (data / ".vault.db.partial").write_text("from a killed run")
     assert written_data.withdraw(data, timestamp) == (timestamp and data / "custodes-backup-1")
-    copies = {"custodes-backup-1/vault.db", "custodes-backup-1/raft/raft.db"} if timestamp else set()
-    assert read_files(data).keys() == {"node-id", *copies}
+    copies = {"custodes-backup-1/vault.db"} if timestamp else set()
+    assert read_files(data).keys() == {"node-id", "raft/raft.db", *copies}
+    assert (data / "raft/raft.db").read_bytes() == b""
     assert written_data.withdraw(data, timestamp) is None
 
 

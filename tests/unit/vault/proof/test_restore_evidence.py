@@ -35,6 +35,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.trials.proven import (
     PROOF,
     RESTORE,
+    Servers,
+    list_writable_programs,
     make_trial,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.deployment import first_runs
@@ -58,6 +60,7 @@ class Standbys:
         self.path.mkdir(mode=0o700)
         self.store, self.record = open_store(str(self.path)), self.path / "restore-evidence.snap.json"
         self.clock, self.secrets, self.error = int(time.time()) - 100, 1000, None
+        self.version, self.mark, self.writer_error, self.trials_of_writer = "2.6.2", "first", None, 0
         self.back_up()
 
     def back_up(self):
@@ -65,15 +68,24 @@ class Standbys:
         taken_at = datetime.fromtimestamp(self.clock, timezone.utc)
         file = self.path / f"prod-{taken_at:%Y%m%dT%H%M%SZ}.snap"
         file.write_bytes(archives.dated(self.clock, self.clock))
-        self.manifest = write_manifest(file, verify_file(file), Origin("prod", "id"), taken_at)
+        self.manifest = write_manifest(file, verify_file(file), Origin("prod", "id", self.version), taken_at)
         return file
 
     def settings(self, host="a"):
-        server = SimpleNamespace(logins_since=0, find_obstacle=str, complete=lambda node: node)
-        node = NodeOptions(work_directory=str(self.directory / "work"))
+        server = SimpleNamespace(logins_since=0, find_obstacle=str, complete=lambda node: node, describe=self.describe)
+        node = NodeOptions(work_directory=str(self.directory / "work"), server_mark=self.mark)
         return restore_test.Settings([self.store], node, ["canary"], 50, self.directory / host, None, server)
 
-    def restore(self, *_arguments):
+    def describe(self):
+        return Servers(self.version, [self.mark])
+
+    def finish_trial(self, *_arguments):
+        self.trials_of_writer += 1
+        return True
+
+    def restore(self, options, *_arguments):
+        if self.writer_error and options.method == "write":
+            raise self.writer_error
         if self.error:
             raise self.error
         return nullcontext(SimpleNamespace(client=None))
@@ -85,6 +97,7 @@ class Standbys:
     def verdicts(self):
         """Return whether protect_vault calls the snapshot proven, and whether the unit skips its test."""
         request = {"store": {"type": "filesystem", "path": ""}, "logins_since": 0, "key_shares": [], "missing": ""}
+        request["servers"] = self.describe()._asdict()
         node = SimpleNamespace(read_history=lambda _path: json.loads(json.dumps(read_history(self.store))))
         return proof.prove(request, node, {}).is_proven, bool(restore_test.skip_unless_due(self.settings("b")))
 
@@ -94,6 +107,12 @@ def hosts(tmp_path, monkeypatch):
     hosts = Standbys(tmp_path)
     monkeypatch.setattr(restore_test, "restored_node", hosts.restore)
     monkeypatch.setattr(restore_test, "run_program", answer(127, ""))
+    monkeypatch.setattr(restore_test, "finish_trial", hosts.finish_trial)
+    monkeypatch.setattr(
+        restore_test,
+        "read_health",
+        lambda *_client, **_options: SimpleNamespace(product="OpenBao", version=hosts.version),
+    )
     monkeypatch.setattr(restore_test, "_check_content", lambda *_arguments: None)
     monkeypatch.setattr(restore_test.secrets_objects, "Cluster", str)
     monkeypatch.setattr(restore_test, "_count_secrets", lambda *_arguments: {"kv/": hosts.secrets})
@@ -112,6 +131,27 @@ def test_a_failure_ends_the_proof_and_outlives_its_snapshot(hosts, error):
         expired.unlink()
     assert hosts.verdicts() == (False, False)
     assert (hosts.test("b"), hosts.verdicts()) == ("passed", (True, True))
+
+
+@pytest.mark.parametrize(("name", "value"), [("version", "2.7.2"), ("mark", "new token")])
+def test_a_proof_ends_with_the_program_or_the_seal(hosts, name, value):
+    add_trial(hosts.store, make_trial(PROOF, time.time(), hosts.manifest, passed=[RESTORE]))
+    setattr(hosts, name, value)
+    assert hosts.verdicts() == (False, False)
+    assert (hosts.test(), hosts.verdicts()) == ("passed", (True, True))
+
+
+def test_each_program_tries_the_writer_and_its_failure_does_not_blame_the_snapshot(hosts):
+    def run():
+        return hosts.test(), list_writable_programs(read_record(hosts.store)), hosts.trials_of_writer
+
+    assert run() == ("passed", ["OpenBao 2.6.2"], 1)
+    hosts.version, hosts.writer_error = "2.9.0", ContentError("the mount table cannot be decrypted")
+    assert run() == ("passed", ["OpenBao 2.6.2"], 1)
+    hosts.writer_error = None
+    assert run() == ("passed", ["OpenBao 2.9.0"], 2)
+    hosts.writer_error = RestoredNodeError("no leader")
+    assert run() == ("passed", [], 2)
 
 
 def test_a_failed_proof_makes_the_test_due_although_its_clock_is_ahead(hosts):
@@ -156,7 +196,7 @@ def test_every_host_has_the_baseline_until_one_accepts_the_loss(hosts):
 @pytest.mark.parametrize(("content", "is_replaced"), [("{", True), ('{"trials": [1]}', True), ('{"format": 2}', False)])
 def test_an_unreadable_record_proves_nothing(hosts, content, is_replaced):
     hosts.record.write_text(content)
-    assert judge_newest(read_history(hosts.store), 0).failures
+    assert judge_newest(read_history(hosts.store), 0, Servers()).failures
     assert hosts.verdicts() == (False, False)
     hosts.test()
     assert (hosts.record.read_text() != content, hosts.verdicts()[0]) == (is_replaced, is_replaced)
@@ -196,7 +236,7 @@ def test_a_stopped_test_is_reported_unless_it_was_removed(hosts):
     restore_test.retire(hosts.settings())
     assert read_tallies(hosts.store) == tallies != []
     assert not is_reported(9)
-    assert judge_newest(read_history(hosts.store), 0).proof
+    assert judge_newest(read_history(hosts.store), 0, Servers()).proof
 
 
 @pytest.mark.skipif(not shutil.which("systemd-analyze"), reason="needs systemd-analyze")
@@ -221,7 +261,7 @@ def test_no_other_run_may_stop_the_proof_of_an_operator(tmp_path, monkeypatch):
 
     def read_holder(*_arguments):
         holders.append((tmp_path / "work/node.lock").read_text().split()[1])
-        return {}
+        return restore_test._Outcome({}, "", "", "api")
 
     monkeypatch.setattr(restore_test, "_restore", read_holder)
     login = {"role_id": "role", "secret_id": "secret"}

@@ -78,6 +78,9 @@ class Node(Server):
     def open_log(self):
         return self
 
+    def check(self):
+        pass
+
     def read_applied_index(self):
         return self.entries[-1].index
 
@@ -383,3 +386,16 @@ def test_the_trust_ends_until_an_operator_proves_the_archive(node, cause):
     assert node.metric("trusted") == 1
     assert node.replayed()[-1] == node.entries[-1]
     assert node.replayed(0) == node.replayed(1) == []
+
+
+def test_a_standby_reports_since_when_it_cannot_read_its_log(node):
+    def fail():
+        raise GapError("no raft.db")
+
+    node.leader = None
+    node.step()
+    assert node.metric("readable_timestamp_seconds") > node.time
+    node.check = fail
+    node.restart()
+    node.step()
+    assert node.metric("readable_timestamp_seconds") == 0

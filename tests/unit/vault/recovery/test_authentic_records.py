@@ -39,6 +39,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.trials.proven import (
     RESTORE,
     RESTORE_TEST,
+    Servers,
     make_trial,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects import single_secrets
@@ -77,7 +78,7 @@ def run_test(estate, key=KEY, result="passed", at=None):
 
 def judge(estate):
     """Return whether the newest snapshot is proven, and whether a failure is shown."""
-    standing = judge_newest(read_history(open_with(estate)), 0)
+    standing = judge_newest(read_history(open_with(estate)), 0, Servers())
     return bool(standing.proof), bool(standing.failures)
 
 

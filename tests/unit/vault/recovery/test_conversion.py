@@ -10,7 +10,6 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.servers import collect_servers
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import server_tasks
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.saved import (
@@ -149,12 +148,10 @@ def test_the_survey_also_looks_for_a_program_on_the_cluster_port(convert, tmp_pa
     assert operation["options"]["footprint"]["ports"] == [8200, 8201]
 
 
-def test_a_drop_in_with_a_local_cluster_address_is_refused(tmp_path):
+def test_the_program_is_described_with_the_operators_drop_ins(tmp_path):
     task = SimpleNamespace(run_program=lambda _command: SimpleNamespace(stdout="OpenBao v2.7.2"))
     (drop_in := tmp_path / "openbao.service.d/own.conf").parent.mkdir()
     arguments = task, shutil.copy("/bin/true", tmp_path), f"{tmp_path}/openbao.service"
     drop_in.write_text('[Service]\nEnvironment="BAO_CLUSTER_ADDR=https://192.0.2.1:8201"\n')
-    assert server_tasks.describe_program(*arguments)["program"]["version"] == "2.7.2"
-    drop_in.write_text(drop_in.read_text().replace("192.0.2.1", "127.0.0.1"))
-    with pytest.raises(RecoveryError, match=r"own\.conf"):
-        server_tasks.describe_program(*arguments)
+    program = server_tasks.describe_program(*arguments)["program"]
+    assert (program["version"], str(drop_in) in [entry["path"] for entry in program["entries"]]) == ("2.7.2", True)

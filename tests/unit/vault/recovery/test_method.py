@@ -19,7 +19,8 @@ LARGE = {**SMALL, "state_size": LARGE_BYTES}
 
 
 def make_members(url=None, **changes):
-    usual = {"has_wal": False, "is_non_voter": False, "peers_file": "", "upload_bytes": LARGE_BYTES}
+    usual = {"is_unserved": False, "is_non_voter": False, "doubt": "", "peers_file": ""}
+    usual.update(upload_bytes=LARGE_BYTES, log_bytes=None)
     members = {one: {"id": f"n{number}", "address": f"n{number}:8201", **usual} for number, one in enumerate(URLS)}
     if url:
         members[url].update(changes)
@@ -33,7 +34,7 @@ def make_nodes(**last):
 
 def make_inputs(**changes):
     usual = {"nodes": make_nodes(), "snapshot": SMALL, "members": make_members(), "controls": True, "movable": URLS}
-    return replace(BASE_INPUTS, **{**usual, **changes})
+    return replace(BASE_INPUTS, **{**usual, "writable_programs": ["Vault 1.21.4"], **changes})
 
 
 @pytest.mark.parametrize(
@@ -42,14 +43,17 @@ def make_inputs(**changes):
         ({"method": "api"}, "vault_recovery_method is api"),
         ({"is_in_pods": True}, "the nodes are pods"),
         ({"controls": False}, "cannot stop and start every node"),
-        ({"nodes": make_nodes(version="1.15.0")}, "not tested with Vault 1.15.0"),
-        ({"nodes": make_nodes(version="1.21.4+ent")}, "not tested with Vault 1.21.4+ent"),
-        ({"nodes": make_nodes(product=None, version=None)}, "not tested with this server"),
+        (
+            {"nodes": make_nodes(version="1.21.5")},
+            "no restore test has proven a written data directory with Vault 1.21.5",
+        ),
+        ({"nodes": make_nodes(version="1.21.4+ent")}, "with Vault 1.21.4+ent"),
+        ({"nodes": make_nodes(product=None, version=None)}, "with this server"),
         ({"movable": [OTHER, THIRD]}, f"configuration of {URL} is unknown"),
         ({"members": {}}, f"configuration of {URL} is unknown"),
         ({"members": make_members(URL, id="")}, "no node ID"),
         ({"members": make_members(URL, address="")}, "no literal cluster_addr"),
-        ({"members": make_members(URL, has_wal=True)}, "raft_wal"),
+        ({"members": make_members(URL, doubt="has another path")}, "has another path"),
         ({"members": make_members(URL, upload_bytes=999)}, f"/var/tmp on the host of {URL} has no room"),
     ],
 )
@@ -66,7 +70,9 @@ def test_each_reason_for_the_api_is_named(changes, reason):
         ({}, 3),
         ({"snapshot": {"manifest": {"size": LARGE_BYTES}}}, 3),
         ({"members": make_members(THIRD, is_non_voter=True)}, 1),
-        ({"members": make_members(THIRD, address="n0:8201")}, 1),
+        ({"writable_programs": [], "method": "write"}, 3),
+        ({"snapshot": SMALL, "members": make_members(URL, log_bytes=LARGE_BYTES)}, 1),
+        ({"snapshot": SMALL, "members": make_members(THIRD, log_bytes=LARGE_BYTES), "writable_programs": []}, 3),
         ({"members": make_members(THIRD, upload_bytes=0)}, 1),
         ({"movable": [URL, OTHER]}, 1),
     ],
@@ -103,6 +109,14 @@ def test_no_node_is_written_if_one_has_data(changes, method):
     [
         ({"id": "n0"}, f"{URL} and {THIRD} have the same node ID n0"),
         ({"peers_file": "/data/raft/peers.json"}, f"{THIRD} has the file /data/raft/peers.json"),
+        ({"address": "n0:8201"}, f"{URL} and {THIRD} have the same cluster address n0:8201"),
+        ({"address": "0.0.0.0:8201"}, f"{THIRD} has the cluster address 0.0.0.0:8201"),
+        ({"address": "[::]:8201"}, f"{THIRD} has the cluster address [::]:8201"),
+        ({"address": "127.0.0.1:8201"}, "127.0.0.1:8201, which no other host can reach"),
+        ({"address": "[::1]:8201"}, "[::1]:8201, which no other host can reach"),
+        ({"is_unserved": True}, "n2:8201, which is not the cluster port"),
+        ({"log_bytes": 19 << 20}, "19 MiB free in its directory raft/"),
+        ({"log_bytes": LARGE_BYTES, "is_non_voter": True}, "the server cannot install a snapshot"),
     ],
 )
 def test_nodes_that_cannot_form_one_cluster_are_refused(changes, expected):
@@ -110,3 +124,16 @@ def test_nodes_that_cannot_form_one_cluster_are_refused(changes, expected):
     [problem] = result.problems
     assert result.action is None
     assert expected in problem
+
+
+def test_a_lone_node_may_have_an_address_that_no_peer_could_use():
+    members = {URL: make_members(URL, address="127.0.0.1:1", is_unserved=True)[URL]}
+    result = plan(make_inputs(nodes=make_nodes()[:1], members=members))
+    assert result.problems == []
+    assert "n0 at 127.0.0.1:1" in " ".join(result.steps)
+
+
+@pytest.mark.parametrize(("free_mib", "is_refused"), [(19, True), (70, False)])
+def test_the_disk_needs_room_for_what_the_server_reserves(free_mib, is_refused):
+    inputs = make_inputs(snapshot={**SMALL, "state_size": 6_000_000}, free_bytes={"a": free_mib << 20})
+    assert bool(plan(inputs).problems) is is_refused

@@ -24,7 +24,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     describe_plan,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.planning.requirements import (
-    FREE_SPACE_FACTOR,
+    get_needed_bytes,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.health import NodeHealth
 from hypothesis import given
@@ -176,8 +176,8 @@ def test_selects_the_action(nodes: list[dict[str, Any]], facts: dict[str, Any], 
         ([fresh_node(), fresh_node(OTHER, seal={"type": "shamir"})], {}, "have different seal types (awskms, shamir)"),
         (
             [fresh_node()],
-            {"free_bytes": {"vault-1": FREE_SPACE_FACTOR * SNAPSHOT["state_size"] - 1}},
-            "vault-1 has 300 MiB free for Vault's data, but the restore needs 301 MiB",
+            {"free_bytes": {"vault-1": get_needed_bytes(SNAPSHOT["state_size"]) - 1}},
+            "vault-1 has 348 MiB free for Vault's data, but the restore needs 349 MiB",
         ),
     ],
 )
@@ -343,7 +343,7 @@ def test_incomplete_checks_are_reported_as_not_checked() -> None:
 
 
 def test_accepts_the_minimum_free_space() -> None:
-    required_bytes = FREE_SPACE_FACTOR * SNAPSHOT["state_size"]
+    required_bytes = get_needed_bytes(SNAPSHOT["state_size"])
     assert decide([fresh_node()], free_bytes={"vault-1": required_bytes}).action == INITIALIZE
 
 

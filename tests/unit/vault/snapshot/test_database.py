@@ -23,7 +23,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapsho
     read_written,
     write_database,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.products import can_write_data
 from hypothesis import given
 from hypothesis import strategies as st
 from lab.databases import MAX_BYTES, MEMBERS, SHAPES, make_database, make_entries, make_snapshot, shapes
@@ -184,20 +183,3 @@ def test_the_memory_does_not_grow_with_the_data(tmp_path):
         finally:
             tracemalloc.stop()
     assert peak < 3 << 20
-
-
-@pytest.mark.parametrize(
-    ("product", "version", "expected"),
-    [
-        ("Vault", "1.21.4", True),
-        ("OpenBao", "2.7.2", True),
-        ("Vault", "1.21.4+ent", False),
-        ("Vault", "2.7.2", False),
-        ("OpenBao", "2.0.1", False),
-        ("OpenBao", "2.99.0", False),
-        ("Vault", None, False),
-        (None, "1.21.4", False),
-    ],
-)
-def test_data_is_written_only_for_a_tested_series(product, version, expected):
-    assert can_write_data(product, version) is expected

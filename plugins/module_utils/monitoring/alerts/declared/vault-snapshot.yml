@@ -172,6 +172,17 @@ rules:
     threshold: {type: duration, default: 26h, meaning: age of the last proof}
     per: [destination]
 
+  # Each node exports this series, so a standby is reported before it leads. A dead service leaves its last value.
+  - alert: VaultLogArchiveNodeUnready
+    runbook: vault-log-archive-lagging
+    expr: abs(timestamp(vault_snapshot_log_readable_timestamp_seconds) - vault_snapshot_log_readable_timestamp_seconds) > 60
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.instance }} cannot archive the Raft log of Vault."
+      description: >-
+        While this node leads, a recovery gets only the data of the last snapshot. The reason is in its journal of custodes-raft-log.service.
+
   # Only hosts with a second site export vault_site_active. A failover uses the most advanced copy, so one current host is enough.
   # The `for` duration covers one failed run of the timer.
   - alert: VaultStandbySiteLagging

@@ -37,13 +37,13 @@ REPEATED = 2
 
 _MAX_TRIALS = 30
 _SNAPSHOT = {
-    **dict.fromkeys(("name", "taken_at", "cluster_id", "cluster_name", "site"), str),
+    **dict.fromkeys(("name", "taken_at", "cluster_id", "cluster_name", "site", "vault_version"), str),
     "site_generation": int,
     "former_names": [str],
     "passport": {**dict.fromkeys(KEY_MARKS, str), "newer_key_id": str, "nodes": [str]},
 }
 _TRIAL = {
-    **dict.fromkeys(("by", "ended_at", "problem", "escrow"), str),
+    **dict.fromkeys(("by", "ended_at", "problem", "escrow", "program", "server_mark", "method"), str),
     "snapshot": _SNAPSHOT,
     "passed": [str],
     "failed": [str],

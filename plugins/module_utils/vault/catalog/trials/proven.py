@@ -3,13 +3,13 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Decide what is proven. The newest evidence wins, for and against. This is pure, and all times are Unix times.
 
-A pass also proves the cluster's other snapshots, until a key changes or all nodes are replaced. A failure ends an
-earlier proof, and a later pass of an older snapshot does not clear it.
+A pass also proves the cluster's other snapshots, until a key, the program or the seal changes, or all nodes are
+replaced. A failure ends an earlier proof, and a later pass of an older snapshot does not clear it.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from typing import NamedTuple, TypedDict
 
 from ....base.times import format_utc, parse_time
@@ -38,6 +38,9 @@ class Trial(TypedDict):
         overdue_at: the time by which the schedule must have repeated the test, or 0 if there is no schedule.
         escrow: the name of the escrow snapshot with which ESCROW has passed, or "" if that is not recorded.
         seconds: the duration of a restore test, or 0 if that is not recorded.
+        program: the product and the version that have restored the snapshot, or "" if that is not recorded.
+        server_mark: see `seal.mark_server`. It is "" unless a restore test has borrowed a node's program and seal.
+        method: ``write`` if that program has passed the trial of a written data directory, or else ``api`` or "".
     """
 
     by: str
@@ -50,6 +53,16 @@ class Trial(TypedDict):
     overdue_at: int
     escrow: str
     seconds: int
+    program: str
+    server_mark: str
+    method: str
+
+
+class Servers(NamedTuple):
+    """The version that a cluster runs today, and the `Trial.server_mark` of its nodes. Unknown values are empty."""
+
+    version: str = ""
+    marks: Collection[str] = ()
 
 
 class Standing(NamedTuple):
@@ -92,6 +105,9 @@ def make_trial(
         overdue_at=0,
         escrow="",
         seconds=0,
+        program="",
+        server_mark="",
+        method="",
     )
 
 
@@ -108,6 +124,30 @@ def judge(
     proofs = [trial for trial in passes if _stands_for(trial["snapshot"], snapshot, logins_since)]
     failures = [trial for trial in own if check in trial["failed"] and not _has_ended(trial, passes, snapshot)]
     return Standing(proofs[-1] if proofs else None, failures)
+
+
+def judge_servers(trials: Sequence[Trial], snapshot: Manifest, now: float, today: Servers, since: int = 0) -> Standing:
+    """Return `judge` for the restore, without a pass that has used an earlier program or seal of the servers."""
+    current = [trial for trial in trials if RESTORE not in trial["passed"] or _has_version(trial, today.version)]
+    # Only a restore test shows the seal, so its last one also speaks for the proofs of prove_vault.
+    last_test = find_last_passed_test(trials, snapshot)
+    mark = last_test.get("server_mark") if last_test else ""
+    has_other_seal = bool(mark and today.marks) and mark not in today.marks
+    proof = None if has_other_seal else judge(current, snapshot, now, RESTORE, since).last_pass
+    return Standing(proof, judge(trials, snapshot, now).failures)
+
+
+def _has_version(trial: Trial, version: str) -> bool:
+    """A pass counts for the version that has restored its snapshot, and for the version that has taken it."""
+    versions = {trial.get("program", "").partition(" ")[2], trial["snapshot"].get("vault_version")} - {"", None}
+    return not (version and versions) or version in versions
+
+
+def list_writable_programs(trials: Sequence[Trial]) -> list[str]:
+    """Return the programs whose newest passed restore test has proven a written data directory."""
+    passes = sorted((trial for trial in trials if trial.get("program")), key=lambda trial: trial["ended_at"])
+    newest = {trial["program"]: trial["method"] for trial in passes}
+    return [program for program, method in newest.items() if method == "write"]
 
 
 def find_escrow_proofs(trials: Sequence[Trial], snapshot: Manifest, now: float) -> dict[str, Trial]:

@@ -58,5 +58,6 @@ def read_generated_id(data_path: str) -> str:
         return ""
     with suppress(OSError):
         content = read_regular(os.path.join(data_path, "node-id"), _MAX_ID_BYTES)
-        return content.decode(errors="replace").strip()
+        # A line break is a part of the server's ID.
+        return content.decode(errors="replace")
     return ""

@@ -5,10 +5,14 @@
 
 from __future__ import annotations
 
+import hashlib
 import os
+from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
+from ....base.disk.files import read_regular
 from ....formats import hcl
 from ....vault_api.configuration import Configuration
 from ....vault_api.seal import Seal
@@ -19,6 +23,8 @@ PATH_OPTIONS = (
     *("tls_ca_cert", "tls_ca_cert_dir", "tls_client_cert", "tls_client_key"),
     *("credentials", "cert_path", "shared_creds_filename", "web_identity_token_file"),
 )
+_MAX_FILE_BYTES = 2**20
+_MARK_ROUNDS = 20_000
 
 
 def get_program(server: ServerProcess) -> str:
@@ -37,6 +43,30 @@ def read_seals(server: ServerProcess, config: Configuration) -> dict[str, Seal]:
         options = {name: _make_absolute(name, value, server.directory) for name, value in seal.options.items()}
         seals.setdefault(seal.type, replace(seal, options=options))
     return seals
+
+
+def mark_server(server: ServerProcess, config: Configuration) -> str:
+    """Return a digest that changes with the server's program, and with the options and credentials of its seal."""
+    parts: list[object] = []
+    with suppress(OSError):
+        parts.append(os.path.getsize(get_program(server)))
+    for seal in read_seals(server, config).values():
+        files = {}
+        for path in seal.list_files():
+            with suppress(OSError):
+                files[path] = read_regular(path, _MAX_FILE_BYTES)
+        parts.append(mark_seal({**seal.node_environment, **seal.options}, files))
+    return hashlib.sha256(repr(parts).encode()).hexdigest()[:16]
+
+
+def mark_seal(settings: Mapping[str, Any], files: Mapping[str, object]) -> str:
+    """Return a digest of a seal's options and variables, and of the content of the files that they name."""
+    # A platform replaces the token of a workload's identity every few hours.
+    renewed = [value for name, value in settings.items() if name.lower().endswith("token_file")]
+    contents = sorted((path, content) for path, content in files.items() if path not in renewed)
+    # The digest goes to the store, so a guess of a weak token must be slow.
+    text = repr([sorted(settings.items()), contents]).encode()
+    return hashlib.pbkdf2_hmac("sha256", text, b"custodes seal", _MARK_ROUNDS, 8).hex()
 
 
 def _make_absolute(option: str, value: Any, directory: str) -> Any:

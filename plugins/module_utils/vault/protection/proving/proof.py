@@ -19,13 +19,15 @@ from typing import Any, NamedTuple, Optional, Protocol, TypedDict
 from ....base.disk.paths import make_directory
 from ....base.door.marks import Secret
 from ....base.errors import CustodesError
+from ....base.host.commands import run_program
 from ....formats.pem import select_certificates
 from ....vault_api.own_objects import AUTH_MOUNT, CANARY
 from ....vault_api.pods.server import read_pod_server
 from ....vault_api.pods.statefulset import open_statefulset
-from ....vault_api.products import OPENBAO
+from ....vault_api.products import OPENBAO, parse_version_output
 from ...catalog.history import EMPTY, History, judge_newest, read_history
 from ...catalog.trials.evidence import write_record
+from ...catalog.trials.proven import Servers
 from ...catalog.trials.restore_tests import PASSED
 from ...proof import escrow, restore_test
 from ...sandbox import bubblewrap as sandbox
@@ -68,6 +70,7 @@ class Request(TypedDict, total=False):
     Attributes:
         host: the inventory host that has taken the snapshot, or that runs the sandbox if `runs_on_host`.
         login: ``role_id`` and ``secret_id`` of the restore test, which only snapshots after `logins_since` have.
+        servers: the fields of `Servers`.
         programs: the path of the server's program on `host`, or "", and its name on the controller.
         missing: why the run has no `key_shares`, or "".
         again: an earlier proof does not count.
@@ -80,6 +83,7 @@ class Request(TypedDict, total=False):
     store: Mapping[str, Any]
     login: Mapping[str, str]
     logins_since: int
+    servers: Mapping[str, Any]
     programs: Sequence[str]
     key_shares: Sequence[str]
     missing: str
@@ -114,6 +118,15 @@ def find_obstacle(product: Optional[str], node: Optional[Facts]) -> str:
     return f"the controller needs the program {name} in its PATH{reason}"
 
 
+def choose_remote_program(server: Server, name: str, version: str) -> str:
+    """Return the path of a node's program, or "" if the controller's program `name` must do, or has that version."""
+    if local := shutil.which(name):
+        found = parse_version_output(run_program([local, "version"]).stdout)
+        if server.get("is_in_container") or (found and found[1] == version):
+            return ""
+    return server.get("program", "")
+
+
 def observe_pod(pods: Mapping[str, Any], product: str | None, environ: Mapping[str, str]) -> tuple[Server, str]:
     """Return a pod's settings without secrets, and why the controller cannot run a server like it, or ""."""
     try:
@@ -126,6 +139,7 @@ def observe_pod(pods: Mapping[str, Any], product: str | None, environ: Mapping[s
         seal_ca=select_certificates(loan.read_text(str(loan.options.get("tls_ca_cert")))),
         pod_machine=loan.machine,
         audit_config=loan.audit_config,
+        mark=loan.mark,
     )
     if obstacle := sandbox.find_obstacle():
         return settings, f"the controller has no sandbox, because {obstacle}"
@@ -149,7 +163,7 @@ def prove(request: Request, node: Optional[Node], environ: Mapping[str, str], pl
     except CustodesError as error:
         reader = "the controller" if node else request["host"]
         return Verdict(f"Not proven: {reader} cannot read the store. {error}")
-    standing = judge_newest(history or EMPTY, request["logins_since"])
+    standing = judge_newest(history or EMPTY, request["logins_since"], Servers(**request.get("servers", {})))
     if standing.proof and not request.get("again"):
         name = standing.proof["snapshot"]["name"]
         return Verdict(f"Proven by an earlier restore test: {name} was restored on an isolated node.", is_proven=True)

@@ -127,7 +127,7 @@ class Settings(declaration.Settings):
     age_identity: str = declare("", _secret("age_identity"))
     snapshot_candidates: int = declare(CANDIDATES, to_int)
     seal: str = declare("", to_text)
-    method: str = declare("auto", one_of("auto", "api"))
+    method: str = declare("auto", one_of("auto", "api", "write"))
     accept_unauthenticated_log: bool = declare(False, to_strict_bool)
     allow_other_product: bool = declare(False, to_strict_bool)
     transit_url: str | None = declare(None, or_none(to_text), may_be_empty=True)

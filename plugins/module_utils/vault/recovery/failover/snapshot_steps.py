@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+from concurrent.futures import wait
 from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime, timezone
@@ -15,12 +16,16 @@ from ....base.disk.files import write_json
 from ....base.disk.paths import remove_file
 from ....base.errors import CustodesError, RecoveryError, SnapshotError
 from ....base.times import parse_datetime
+from ....net.deadline import start_in_thread
 from ...backup.download import take_snapshot
 from ...catalog.description import describe as describe_snapshot
 from ...catalog.request import Kind
+from ...catalog.trials.evidence import read_record
+from ...catalog.trials.proven import list_writable_programs
 from ...node.export import LAST_SNAPSHOT
 from ...snapshot.authentication import Voucher
 from ...snapshot.manifest import Manifest, manifest_path
+from ...stores import open_store
 from ...stores.options import lend_key
 from ...stores.spec import StoreSpec
 from ..common.failure_steps import get_failure
@@ -48,6 +53,7 @@ from .progress import (
 from .site_requests import on_host, require
 
 _SNAPSHOT_SECONDS = 600.0
+_EVIDENCE_SECONDS = 3.0
 
 
 def _get_staged(context: Context) -> dict[str, Any]:
@@ -133,6 +139,7 @@ def choose(context: Context) -> None:
     if isinstance(get_plan(context).case, HandOver):
         context.state["chosen"]["vouched_by"] = Voucher.LEADER.value
     restore = context.journal.get(RestoreRun)
+    restore.writable_programs = restore.writable_programs or _ask_for_writable_programs(context.settings.store)
     # The fence replaces the search for the source cluster, which would wait for every lost host.
     restore.origin_urls = []
     restore.origin_members = {}
@@ -140,6 +147,15 @@ def choose(context: Context) -> None:
     restore.locks_store = False
     # The plan of a restore announces the loss of writes.
     restore.shows_plan = not get_plan(context).case.is_planned
+
+
+def _ask_for_writable_programs(store: StoreSpec) -> list[str]:
+    """A staged snapshot has no evidence beside it. The store may be lost, and the server's API works without it."""
+    if not store:
+        return []
+    reading = start_in_thread(lambda: read_record(open_store(store)))
+    wait([reading], _EVIDENCE_SECONDS)
+    return list_writable_programs(reading.result()) if reading.done() and not reading.exception() else []
 
 
 def _choose_or_use_staged(context: Context, settings: Settings) -> None:

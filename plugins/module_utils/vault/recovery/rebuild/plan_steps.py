@@ -24,7 +24,7 @@ from ..restore import escrow_steps, preflight_steps
 from ..restore.origin import check_origin, describe_living_source
 from ..restore.planning.method import Method, find_obstacle_of_server
 from ..restore.planning.plan_summary import count_nodes, iter_data, name_recovery
-from ..restore.planning.requirements import FREE_SPACE_FACTOR, Source
+from ..restore.planning.requirements import Source, get_needed_bytes
 from ..restore.planning.risks import Finding, check_key_shares, describe_open_rehearsal, find_risks
 from ..restore.progress import RestoreRun
 from ..restore.snapshot_choice import make_downloads
@@ -147,7 +147,7 @@ def plan(context: Context) -> None:
     progress = context.journal.get(RebuildRun)
     is_seal_lost = questions.is_seal_lost(context)
     plans = plan_servers(progress, is_seal_lost=is_seal_lost)
-    data_bytes = FREE_SPACE_FACTOR * (context.state["chosen"].get("state_size") or 0)
+    data_bytes = get_needed_bytes(context.state["chosen"].get("state_size") or 0)
     settle_programs(context, plans, "the snapshot's version or a newer one", data_bytes)
 
     if questions.get_seal_type(context) == "shamir":
@@ -257,7 +257,8 @@ def _iter_plan(context: Context) -> Iterator[Fact]:
 def _predict_method(context: Context) -> str:
     """A real run adds the method to its plan when the empty servers run."""
     server = next(iter(context.journal.get(RebuildRun).plans.values()))["server"]
-    if reason := find_obstacle_of_server(context.settings.method, server["product"], server["version"]):
+    writable = context.journal.get(RestoreRun).writable_programs
+    if reason := find_obstacle_of_server(context.settings.method, server["product"], server["version"], writable):
         return Method([], reason).describe()
     return "write the data directories, if the configuration of the new servers allows that"
 

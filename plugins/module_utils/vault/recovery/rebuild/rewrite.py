@@ -197,7 +197,8 @@ class _Node:
         identity = Identity(
             self._id, self.url, self._cluster_url, format_host(self.host.ip), joins, self.host.registrations
         )
-        configs = rewrite_config(self._config, identity, is_seal_lost=is_seal_lost)
+        is_vault = server["product"] != OPENBAO
+        configs = rewrite_config(self._config, identity, is_seal_lost=is_seal_lost, is_vault=is_vault)
         lost_files = [entry["path"] for entry in server["entries"] if is_seal_lost and entry.get("is_for_seal")]
         server["entries"] = [entry for entry in server["entries"] if entry["path"] not in lost_files]
         unit = UnitRewriter(server, [node.host.ip for node in nodes], lost_files)

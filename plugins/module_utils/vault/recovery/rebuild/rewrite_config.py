@@ -12,7 +12,7 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from ....formats import hcl
-from ....vault_api.configuration import Configuration
+from ....vault_api.configuration import WAL, Configuration
 from ...node.server.listeners import Listener, is_loopback, list_tcp_listeners
 from ...node.server.saved import SavedServer, select
 from ...node.server.texts import CLUSTER_STANZAS, format_config, is_seal_stanza
@@ -49,11 +49,14 @@ def is_omitted(item: hcl.Item, registrations: Sequence[str], *, is_seal_lost: bo
     return is_of_old_cluster or (is_seal_lost and is_seal_stanza(keys))
 
 
-def rewrite_config(config: Configuration, identity: Identity, *, is_seal_lost: bool) -> dict[str, str]:
+def rewrite_config(config: Configuration, identity: Identity, *, is_seal_lost: bool, is_vault: bool) -> dict[str, str]:
     """Return the new text of each file."""
     storage = config.list_stanzas("storage")[-1].item
     addresses = _make_options({"api_addr": identity.api_addr, "cluster_addr": identity.cluster_addr})
     membership = _make_options({"node_id": identity.node_id})
+    if is_vault and not config.log_store:
+        # A new node of Vault 2.3 would get a log that the archive cannot read.
+        membership.append(hcl.Item((WAL,), hcl.Literal(False, 0, 0)))
     membership += [hcl.Item(("retry_join",), hcl.Body(_make_options(join), 0, 0)) for join in identity.joins]
     replacements = _rewrite_listeners(list_tcp_listeners(config), identity.ip)
     replacements[id(storage)] = [*addresses, _replace_options(storage, _MEMBERSHIP, membership)]

@@ -24,7 +24,7 @@ from ..common.login_check import login_problems
 from .origin import describe_living_source
 from .planning import action_facts, requirements
 from .planning.action import CONTINUE, INITIALIZE, NOTHING, REPLACE, VERIFY, Action, Refusal, choose_action
-from .planning.method import Method, WrittenNode, choose_method
+from .planning.method import Method, WrittenNode, choose_method, find_log_problems
 from .planning.plan_inputs import PlanInputs
 from .planning.refusals import describe_refusal, describe_replacement
 from .planning.requirements import Check, Source
@@ -135,6 +135,8 @@ def _run_checks(inputs: PlanInputs, source: Source, outcome: Action | Refusal) -
     problems += requirements.find_storage_problems(nodes)
     if outcome == INITIALIZE:
         problems += requirements.find_member_problems(inputs.members)
+    if not isinstance(outcome, Refusal) and (method := _choose_method(inputs, outcome)):
+        problems += find_log_problems(inputs, method)
     add(requirements.check_seal(nodes, source.seal_type))
     add(requirements.check_space(inputs.free_bytes, inputs.snapshot.get("state_size")))
     if outcome is not Refusal.UNREACHABLE_NODE:
@@ -207,7 +209,8 @@ def _list_steps(
         yield f"set the data of the interrupted run aside on {', '.join(set_aside)}"
     if urls := ", ".join(node["url"] for node in written_nodes):
         yield f"stop {urls}"
-        yield f"write the data of {inputs.snapshot.get('path')} to their data directories, and start them"
+        members = ", ".join(f"{node['id']} at {node['address']}" for node in written_nodes)
+        yield f"write the data of {inputs.snapshot.get('path')} to their data directories as {members}, and start them"
     else:
         yield from _list_api_steps(inputs, source, action)
     if source.seal_type == "shamir":

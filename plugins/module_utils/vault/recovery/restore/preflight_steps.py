@@ -29,7 +29,7 @@ from ...catalog import passed_over
 from ...catalog.copies import Copy
 from ...catalog.fetch import FetchResult
 from ...catalog.trials.evidence import read_trials, summarize_found
-from ...catalog.trials.proven import judge
+from ...catalog.trials.proven import judge, list_writable_programs
 from ...node.new_host.isolation import LIFT_COMMAND
 from ...node.origin_query import query_nodes
 from ...snapshot.chosen import ChosenSnapshot
@@ -107,6 +107,7 @@ def _report_evidence(context: Context, found: FetchResult) -> None:
     standing = judge(trials, snapshot, time.time())
     progress = context.journal.get(RestoreRun)
     progress.proof = ""
+    progress.writable_programs = list_writable_programs(trials)
     if standing.proof:
         progress.proof = f"a snapshot with the same keys was restored at {format_utc(standing.proven_at)}"
     elif failure := standing.describe_failure():
@@ -330,6 +331,7 @@ def _make_plan(context: Context, chosen: ChosenSnapshot, *, is_preview: bool = F
         generate_root_enabled=settings.generate_root_enabled,
         offers_replacement=isinstance(settings.procedure, RestoreOptions),
         method=settings.method,
+        writable_programs=progress.writable_programs,
         members={url: member for url, host in run.hosts.items() if (member := progress.reports[host]["membership"])},
         is_in_pods=bool(context.run.kubernetes),
         absent_pods=state.get("absent_pods", []),

@@ -69,6 +69,7 @@ class RestoreRun(Stored):
         controls: whether the playbook can stop and start every node on its own.
         asks_for_state: the store has a newer state than the default one, and nobody has decided between them.
         proof: the evidence that the chosen snapshot can be restored, or "".
+        writable_programs: those that the store's restore tests have proven on a written data directory.
         was_previewed: the run has shown its plan for questions that come before the step PLAN.
         lacks_login: no login is set, and the nodes refuse to generate a root token from key shares.
         lacks_target_token: the same is true for the cluster that the run replaces.
@@ -95,6 +96,7 @@ class RestoreRun(Stored):
     controls: bool = False
     asks_for_state: bool = False
     proof: str = ""
+    writable_programs: list[str] = field(default_factory=list)
     was_previewed: bool = False
     lacks_login: bool = False
     lacks_target_token: bool = False

@@ -9,9 +9,10 @@ data in memory. If all nodes are written, nothing is copied, but the first elect
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from typing import NamedTuple, TypedDict
 
-from .....vault_api.products import can_write_data
+from .....vault_api.products import format_program
 from ....node.raft_data import UPLOAD_DIRECTORY
 from ....snapshot.chosen import ChosenSnapshot
 from .plan_inputs import PlanInputs
@@ -50,8 +51,21 @@ def choose_method(inputs: PlanInputs) -> Method:
     first, *_others = urls = [node["url"] for node in inputs.nodes]
     if reason := _find_obstacle_of_node(inputs, first):
         return Method([], reason)
-    writes_all = is_large(inputs.snapshot) and _can_write_all(inputs, urls)
+    has_unfit_joiner = bool(set(_list_separate_logs(inputs)) - {first})
+    writes_all = (is_large(inputs.snapshot) or has_unfit_joiner) and _can_write_all(inputs, urls)
     return Method([_describe_node(inputs, url) for url in (urls if writes_all else [first])])
+
+
+def find_log_problems(inputs: PlanInputs, method: Method) -> list[str]:
+    """Return a problem for each node that would have to receive the snapshot from a server, but cannot."""
+    written = [node["url"] for node in method.nodes]
+    reason = method.api_reason or "not every node can be written as a voter"
+    return [
+        f"{url} has its directory raft/ on a mount of its own, from which the server cannot install a snapshot. The "
+        f"playbook cannot write its data directory, because {reason}. Put raft/ on the mount of vault.db."
+        for url in _list_separate_logs(inputs)
+        if url not in written
+    ]
 
 
 def is_large(snapshot: ChosenSnapshot) -> bool:
@@ -59,12 +73,17 @@ def is_large(snapshot: ChosenSnapshot) -> bool:
     return (snapshot.get("state_size") or _get_file_size(snapshot)) >= LARGE_BYTES
 
 
-def find_obstacle_of_server(method: str, product: str | None, version: str | None) -> str:
-    """Return the reason for the server's API that is known before a server runs, or ""."""
+def find_obstacle_of_server(method: str, product: str | None, version: str | None, writable: Collection[str]) -> str:
+    """Return the reason for the server's API that is known before a server runs, or "".
+
+    Args:
+        writable: the programs with which a restore test has tried a written data directory.
+    """
     if method == "api":
         return "vault_recovery_method is api"
-    if not can_write_data(product, version):
-        return f"a written data directory is not tested with {product or 'this server'} {version or ''}".rstrip()
+    program = format_program(product, version)
+    if method == "auto" and program not in writable:
+        return f"no restore test has proven a written data directory with {program or 'this server'}"
     return ""
 
 
@@ -73,8 +92,16 @@ def _find_obstacle_of_cluster(inputs: PlanInputs) -> str:
         return "the nodes are pods"
     if not inputs.controls:
         return "the playbook cannot stop and start every node"
-    reasons = [find_obstacle_of_server(inputs.method, node["product"], node["version"]) for node in inputs.nodes]
+    # The server's API cannot work with such a node, so the lack of evidence is no reason for it.
+    method = "write" if inputs.method == "auto" and _list_separate_logs(inputs) else inputs.method
+    programs = inputs.writable_programs
+    reasons = [find_obstacle_of_server(method, node["product"], node["version"], programs) for node in inputs.nodes]
     return next(filter(None, reasons), "")
+
+
+def _list_separate_logs(inputs: PlanInputs) -> list[str]:
+    """A server receives a snapshot in raft/, and renames it to vault.db. That fails between two mounts."""
+    return [url for url, member in inputs.members.items() if member["log_bytes"] is not None]
 
 
 def _find_obstacle_of_node(inputs: PlanInputs, url: str) -> str:
@@ -83,21 +110,18 @@ def _find_obstacle_of_node(inputs: PlanInputs, url: str) -> str:
         return f"the data directory or the configuration of {url} is unknown"
     if not (member["id"] and member["address"]):
         return f"the configuration of {url} has no node ID or no literal cluster_addr"
-    if member["has_wal"]:
-        return f"{url} has raft_wal, with which a written data directory is not tested"
+    if member["doubt"]:
+        return f"{url} {member['doubt']}"
     if member["upload_bytes"] < _get_file_size(inputs.snapshot):
         return f"{UPLOAD_DIRECTORY} on the host of {url} has no room for the snapshot"
     return ""
 
 
 def _can_write_all(inputs: PlanInputs, urls: list[str]) -> bool:
-    """A node that must not vote, or that has the address of another one, is left to the server's own join."""
+    """A node that must not vote is left to the server's own join."""
     if any(_find_obstacle_of_node(inputs, url) for url in urls):
         return False
-    members = [inputs.members[url] for url in urls]
-    addresses = {member["address"] for member in members}
-    are_distinct = len(addresses) == len(urls)
-    return are_distinct and not any(member["is_non_voter"] for member in members)
+    return not any(inputs.members[url]["is_non_voter"] for url in urls)
 
 
 def _describe_node(inputs: PlanInputs, url: str) -> WrittenNode:

@@ -49,6 +49,7 @@ class PlanInputs:
         is_in_pods: whether the nodes are pods.
         absent_pods: nodes that Kubernetes has yet to start. They are not in `nodes`.
         method: the value of vault_recovery_method.
+        writable_programs: see `proven.list_writable_programs`.
         members: the facts of each node whose host could read its configuration.
         controls: whether the playbook can stop and start every node.
         movable: nodes whose data the playbook can set aside.
@@ -81,6 +82,7 @@ class PlanInputs:
     offers_replacement: bool = False
     recovered_cluster_id: str | None = None
     method: str = "auto"
+    writable_programs: Collection[str] = ()
     members: Mapping[str, Membership] = field(default_factory=dict)
     is_in_pods: bool = False
     absent_pods: Sequence[str] = ()

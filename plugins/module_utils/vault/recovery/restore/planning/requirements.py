@@ -9,8 +9,10 @@ Each check takes plain facts, and needs neither a connection nor a journal.
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping, Sequence
+import re
+from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple, Optional
+from urllib.parse import urlsplit
 
 from .....report.model import Fix
 from .....report.risks import Risk
@@ -18,6 +20,7 @@ from .....vault_api.failures import describe_other_storage
 from .....vault_api.nodes.health import NodeState
 from .....vault_api.products import COMPATIBLE_PRODUCTS, OPENBAO, VAULT, parse_version
 from ....node.check_results import FAILED, NOT_CHECKED, PASSED
+from ....node.server.listeners import is_loopback
 from ....snapshot.chosen import ChosenSnapshot
 from ....snapshot.manifest import Manifest, known_product, known_seal_type
 from ....snapshot.passport import get_passport
@@ -31,6 +34,9 @@ FREE_SPACE_FACTOR = 3
 
 During a restore, the disk holds the restored database, the uploaded snapshot and Raft's copy of it.
 """
+_RESERVED_BYTES = 48 * 2**20
+"""The server grows each of its database files by 16 MiB at a time: the data, the log, and a received snapshot."""
+_UNSPECIFIED = re.compile(r"(0\.0\.0\.0|\[[0:]+\])(:\d+)?")
 
 SPACE_CHECK = "free space on every node"
 NO_ANSWER = "no node is responding"
@@ -151,20 +157,44 @@ def find_storage_problems(nodes: Nodes) -> list[str]:
 
 def find_member_problems(members: Mapping[str, Membership]) -> list[str]:
     """Return why empty nodes cannot form one cluster. `members` is by the node's address."""
-    urls_by_id: dict[str, list[str]] = {}
+    problems = []
+    for key, title, option in (("id", "node ID", "node_id"), ("address", "cluster address", "cluster_addr")):
+        urls_by_value: dict[object, list[str]] = {}
+        for url, member in members.items():
+            urls_by_value.setdefault(member.get(key), []).append(url)
+        problems += [
+            f"{' and '.join(urls)} have the same {title} {value}. Give each node its own {option}, and restart Vault."
+            for value, urls in urls_by_value.items()
+            if value and len(urls) > 1
+        ]
     for url, member in members.items():
-        urls_by_id.setdefault(member["id"], []).append(url)
-    problems = [
-        f"{' and '.join(urls)} have the same node ID {node_id}. Give each node its own node_id, and restart Vault."
-        for node_id, urls in urls_by_id.items()
-        if node_id and len(urls) > 1
-    ]
-    for url, member in members.items():
-        if member["peers_file"]:
-            problems.append(
-                f"{url} has the file {member['peers_file']}, with which it could form a second cluster. Remove it."
-            )
+        problems += _iter_node_problems(url, member, has_peers=len(members) > 1)
     return problems
+
+
+def _iter_node_problems(url: str, member: Membership, *, has_peers: bool) -> Iterator[str]:
+    if member["peers_file"]:
+        yield f"{url} has the file {member['peers_file']}, with which it could form a second cluster. Remove it."
+    if fault := _find_address_fault(url, member, has_peers=has_peers):
+        yield (
+            f"{url} has the cluster address {member['address']}, {fault}. Correct its cluster_addr, or the variable "
+            "VAULT_CLUSTER_ADDR or BAO_CLUSTER_ADDR in its unit or its environment file, and restart Vault."
+        )
+    if member["log_bytes"] is not None and member["log_bytes"] < _RESERVED_BYTES:
+        yield (
+            f"{url} has {member['log_bytes'] >> 20} MiB free in its directory raft/, but needs "
+            f"{_RESERVED_BYTES >> 20} MiB there: free up disk space."
+        )
+
+
+def _find_address_fault(url: str, member: Membership, *, has_peers: bool) -> str:
+    if _UNSPECIFIED.fullmatch(member["address"]):
+        return "which Raft refuses"
+    if not has_peers:
+        return ""
+    if is_loopback(member["address"].rpartition(":")[0]) and not is_loopback(urlsplit(url).hostname or ""):
+        return "which no other host can reach"
+    return "which is not the cluster port of any of its listeners" if member["is_unserved"] else ""
 
 
 def check_version(nodes: Nodes, manifest: Manifest, newest: Optional[str]) -> Check:
@@ -300,6 +330,11 @@ def seal_startup_advice(seal_type: Optional[str], product: Optional[str]) -> str
     return ""
 
 
+def get_needed_bytes(state_size: int) -> int:
+    """Return the free disk space that a node needs for a snapshot with this much data."""
+    return FREE_SPACE_FACTOR * state_size + _RESERVED_BYTES
+
+
 def check_space(free_bytes: Mapping[str, int], state_size: Optional[int]) -> Check:
     """Compare the free space on each host with the size of the database in the snapshot."""
     name = SPACE_CHECK
@@ -307,7 +342,7 @@ def check_space(free_bytes: Mapping[str, int], state_size: Optional[int]) -> Che
         return Check(name, skip_reason="the nodes are not in the inventory, or could not be queried")
     if state_size is None:
         return Check(name, skip_reason="the snapshot is not downloaded yet")
-    needed_bytes = FREE_SPACE_FACTOR * state_size
+    needed_bytes = get_needed_bytes(state_size)
     needed_mib = math.ceil(needed_bytes / 2**20)
     problems = [
         f"{host} has {size // 2**20} MiB free for Vault's data, but the restore needs {needed_mib} MiB: "
