@@ -18,6 +18,10 @@ shared:
   vault_product: Either `vault` or `openbao`.
   vault_binary: Path of a server program on the controller, for new hosts or for a sandbox on the controller.
   vault_active_site: The active site, `a` or `b`, in place of the hosts' site records.
+  vault_client_addr: "Address at which the clients reach Vault, such as that of a load balancer. Default: the one that protect_vault has recorded in the kit."
+  vault_client_ca_cert: "File with the CA that the clients trust. Default: the one that protect_vault has recorded in the kit."
+  vault_failover_command: Shell command on the controller that moves DNS or the load balancer. It gets VAULT_ACTIVE_SITE (a or b) and VAULT_ACTIVE_NODES.
+  vault_certificate_command: Shell command on the controller that signs the request in VAULT_CSR_FILE for a new node, and writes VAULT_CERT_FILE.
   vault_kit_url: "In a recovery kit, the address of the cluster. Default: the first of the kit's nodes."
   custodes_accept_risks: Names of the risks that a run without a terminal accepts. A run that stops at a risk prints the value.
   custodes_docs_url: Address of your copy of this manual, for the links in alerts and in systemd units.
@@ -31,6 +35,7 @@ written:
   vault_kit_audit_shipping: In a kit, the log backends, host names and files of the audit log.
   vault_store_history: In a kit, the stores that the backups have left.
   vault_protect_accepted_risks: In a kit, the accepted risks of its stores and its key.
+  vault_recovery_clients: In a kit, the address and the CA of the clients.
   vault_protect_agent: In a kit, the settings of the agents.
   vault_protect_store: In a kit, the options of the store for a CronJob.
   vault_protect_heartbeat: In a kit, the heartbeat of the backups.
@@ -202,11 +207,10 @@ playbooks:
            vault_failover_lost, vault_failover_command, vault_failover_directory]
   fail_over_vault:
     roles: [vault_recovery]
-    also: [vault_store, vault_store_credentials, vault_escrow_stores, vault_rpo, vault_key_shares, vault_api_addr, vault_product]
+    also: [vault_store, vault_store_credentials, vault_escrow_stores, vault_rpo, vault_key_shares, vault_api_addr, vault_product, vault_failover_command]
     variables:
       vault_failover_confirm: The answer to the prompt, site-b, for a run without a terminal.
       vault_failover_lost: Unreachable hosts that are lost. The new site blocks them until the failback.
-      vault_failover_command: Shell command on the controller that moves DNS or the load balancer. It gets VAULT_ACTIVE_SITE (a or b) and VAULT_ACTIVE_NODES.
       vault_failover_directory: "Directory on the controller for the journal and the records. Default: vault-failover."
   install_vault_certificates:
     variables:
@@ -215,7 +219,7 @@ playbooks:
       vault_server_ca_cert: File with the root of the new certificates, if the kit does not trust it yet.
       vault_recovery_pki_token: "Token with which the cluster's own PKI signs, for a run without a terminal. Default: VAULT_TOKEN or ~/.vault-token."
       vault_recovery_pki_path: "MOUNT/sign/ROLE. Default: the roles that protect_vault has found."
-    also: [vault_key_shares]
+    also: [vault_key_shares, vault_certificate_command]
   list_vault_snapshots:
     only_reads: true
     also: [vault_store, vault_recovery_snapshot, vault_recovery_store]
@@ -240,7 +244,10 @@ playbooks:
         Key with which the kit reads the first store, a list with one for each bucket, or `ask`.
         Default: that of the last run, or the answer to a question.
       vault_kit_directory: "Directory on the controller for the recovery kit. Default: the kit that the run is inside of, or else vault-kit."
-      vault_failover_command: "With a second site, the command of fail_over_vault, for the kit. Default: that of the last run."
+      vault_client_addr: "Address of the clients, for the kit. Default: your earlier choice, or else VAULT_ADDR unless that names one of several nodes."
+      vault_client_ca_cert: "File with the CA of the clients, for the kit. Default: your earlier choice, or else VAULT_CACERT."
+      vault_failover_command: "Command that moves the clients in a takeover or a failover, for the kit. Default: that of the last run."
+      vault_certificate_command: "Command that signs the certificate of a new node, for the kit. Default: that of the last run."
       vault_protect_vault: "Connection and login options of the Vault modules. Default: the environment and ~/.vault-token."
       vault_kubernetes: NAMESPACE/STATEFULSET, if Vault runs in Kubernetes. The playbook then writes a CronJob, and needs no inventory.
   prove_log_pipeline:
@@ -272,7 +279,7 @@ playbooks:
   rebuild_vault:
     roles: [vault_server, vault_recovery]
     also: [vault_store, vault_store_credentials, vault_escrow_stores, vault_rpo, vault_key_shares, vault_api_addr, vault_product, vault_binary,
-           vault_kit_password, vault_protect_vault]
+           vault_kit_password, vault_protect_vault, vault_client_addr, vault_client_ca_cert, vault_failover_command, vault_certificate_command]
     variables:
       vault_server_tls_name: Name in this node's certificate, with which other nodes join it. Set it for each host.
       configuration_snapshot: >-
@@ -283,7 +290,7 @@ playbooks:
   recover_vault:
     roles: [vault_recovery]
     also: [vault_store, vault_store_credentials, vault_escrow_stores, vault_rpo, vault_key_shares, vault_api_addr, vault_product, vault_binary,
-           vault_kubernetes, vault_active_site]
+           vault_kubernetes, vault_active_site, vault_client_addr, vault_client_ca_cert, vault_failover_command, vault_certificate_command]
   recover_vault_login:
     also: [vault_recovery_ca_cert, vault_recovery_kubernetes, vault_recovery_tls_server_name, vault_recovery_resolve, vault_key_shares]
     variables:
@@ -322,7 +329,8 @@ playbooks:
       vault_secrets_copy_password: Password for the copies of replaced content, for a run without a terminal.
   replace_vault_node:
     roles: [vault_recovery]
-    also: [vault_store, vault_store_credentials, vault_escrow_stores, vault_rpo, vault_key_shares, vault_api_addr, vault_product, vault_binary]
+    also: [vault_store, vault_store_credentials, vault_escrow_stores, vault_rpo, vault_key_shares, vault_api_addr, vault_product, vault_binary,
+           vault_certificate_command]
     variables:
       vault_replace_confirm: IDs of the peers to remove, for a run without a terminal. If no peer is lost, the name of the new host.
       vault_server_tls_cert: "File on the controller with the new node's certificate. Default: the cluster's own PKI signs one."

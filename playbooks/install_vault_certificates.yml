@@ -40,6 +40,7 @@
       no_log: true
       when:
         - vault_server_tls_cert | default('') is falsy
+        - vault_certificate_command | default('') is falsy
         - vault_recovery_pki_token | default('') is falsy
 
     - name: Create a token from key shares, unless the operator's token may sign

@@ -84,7 +84,7 @@ def test_the_kit_alone_recovers_onto_blank_hosts(world, protected):
     snapshots = world.list_snapshots()
     world.blank(2)
 
-    recovered = check(world.play(*RECOVER, vault_recovery_takeover=True, **world.answers))
+    recovered = check(world.play(*RECOVER, **world.takeover))
 
     checks.assert_serves(world, "first", verify=True)
     checks.assert_taken_over(world, snapshots)

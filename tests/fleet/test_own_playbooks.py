@@ -61,7 +61,7 @@ def test_a_recovery_on_a_blank_host_pages_nobody(world):
     world.lose()
     world.blank(1)
     check(world.start("-i", NEW_HOSTS, ROLLOUT).finish())
-    check(world.start(*RECOVER, vault_recovery_takeover=True, **world.answers).finish())
+    check(world.start(*RECOVER, **world.takeover).finish())
     assert list_alerts(world) == []
     assert any("Recover Vault" in one.get("accepted_by", "") for one in list_events(world))
     world.run(world.hosts[0], f"mkdir -p /etc/cron.d; echo '@daily root /bin/true' > {CRON}")

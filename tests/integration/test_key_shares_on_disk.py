@@ -237,7 +237,7 @@ def watch_kit(world, arguments, **variables):
 
 @pytest.fixture(scope="module")
 def rebuild_vault(blank_hosts):
-    return watch_kit(blank_hosts, RECOVER, vault_recovery_takeover=True)
+    return watch_kit(blank_hosts, RECOVER, vault_recovery_takeover=True, **blank_hosts.clients)
 
 
 @pytest.fixture(scope="module")

@@ -371,7 +371,7 @@ def test_a_stopped_second_site_gets_the_agent_and_the_kit_gets_the_failover(user
     for change in access.plan_objects(user.root, "auth/custodes/role/recovery", follows=True):
         access.apply(user.root, change)
     assert list_granted() == [["sudo", "update"], ["update"], ["deny"]]
-    assert "vault_failover_command" not in user.protect()["controller"]["kit"]["variables"]
+    assert user.protect()["controller"]["kit"]["variables"]["vault_failover_command"] == "move-dns"
     assert list_granted() == [["deny"]] * 3
 
 

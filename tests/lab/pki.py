@@ -8,6 +8,7 @@ from __future__ import annotations
 import datetime as dt
 import ipaddress
 import os
+import shlex
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -22,7 +23,7 @@ FAST_CURVE = "prime256v1"
 
 
 class Authority:
-    """A root that signs server certificates. Its key never touches the disk.
+    """A root that signs server certificates. Only `create_signing_command` writes its key to the disk.
 
     Its certificates are also valid on a clock that is up to `days_behind` days behind.
     """
@@ -79,6 +80,14 @@ class Authority:
             ),
         )
         return cert_file, key_file
+
+    def create_signing_command(self) -> str:
+        """Return a vault_certificate_command for this CA."""
+        key_file = self.directory / "ca.key"
+        encoding = (serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption())
+        write_private(key_file, self._key.private_bytes(*encoding))
+        sign = shlex.join(["openssl", "x509", "-req", "-CA", str(self.ca_file), "-CAkey", str(key_file)])
+        return f'{sign} -copy_extensions copy -days 7 -in "$VAULT_CSR_FILE" -out "$VAULT_CERT_FILE"'
 
     def _builder(
         self, subject: x509.Name, key: ec.EllipticCurvePublicKey, start: dt.datetime, end: dt.datetime

@@ -235,6 +235,16 @@ class World:
         return answers
 
     @property
+    def clients(self):
+        """The variable with which a takeover finds its clients. Without a load balancer, they use the first node."""
+        return {"vault_client_addr": f"https://{self.hosts[0].address}:8200"}
+
+    @property
+    def takeover(self):
+        """The variables of a takeover without a terminal."""
+        return {"vault_recovery_takeover": True, **self.clients, **self.answers}
+
+    @property
     def typed_secrets(self):
         """The answers to the questions for the server's secrets."""
         copy = self.lab.directory / "plugin"
@@ -397,6 +407,15 @@ class World:
             self._write_certificate(host, answer["certificate"], answer["private_key"])
             self.run(host, f"systemctl reload {self.layout.SERVICE}")
             self._wait(host, "sys/leader", "leader_address")
+
+
+def check_all_but_clients(world, finished):
+    """Return a takeover whose only open point is that of the clients, who reject the temporary certificates."""
+    record = json.loads(max(world.kit.glob("vault-recovery/recovery-*.json")).read_text())
+    points = [remark["text"] for remark in record["remarks"] if remark["kind"] == "open_point"]
+    if finished.rc == 0 or len(points) != 1 or record["clients"]["served_at"] or "clients" not in points[0]:
+        raise LabError(f"The takeover has not ended with the clients as its one open point:\n{finished.output}")
+    return finished
 
 
 def copy_collection(directory):

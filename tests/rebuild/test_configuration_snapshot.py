@@ -128,7 +128,7 @@ def test_in_a_kit_the_takeover_starts_the_backups(world, old_hosts):
     world.blank(1)
     snapshots = world.list_snapshots()
     certificate, key = map(str, world.issue(world.hosts[0]))
-    given = {"vault_server_tls_cert": certificate, "vault_server_tls_key": key, **world.answers}
+    given = {"vault_server_tls_cert": certificate, "vault_server_tls_key": key, **world.takeover}
 
     finished = check(
         world.start("-i", NEW_HOSTS, REBUILD, vault_recovery_server_secrets=world.withheld, **given).finish()

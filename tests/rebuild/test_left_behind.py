@@ -24,7 +24,7 @@ def test_the_pasted_command_restores_every_stored_write(world):
     world.lose()
     stored = checks.list_stored_writes(world, writer)
     world.blank(1)
-    options = {"vault_recovery_takeover": True, **world.answers}
+    options = world.takeover
     refused = world.start(*RECOVER, **options).finish()
     assert refused.rc == 2
     [risk] = set(re.findall(r"custodes_accept_risks=(older_state:\S+\.snap)", refused.output))

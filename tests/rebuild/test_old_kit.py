@@ -60,7 +60,7 @@ def lost(world, moved):
 
 
 def test_an_accepted_old_kit_takes_over_and_is_then_current(world, lost):
-    options = {"vault_recovery_takeover": True, **world.answers}
+    options = world.takeover
     refused = world.start(*RECOVER, custodes_accept_risks="old_kit", **options).finish()
     risks = re.findall(r"(?:old_kit|moved_backups):[^\s,']+", refused.output)
     finished = check(world.start(*RECOVER, custodes_accept_risks=risks, **options).finish())

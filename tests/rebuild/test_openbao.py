@@ -88,7 +88,7 @@ def test_check_mode_lists_the_installation_and_changes_nothing(world, lost):
 
 @pytest.fixture(scope="module")
 def recovered(world, removal, lost):
-    """Type the one command on a terminal, without any variable."""
+    """Type the one command on a terminal. Its one variable replaces a load balancer."""
     blank, late = checks.list_files(world), []
     stored = checks.list_stored_writes(world, removal.writer)
     only_in_log = stored - checks.list_stored_writes(world, removal.writer, ".snap")
@@ -105,7 +105,7 @@ def recovered(world, removal, lost):
         if checks.list_files(world) != blank:
             late.append(question)
 
-    command = shlex.join(["ansible-playbook", *RECOVER])
+    command = shlex.join(["ansible-playbook", *RECOVER, "-e", json.dumps(world.clients)])
     typed = check(type_command(command, world.kit, world.environment, answers, before_answer=note_if_late))
     return SimpleNamespace(
         output=typed.output,
@@ -203,12 +203,12 @@ def test_the_updated_kit_recovers_a_later_write_although_the_installation_is_kil
     world.blank(1)
     (host,) = world.hosts
 
-    killed = world.start(*RECOVER, vault_recovery_takeover=True, **world.answers)
+    killed = world.start(*RECOVER, **world.takeover)
     wait_for("the installation begins", lambda: killed.has_ended or world.run(host, _WAIT_FOR_USER), TIMEOUT)
     assert not killed.has_ended, killed.output
     killed.kill_all()
     assert not world.ask(host, "sys/seal-status", verify=False).get("initialized")
-    resumed = check(world.start(*RECOVER, vault_recovery_takeover=True, **world.answers).finish())
+    resumed = check(world.start(*RECOVER, **world.takeover).finish())
 
     assert not resumed.record.get("kit_warnings")
     world.reboot()

@@ -24,7 +24,7 @@ def recovered(world, protected):
         world.issue(host)
     stem = world.lab.authority.directory / "{{ inventory_hostname }}"
     files = {"vault_server_tls_cert": f"{stem}.pem", "vault_server_tls_key": f"{stem}.key"}
-    return check(world.start(*RECOVER, vault_recovery_takeover=True, **files, **world.answers).finish())
+    return check(world.start(*RECOVER, **files, **world.takeover).finish())
 
 
 def test_the_summary_lists_what_is_left_to_do(world, recovered):

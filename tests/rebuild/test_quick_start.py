@@ -12,7 +12,7 @@ from lab.ec2 import PACKAGE_CONFIG, Ec2World
 from lab.operator_shell import type_command
 from lab.playbook import ROOT
 from lab.sites import KIT_PASSWORD, check
-from lab.total_loss import DOMAIN, RECOVER, REPLACE, start_world
+from lab.total_loss import DOMAIN, RECOVER, REPLACE, check_all_but_clients, start_world
 from rebuild import checks
 
 COPY = ".before-recovery"
@@ -43,7 +43,7 @@ def type_from_readme(world, playbook, directory):
         "key shares": " ".join(world.shares),
         **world.withheld,
     }
-    return check(type_command(command, directory, world.environment, answers))
+    return type_command(command, directory, world.environment, answers)
 
 
 def assert_backups_are_scraped(world):
@@ -53,7 +53,7 @@ def assert_backups_are_scraped(world):
 
 @pytest.fixture(scope="module")
 def protected(world):
-    return type_from_readme(world, "protect_vault", world.home)
+    return check(type_from_readme(world, "protect_vault", world.home))
 
 
 def test_the_exporter_has_the_metrics_of_the_backups(world, protected):
@@ -94,7 +94,7 @@ def recovered(world, lost):
     world.run(world.hosts[2], f"install /bin/true {world.layout.PROGRAM} && systemctl mask vault")
     drop_in = "mkdir -p ${1%/*} && printf '[Service]\\nEnvironment=VAULT_RAFT_NODE_ID=boot\\n' > $1"
     world.run(world.hosts[2], drop_in, DROP_IN)
-    return type_from_readme(world, "recover-vault.yml", world.kit)
+    return check_all_but_clients(world, type_from_readme(world, "recover-vault.yml", world.kit))
 
 
 def test_the_hosts_of_the_image_serve_and_back_up(world, lost, recovered):

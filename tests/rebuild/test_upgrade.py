@@ -17,7 +17,7 @@ from lab.hosts import wheels
 from lab.playbook import TIMEOUT
 from lab.processes import wait_for
 from lab.sites import check
-from lab.total_loss import BUCKET, NEW_HOSTS, RECOVER, LockingWorld, start_world
+from lab.total_loss import BUCKET, NEW_HOSTS, RECOVER, LockingWorld, check_all_but_clients, start_world
 from rebuild import checks
 from tools import dist
 from tools.checkout import ROOT
@@ -110,7 +110,7 @@ def test_the_previous_kit_reads_a_store_with_an_archived_log(world, previous_kit
 
 
 def test_the_updated_kit_recovers_onto_blank_hosts(world, lost):
-    check(world.start(*RECOVER, vault_recovery_takeover=True, **world.answers).finish())
+    check_all_but_clients(world, world.start(*RECOVER, **world.takeover).finish())
 
     checks.assert_serves(world, "first", verify=False)
     checks.assert_serves(world, "archived", verify=False)
@@ -145,7 +145,7 @@ def test_the_updated_kit_resumes_a_recovery_that_the_previous_kit_has_begun(worl
     assert not killed.has_ended, killed.output
     killed.kill_all()
     assert world.ask(host, "apps/first", verify=False)["status"] != 200
-    check(world.start(*RECOVER, **answers, **world.answers).finish())
+    check_all_but_clients(world, world.start(*RECOVER, **answers, **world.clients, **world.answers).finish())
 
     checks.assert_serves(world, "archived", verify=False)
     checks.assert_taken_over(world, lost.snapshots)

@@ -3,11 +3,12 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Vault with a simulated AWS KMS and an outside CA moves from two hosts to three, and without the KMS to one."""
 
+import json
 from types import SimpleNamespace
 
 import pytest
 from lab.sites import check
-from lab.total_loss import RECOVER, start_world
+from lab.total_loss import RECOVER, check_all_but_clients, start_world
 from rebuild import checks
 
 
@@ -23,7 +24,7 @@ def test_protection_leaks_no_secret(world, lost):
 
 @pytest.fixture(scope="module")
 def recovered(world, lost):
-    return check(world.start(*RECOVER, vault_recovery_takeover=True, **world.answers).finish())
+    return check_all_but_clients(world, world.start(*RECOVER, **world.takeover).finish())
 
 
 def test_three_voters_serve_behind_a_temporary_ca(world, recovered):
@@ -54,6 +55,16 @@ def test_the_clients_the_agents_and_the_kit_trust_the_real_certificates(world, c
     checks.assert_serves(world, "first", verify=True)
     checks.back_up(world)
     assert world.ca_file.read_text().strip() in (world.kit / "vault-ca.pem").read_text()
+
+
+def test_the_same_command_then_completes_the_record_and_restores_nothing(world, recovered, certified):
+    world.write("apps/between", value="between")
+    closed = check(world.start(*RECOVER, **world.takeover).finish())
+    assert world.ask(world.hosts[0], "apps/between")["value"] == "between"
+    (file,) = world.kit.glob("vault-recovery/recovery-*.json")
+    record = json.loads(file.read_text())
+    assert record["readable_seconds"] < record["rto_seconds"]
+    assert "install-vault-certificates.yml" not in closed.flat_output
 
 
 def test_the_recovery_and_the_certificates_leak_no_secret(world, recovered, certified):

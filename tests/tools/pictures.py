@@ -110,7 +110,7 @@ def protect_and_recover() -> Pages:
             world.issue(host)
         stem = world.lab.authority.directory / "{{ inventory_hostname }}"
         files = {"vault_server_tls_cert": f"{stem}.pem", "vault_server_tls_key": f"{stem}.key"}
-        recovery = check(world.start(*RECOVER, vault_recovery_takeover=True, **files, **world.answers).finish())
+        recovery = check(world.start(*RECOVER, **files, **world.takeover).finish())
         page = read_page(world, recovery.record_file.with_suffix(".html"))
         yield "recovery-page", page.replace(recovery.record["operator"], "operator@controller")
 

@@ -42,7 +42,10 @@ _OF_QUORUM = (
     *("metrics_file", "force_unlock", "log_command"),
 )
 """The settings that the role vault_quorum takes from the variables of the role vault_recovery."""
-_OPTIONAL = ("vault_key_shares", "vault_ask_token", "vault_store", "vault_escrow_stores")
+_OPTIONAL = (
+    *("vault_key_shares", "vault_ask_token", "vault_store", "vault_escrow_stores"),
+    *("vault_failover_command", "vault_certificate_command"),
+)
 """Other playbooks read these too, so they may refer to a file of secrets that the operator has not passed."""
 
 
@@ -86,6 +89,7 @@ def parse_settings(variables: Variables) -> Settings:
         settings,
         directory=controller_path(settings.directory),
         ca_cert=controller_path(settings.ca_cert),
+        client_ca_cert=controller_path(settings.client_ca_cert),
         metrics_file=controller_path(settings.metrics_file),
         auth=controller_connection(settings.auth, environment=False),
         tls_server_name=settings.tls_server_name or read_option(os.environ, "tls_server_name") or "",

@@ -15,7 +15,7 @@ from ...module_utils.vault.recovery.engine.run import Question
 from ...module_utils.vault_api.login.key_shares import collect_shares
 from .. import run_state
 from ..terminal.progress import TaskProgress
-from ..terminal.prompts import ask
+from ..terminal.prompts import ask, pause
 
 
 def open_terminal(progress: TaskProgress, consent: Consent) -> Terminal:
@@ -28,6 +28,7 @@ def open_terminal(progress: TaskProgress, consent: Consent) -> Terminal:
         highlight=Display().display,
         is_verbose=bool(Display().verbosity),
         ask=_ask,
+        pause=pause,
         begin_step=progress.begin_step,
         begin_request=progress.begin_next_task,
     )

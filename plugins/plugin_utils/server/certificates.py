@@ -30,6 +30,7 @@ from ...module_utils.pki.node_certificates import NodeCertificate, read_leaf
 from ...module_utils.report.model import OpenPoint
 from ...module_utils.vault.kit.location import find_kit
 from ...module_utils.vault.kit.servers import read_servers
+from ...module_utils.vault.recovery.rebuild import certificate_command
 from ...module_utils.vault.recovery.restore.new_login import LIFETIME, create_login
 from ...module_utils.vault_api.client import VaultClient
 from ...module_utils.vault_api.connection import Connection
@@ -63,7 +64,8 @@ def log_in(task: Task, key_shares: Secret[Sequence[str]] = ()) -> Result:
     The task hides its result, so an error is returned as ``problem``. Check mode creates no token.
     """
     hosts = task.variables["hostvars"]
-    if all(hosts[name].get("vault_server_tls_cert") for name in task.variables["groups"]["vault"]):
+    has_files = all(hosts[name].get("vault_server_tls_cert") for name in task.variables["groups"]["vault"])
+    if has_files or _get(task, certificate_command.VARIABLE):
         return {}
     try:
         pki, client = _read_pki(task), _connect_to_leader(task)
@@ -185,6 +187,8 @@ def _read_given_certificate(task: Task, names: list[str]) -> NodeCertificate | N
 
 
 def _sign(task: Task, node: Result, names: list[str]) -> NodeCertificate | None:
+    if command := _get(task, certificate_command.VARIABLE):
+        return None if task.check_mode else _sign_by_command(task, str(command), node, names)
     pki, trusted = _read_pki(task), read_trusted(_get_host(task))
     # The node's chain came through SSH. It has the temporary CA, which the kit lacks after a rehearsal.
     client = _connect(task, node["url"], trusted + node["chain"])
@@ -192,7 +196,7 @@ def _sign(task: Task, node: Result, names: list[str]) -> NodeCertificate | None:
     if login.get("needs_key_shares"):
         return None
     client.token = login.get("token") or _find_operator_token(task, client)
-    requests = _call_node(task, names=names, optional_names=get_alt_names(read_leaf(node["chain"])))["requests"]
+    requests = _create_requests(task, node, names)
     if task.check_mode:
         result: NodeCertificate | own_pki.Refusal | None = own_pki.check_permission(client, pki)
     else:
@@ -202,6 +206,18 @@ def _sign(task: Task, node: Result, names: list[str]) -> NodeCertificate | None:
             f"Cannot get a certificate for {', '.join(names)}. {result.reason} To use another role, set "
             f"vault_recovery_pki_path to MOUNT/sign/ROLE. {_ALTERNATIVE}"
         )
+    return result
+
+
+def _create_requests(task: Task, node: Result, names: list[str]) -> list[str]:
+    return list(_call_node(task, names=names, optional_names=get_alt_names(read_leaf(node["chain"])))["requests"])
+
+
+def _sign_by_command(task: Task, command: str, node: Result, names: list[str]) -> NodeCertificate:
+    requests = _create_requests(task, node, names)
+    result = certificate_command.sign_by_command(command, task.host, requests, read_trusted(_get_host(task)))
+    if isinstance(result, own_pki.Refusal):
+        raise TlsError(f"Cannot get a certificate for {', '.join(names)}. {result.reason} {_ALTERNATIVE}")
     return result
 
 

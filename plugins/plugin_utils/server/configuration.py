@@ -22,6 +22,7 @@ from ...module_utils.base.disk.paths import make_directory
 from ...module_utils.base.door.marks import Private, on_controller
 from ...module_utils.base.errors import ConfigurationError, CustodesError, TlsError
 from ...module_utils.base.untrusted import MAX_BYTES
+from ...module_utils.report.model import Fix, OpenPoint
 from ...module_utils.vault.backup.servers.configuration_risks import find_risks
 from ...module_utils.vault.backup.servers.configuration_snapshots import Fetched, SavedHost
 from ...module_utils.vault.node.server.program import read_binary
@@ -30,6 +31,7 @@ from ...module_utils.vault.recovery.rebuild.certificate_steps import CA_FILE
 from ...module_utils.vault.recovery.rebuild.rewrite import match_sources
 from ...module_utils.vault_api.login.auth import find_token
 from ...module_utils.vault_api.sites.active import get_active_hosts
+from .. import run_state
 from ..ansible_core import Result, to_plain
 from ..door.task import Task
 from ..inputs.paths import operator_path
@@ -233,6 +235,7 @@ def plan_backups(task: Task, urls: Sequence[str]) -> Result:
         question = "Token of an administrator, from before the snapshot, to start the backups. Leave it empty to skip"
         login = {"token": (ask(question, True) or "").strip()}
         if not login["token"]:
+            run_state.report(OpenPoint("The takeover has started no backups.", Fix("Run protect_vault.")))
             return {"variables": {}}
     # VAULT_ADDR and VAULT_CACERT may still be those of the lost cluster.
     variables: dict[str, Any] = {"vault_protect_vault": {**login, "url": urls[0]}}

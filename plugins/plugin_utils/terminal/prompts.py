@@ -75,3 +75,18 @@ def ask(question: str, is_secret: bool) -> str | None:
         return None
     except AnsiblePromptInterrupt:
         raise ProtectionError(INTERRUPTED) from None
+
+
+        raise ProtectionError("The prompt was interrupted.") from None
+
+
+def pause(text: str, seconds: int) -> bool:
+    """Show a text, and wait. Return False if the operator presses Enter or Ctrl+C, or if no operator can."""
+    if not _may_ask():
+        return False
+    try:
+        with ASKING:
+            Display().prompt_until(text, private=True, seconds=seconds, interrupt_input=(b"\r", b"\n", b"\x03"))
+    except (AnsiblePromptNoninteractive, AnsiblePromptInterrupt):
+        return False
+    return True

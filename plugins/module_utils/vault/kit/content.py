@@ -93,6 +93,7 @@ INVENTORY, DEFAULTS, VARIABLES = "inventory.yml", "group_vars/all/defaults.yml",
 PUBLIC_VARIABLES = "group_vars/all/cluster.yml"
 """Ansible reads this file before VARIABLES, which is encrypted and overrides it."""
 VAULT_CA, STORE_CA, SEAL_CA, LOG_CA = "vault-ca.pem", "store-ca.pem", "seal-ca.pem", "log-ca.pem"
+CLIENT_CA = "client-ca.pem"
 _MAX_BUNDLE_BYTES = 4 * 2**20
 LOCK, RUNBOOKS = "meta/controller-requirements.lock", "docs/runbooks/disasters"
 UPDATE = ".update"
@@ -266,6 +267,7 @@ class Content:
             return [self._convert(name, item) for item in value]
         if value and name.endswith("ca_cert"):
             file = {"vault_recovery_ca_cert": VAULT_CA, "tls_ca_cert": SEAL_CA}.get(name, STORE_CA)
+            file = CLIENT_CA if name.endswith("client_ca_cert") else file
             return self._add_certificates(file, str(value))
         return _shorten(str(value)) if value and name in _OUTSIDE_FILES else value
 

@@ -358,8 +358,8 @@ def _list_needs(content: Content, saved: SavedServers, namespace: SavedNamespace
         yield "To restore single secrets, the seal's KMS plugin on this machine, at the same path as on the nodes."
     if any(store.lacks_age_identity for store in content.stores):
         yield "The private age key that decrypts the snapshots in the store."
-    if content.variables.get("vault_failover_command"):
-        yield "For a failover, the programs and files that your vault_failover_command uses."
+    for name in filter(content.variables.get, ("vault_failover_command", "vault_certificate_command")):
+        yield f"The programs, files and credentials that your {name} uses."
     if not content.variables.get("vault_recovery_ca_cert"):
         yield "If the nodes use TLS, their CA certificate in this machine's trust store."
     yield from content.notes

@@ -28,6 +28,7 @@ _PUBLIC = {
     *("proxy", "seal_options"),
     *(f"vault_recovery_{name}" for name in ("canaries", "dynamic_canaries", "rpo", "nodes", "namespace")),
     *(f"vault_recovery_{name}" for name in ("tls_server_name", "resolve", "kubernetes")),
+    *("vault_recovery_clients", "vault_client_addr", "vault_client_ca_cert"),
     *("vault_protect_agent", "vault_protect_accepted_risks", "vault_protect_further_keys"),
 }
 """The variables and the options that are not secret, with all that they contain. Any other value may be a secret."""
@@ -60,7 +61,7 @@ def is_secret(path: Sequence[str], value: object) -> bool:
         return path[-1] in ("password", "token") or bool(find_inline_secrets(str(value)))
     if path[-1] in _KEY_IDS:
         return len(str(value)) >= _GENERATED_ID_LENGTH
-    if path[-1] == "vault_failover_command":
+    if path[-1] in ("vault_failover_command", "vault_certificate_command"):
         # Only the command's own program knows which of its arguments are secrets.
         return len(str(value).split()) > 1
     if not _PUBLIC.isdisjoint(path):

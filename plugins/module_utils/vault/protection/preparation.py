@@ -31,6 +31,7 @@ from ..snapshot.key_check import shares_match
 from ..stores.spec import StoreSpec
 from . import access, own_connection
 from .access import Logins
+from .clients import check_clients
 from .destinations import bucket_setup, exposure, log_archive, moves, store_key
 from .destinations.kit_keys import find_kit_keys, iter_read_problems
 from .destinations.outlook import look_ahead
@@ -113,6 +114,7 @@ class Preparation:
         password, kit = self.interview.open_kit(str(cluster.health.cluster_id))
         run = self._run = replace(run, kit=kit)
         log_archive.check(run, cluster)
+        check_clients(run, cluster)
         answers = self._ask_required(cluster, password)
         protection = observe_protection(run, reader, cluster, answers.readers)
         if protection.lacks_canary and access.WRITE_CANARY not in changes:

@@ -16,6 +16,7 @@ from typing import Any
 
 from ...base.durations import WHOLE_SECONDS, format_duration, parse_duration
 from ...base.host import exporter
+from ...net.addresses import has_credentials, normalize_address
 from ...settings.declaration import Basis, Kept, Options, Settings, Variables, declare
 from ...settings.parsers import as_given, one_of, to_bool, to_dict, to_int, to_list, to_text, to_words
 from ..backup.defaults import LOG_KEEP_DAYS, MAX_KEY_LOSS_PERCENT, RESTORE_TEST_MAX_KEY_LOSS_PERCENT, STATE_DIRECTORY
@@ -49,6 +50,13 @@ def _to_name(value: object) -> str:
     if not re.fullmatch("[a-z0-9-]{0,40}", to_text(value)):
         raise ValueError("it can have only lowercase letters, digits and hyphens, and at most 40 of them")
     return to_text(value)
+
+
+def _to_url(value: object) -> str:
+    url = normalize_address(to_text(value)).rstrip("/")
+    if url and (has_credentials(url) or not url.startswith(("https://", "http://"))):
+        raise ValueError("it must be https://HOST:PORT, without a user name or a query")
+    return url
 
 
 def _to_time_span(value: object) -> str:
@@ -134,6 +142,9 @@ class RunSettings(Settings):
     )
     rpo: float = declare(DEFAULT_RPO, _to_seconds, Kept.HOST | Kept.KIT_APART, variable="vault_rpo")
     failover_command: Any = declare(None, as_given, Kept.KIT_APART, variable="vault_failover_command")
+    certificate_command: Any = declare(None, as_given, Kept.KIT_APART, variable="vault_certificate_command")
+    client_addr: str = declare("", _to_url, Kept.KIT_APART, variable="vault_client_addr")
+    client_ca_cert: str = declare("", to_text, Kept.KIT_APART, variable="vault_client_ca_cert")
     save_program: bool = declare(True, to_bool)
     test_on_nodes: bool = declare(True, to_bool)
     # These answer the questions of one run.

@@ -109,6 +109,7 @@ class Estate:
         self.accepted = {"custodes_accept_risks": exposure.WRITING_KIT_KEY}
         for owner, name, simulation in (
             (preparation, "check_run", lambda *_arguments: None),
+            (preparation, "check_clients", lambda *_arguments: None),
             (preparation, "observe_cluster", self._observe),
             (preparation, "plan_cleanup", lambda *_arguments: Cleanup([], [])),
             (takeover, "_observe", self._observe),

@@ -255,6 +255,8 @@ def test_built_hosts_get_the_note_of_the_restore_even_without_their_agents(start
     context = start(answer(), takeover=True)
     advance(context)
     context.run.done.append("postcheck")
+    assert procedures.RECOVERY.decide(context).code == "move_clients"
+    context.run.done.append("move_clients")
     assert procedures.RECOVERY.decide(context).code == "take_over"
     context.run.done.append("take_over")
     context.state["has_incomplete_takeover"] = is_incomplete

@@ -353,8 +353,8 @@ class TestRecord:
             record["snapshot"],
             record["snapshot"]["manifest"]["cluster_id"],
         )
-        copy(source, tmp_path / "recovery-29990101T000000Z.json", format=2)
-        with pytest.raises(NewerFormatError, match="format 2"):
+        copy(source, tmp_path / "recovery-29990101T000000Z.json", format=3)
+        with pytest.raises(NewerFormatError, match="format 3"):
             lost_window._read_recovery(str(tmp_path))
 
 

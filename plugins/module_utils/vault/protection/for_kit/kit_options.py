@@ -16,6 +16,7 @@ from ...kit.former_stores import HISTORY, describe_history
 from ...kit.stores import POD_STORES, STORES, drop_backup_options
 from ...stores.spec import StoreSpec
 from ..access import Logins
+from ..clients import describe_clients
 from ..destinations import storage, store_key
 from ..destinations.exposure import ACCEPTED
 from ..hosts.plans import describe_seal, list_servers
@@ -108,9 +109,7 @@ def _list_access(plan: Plan, logins: Logins, connection: Connection) -> Options:
         variables[PREVIOUS].append(run.kit[LOGINS[RECOVERY]])
     variables["vault_recovery_canaries"] = [CANARY]
     variables["vault_secrets_node"] = describe_seal(plan.cluster, plan.cluster.server.get("seal_ca", ""))
-    if run.second or run.is_in_kit:
-        variables["vault_failover_command"] = run.settings.failover_command
-    return variables
+    return variables | describe_clients(run, plan.cluster)
 
 
 def _list_agent(plan: Plan, hosts: Mapping[str, HostPlan]) -> Options:

@@ -33,7 +33,8 @@ HEARTBEAT_CA = "vault_protect_heartbeat_ca"
 _APART = {
     "vault_rpo": "vault_recovery_rpo",
     "vault_escrow_stores": "vault_escrow_stores",
-    "vault_failover_command": "vault_failover_command",
+    **{name: name for name in ("vault_failover_command", "vault_certificate_command")},
+    **{name: name for name in ("vault_client_addr", "vault_client_ca_cert")},
 }
 """The kit's variable for each setting that is `Kept.KIT_APART`."""
 

@@ -28,8 +28,12 @@ def finish(context: Context) -> None:
     """Write and show the record of a successful recovery."""
     require_canary_step(context.journal)
     remove_leftovers(context)
-    result = end_run(context, RECOVERED)
-    context.outcome.update(record=result["record"], is_takeover=bool(context.takes_over))
+    show_result(context, end_run(context, RECOVERED), is_takeover=bool(context.takes_over))
+
+
+def show_result(context: Context, result: dict[str, Any], *, is_takeover: bool) -> None:
+    """End the run with the result of `write_record`."""
+    context.outcome.update(record=result["record"], record_files=result["record_files"], is_takeover=is_takeover)
     report = build_report(context.clean(result["record"]))
     if context.terminal.is_verbose:
         context.show(render_lines(report))
@@ -74,6 +78,7 @@ def describe_situation(context: Context) -> Situation:
         resume_directory=str(context.directory) if context.keeps_locks else "",
         lock_id=context.run.holder["id"] if has_locked_nodes else "",
         is_quorum=settings.is_quorum,
+        needs_backups=bool(context.takes_over) and not (context.inventory.kit is None and "rebuild" in context.state),
     )
 
 

@@ -76,6 +76,7 @@ class Terminal:
         highlight: shows a line in a color. Without it, the line is ordinary text.
         is_verbose: the operator wants the details, which otherwise only the record has.
         ask: returns the answer, or None if no operator can answer.
+        pause: shows a text for some seconds. Returns False if the operator ends the wait, or if there is none.
         begin_step, begin_request: get the title of the work that begins on the controller, and on the hosts.
     """
 
@@ -86,6 +87,7 @@ class Terminal:
     highlight: Callable[[str, str], None] | None = None
     is_verbose: bool = False
     ask: Callable[[Question], str | None] = lambda _question: None
+    pause: Callable[[str, int], bool] = lambda _text, _seconds: False
     begin_step: Callable[[str], None] = lambda _title: None
     begin_request: Callable[[str], None] = lambda _title: None
 

@@ -90,6 +90,7 @@ def start(
         check_mode=check_mode,
         resumed=opened.resumed,
         snapshot_path=request.text if request != settings.request else "",
+        wish=[settings.snapshot, settings.restore.confirm],
         host_settings={host.name: {"unit": host.unit} for host in settings.hosts if host.unit},
     )
     opened.journal.put(run)

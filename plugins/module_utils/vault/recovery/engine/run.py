@@ -83,6 +83,7 @@ class Run(Stored):
         nodes: addresses of the nodes that the next steps use. The first node is restored, or is a survivor.
         hosts: inventory host by the address of its node. Empty for pods.
         snapshot_path: the local path that this run uses, because no store has the requested name.
+        wish: the requested snapshot and the confirmed cluster. Runs of the same command have the same wish.
         holder: the identity of this recovery in the locks on the nodes and in the store.
         lock: the lock of the recovery directory. None in check mode.
         step, done: the code of the last finished step, and the codes of all of them.
@@ -106,6 +107,7 @@ class Run(Stored):
     check_mode: bool = False
     resumed: bool = False
     snapshot_path: str = ""
+    wish: list[str] = field(default_factory=list)
     step: str = "start"
     done: list[str] = field(default_factory=list)
     request: Request | None = None

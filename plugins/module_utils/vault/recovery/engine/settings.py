@@ -99,6 +99,7 @@ class Settings(declaration.Settings):
         has_default_store: the stores are from vault_store, and not from a variable of the recovery.
         key_stores: the variable vault_store, if a directory is restored. These stores only lend their ``log_key``.
         escrow_stores: the variable vault_escrow_stores.
+        clients: how the clients reach the cluster, as protection/clients.py has recorded it in the kit.
         takeover: see `Context.takes_over`, which the steps ask instead.
         procedure: its type selects the procedure, and it has the options that no other procedure reads.
         ask_token: the variable vault_ask_token: the login only reads, so a write needs a token from the operator.
@@ -153,6 +154,11 @@ class Settings(declaration.Settings):
     create_directories: list[str] = declare([], to_list)
     directory_prefixes: list[str] = declare(["/var/log"], to_list, may_be_empty=True)
     log_command: str = declare("", to_text)
+    clients: dict[str, Any] = declare({}, to_dict)
+    client_addr: str = declare("", to_text, variable="vault_client_addr")
+    client_ca_cert: str = declare("", to_text, variable="vault_client_ca_cert")
+    move_command: str = declare("", to_text, variable="vault_failover_command")
+    certificate_command: str = declare("", to_text, variable="vault_certificate_command")
     procedure: ProcedureOptions = field(default_factory=RestoreOptions)
     ask_token: bool = False
     inventories: list[str] = field(default_factory=list)

@@ -13,7 +13,7 @@ from ..engine.operations import format_backups
 from ..engine.procedure_options import FailoverOptions
 from ..engine.run import Operation
 from ..report.record import COMMAND_STEP
-from .command import run_shell
+from .command import move_clients
 from .observation import list_running
 from .plan_summary import describe_returned
 from .progress import change_record, get_facts, get_plan, get_progress, list_reachable_others, list_target, save_facts
@@ -30,13 +30,7 @@ def run_command(context: Context) -> None:
     if not command or not get_facts(context)["moves"]:
         save_facts(context, {"command_problem": ""})
         return
-    variables = {
-        "VAULT_ACTIVE_SITE": context.settings.get(FailoverOptions).to,
-        "VAULT_ACTIVE_NODES": " ".join(context.nodes),
-    }
-    problem = run_shell(command, variables)
-    if problem:
-        problem = context.hide(f"vault_failover_command {problem}")
+    problem = context.hide(move_clients(command, context.settings.get(FailoverOptions).to, context.nodes))
     save_facts(context, {"command_problem": problem})
     context.record(COMMAND_STEP, problem=problem)
 

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Run the user's command that moves the clients to the new site."""
+"""Run the user's commands, such as the one that moves the clients."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import os
 import signal
 import subprocess
 import time
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 
 from ....base.hiding.redaction import Redactor
@@ -18,6 +18,12 @@ from ....vault_api.server_log import hide_credentials
 
 TIMEOUT = 300.0
 _POLL_SECONDS = 0.2
+
+
+def move_clients(command: str, site: str, nodes: Sequence[str]) -> str:
+    """Run vault_failover_command. Return how it has failed, or ""."""
+    problem = run_shell(command, {"VAULT_ACTIVE_SITE": site, "VAULT_ACTIVE_NODES": " ".join(nodes)})
+    return problem and f"vault_failover_command {problem}"
 
 
 def run_shell(command: str, variables: Mapping[str, str], timeout: float = TIMEOUT) -> str:

@@ -1,25 +1,29 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Give the new servers temporary certificates, and replace them with those of the restored cluster's own PKI."""
+"""Give the new servers temporary certificates, and replace them with those of the team's command or PKI."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Mapping
 from typing import Any
+from urllib.parse import urlsplit
 
 from ....base.disk.files import new_file
 from ....formats.pem import split_certificates
 from ....net.addresses import is_address
-from ....pki.node_certificates import list_shared_names, read_key_type, read_system_bundle
+from ....pki.chain import matches_host
+from ....pki.node_certificates import list_shared_names, read_key_type, read_leaf, read_system_bundle
 from ....pki.own_pki import Refusal, sign_node
 from ....report.commands import format_playbook
 from ..engine.context import Context
 from ..engine.operations import list_problems, on_hosts
 from ..engine.run import Operation
 from ..report.record import CERTIFICATE_STEP
+from .certificate_command import sign_by_command
 from .certificates import issue_temporary
+from .clients import get_address
 from .progress import RebuildRun
 from .questions import get_pki_token
 
@@ -41,6 +45,10 @@ def describe_key(context: Context, host: str) -> dict[str, Any]:
     old = list(filter(None, old))
     # Clients may verify the name of a load balancer.
     optional = [host, *list_shared_names(old, plan["old_names"]), progress.reports[host]["survey"]["ip"]]
+    # The name of a single node counts as its own, but it moves to the new node with the clients.
+    front = urlsplit(get_address(context.settings)).hostname
+    if front and any(matches_host(front, read_leaf(pem)) for pem in old):
+        optional.insert(0, front)
     return {
         "type": read_key_type(plan["server"]["tls"][0]["old_certificate"]),
         "names": list(filter(None, [*plan["server"]["names"], context.settings.tls_server_name])),
@@ -84,18 +92,22 @@ def trust(context: Context, roots: str) -> None:
 
 
 def sign(context: Context) -> None:
-    """Let the restored cluster sign all requests. The data is readable, so a refusal does not fail the recovery."""
+    """Let the team's command or the restored cluster sign. The data is readable, so a refusal fails no step."""
     progress, token = context.journal.get(RebuildRun), get_pki_token(context)
-    if not (progress.own_pki and token):
-        _require_action(context, "")
-        return
-    client = context.client(context.nodes[0], token)
+    # A rehearsal must not get certificates with production's names from production's CA.
+    command = context.settings.certificate_command if context.takes_over else ""
     trusted = _get_known_cas(context) or read_system_bundle()
     signed = {}
     for host, requests in context.state["rebuild"]["requests"].items():
-        result = sign_node(client, progress.own_pki, requests, trusted)
+        if command:
+            result = sign_by_command(command, host, requests, trusted)
+        elif progress.own_pki and token:
+            result = sign_node(context.client(context.nodes[0], token), progress.own_pki, requests, trusted)
+        else:
+            _require_action(context, "")
+            return
         if isinstance(result, Refusal):
-            _require_action(context, f"The cluster has not signed a certificate for {host}: {result.reason}")
+            _require_action(context, f"Cannot get a certificate for {host}: {result.reason}")
             return
         signed[host] = {"chain": result.chain, "ca": result.ca}
         progress.expiries.append(result.expires_at)
@@ -121,16 +133,17 @@ def note_replacement(context: Context) -> None:
         return
     issue(context, {})
     expires_at = min(context.journal.get(RebuildRun).expiries)
-    # Clients can read only from now on, so this ends the recovery time.
+    # No client could read before.
     context.record(CERTIFICATE_STEP, {"secrets": context.state["secrets"], "readable_at": None}, expires_at=expires_at)
-    context.say(["The nodes have the certificates of the cluster's own PKI now, so clients can connect."])
+    context.say(["The nodes have their real certificates now."])
 
 
 def _require_action(context: Context, problem: str) -> None:
     inventory = () if context.takes_over else context.settings.inventories
     command = format_playbook("install_vault_certificates", inventory, is_in_kit=True)
-    has_own_pki = bool(context.journal.get(RebuildRun).own_pki)
-    files = "" if has_own_pki else f" {_OWN_FILES}"
+    has_command = bool(context.takes_over and context.settings.certificate_command)
+    has_own_pki = bool(context.journal.get(RebuildRun).own_pki) and not has_command
+    files = "" if has_own_pki or has_command else f" {_OWN_FILES}"
     sentences = [
         f"Clients reject the nodes, whose certificates are from the temporary CA in {context.directory / CA_FILE}.",
         context.hide(problem),

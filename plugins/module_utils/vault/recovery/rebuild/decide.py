@@ -14,7 +14,7 @@ from ..restore import lease_steps
 from ..restore.decide import RESTORE
 from ..restore.progress import RestoreRun
 from ..restore.steps import Step as RestoreStep
-from . import questions
+from . import client_steps, questions
 from .progress import KitRun, NamespaceRun, RebuildRun
 from .steps import Step
 from .takeover_steps import has_built_hosts
@@ -40,6 +40,8 @@ def decide(context: Context) -> BaseStep | None:
 
 
 def _before_choice(context: Context) -> Iterator[Step]:
+    if client_steps.find_open_record(context):
+        yield Step.CLOSE_RECORD
     if _checks_kit(context):
         yield Step.CHECK_KIT
 
@@ -110,12 +112,16 @@ def _after_restore(context: Context) -> Iterator[Step]:
         yield Step.SIGN_CERTIFICATES
     if context.journal.get(RebuildRun).signed:
         yield Step.REPLACE_CERTIFICATES
+    if client_steps.is_needed(context):
+        yield Step.MOVE_CLIENTS
     if _moves_backups(context):
         yield Step.TAKE_OVER
         if context.state.get("has_incomplete_takeover") and has_built_hosts(context):
             yield Step.LEAVE_NOTE
     elif questions.is_converted(context) and context.takes_over is not False:
         yield Step.NOTE_MISSING_BACKUPS
+    if client_steps.is_needed(context) and client_steps.is_open(context):
+        yield Step.TEST_CLIENTS_AGAIN
 
 
 def _checks_kit(context: Context) -> bool:

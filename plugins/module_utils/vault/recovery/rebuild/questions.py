@@ -58,7 +58,7 @@ def list_for_secrets(context: Context) -> list[Question]:
     questions = list_for_needs(context)
     # Production would not know the certificates that a copy has signed, and could not revoke them.
     offers_pki = context.takes_over and progress.list_uncertified() and not context.settings.pki_token
-    if progress.own_pki and offers_pki:
+    if progress.own_pki and offers_pki and not context.settings.certificate_command:
         paths = " or ".join(list_sign_paths(progress.own_pki))
         text = (
             f"Enter a token that may sign the nodes' certificates at {paths}, and that is older than the snapshot. "

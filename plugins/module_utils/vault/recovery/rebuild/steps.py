@@ -8,12 +8,22 @@ from __future__ import annotations
 from ..common import end_steps
 from ..engine.step import BaseStep, Interview, OnHosts, Work
 from ..restore import escrow_steps, key_shares, lease_steps, succession
-from . import certificate_steps, host_steps, kit_steps, namespace_steps, plan_steps, questions, takeover_steps
+from . import (
+    certificate_steps,
+    client_steps,
+    host_steps,
+    kit_steps,
+    namespace_steps,
+    plan_steps,
+    questions,
+    takeover_steps,
+)
 
 
 class Step(BaseStep):
     """No run goes back in this list. All questions come before the installation, which is the first change."""
 
+    CLOSE_RECORD = Work(1, client_steps.close_record)
     CHECK_KIT = Work(1, kit_steps.check)
     PREPARE_SERVERS = Work(2, plan_steps.prepare, title="Download the saved programs")
     PREVIEW_SERVERS = Work(2, plan_steps.preview)
@@ -48,8 +58,10 @@ class Step(BaseStep):
     REPLACE_CERTIFICATES = Work(
         6,
         certificate_steps.note_replacement,
-        OnHosts("Load the certificates of the cluster's PKI", certificate_steps.request_replacement),
+        OnHosts("Load the real certificates", certificate_steps.request_replacement),
     )
+    MOVE_CLIENTS = Work(6, client_steps.move, title="Move the clients, and read through their address")
     TAKE_OVER = Work(6, takeover_steps.note_takeover, takeover_steps.AFTER_RESTORE)
     NOTE_MISSING_BACKUPS = Work(6, takeover_steps.note_missing_backups)
     LEAVE_NOTE = Work(6, need=OnHosts("Note the restore for later agents", succession.request_backups))
+    TEST_CLIENTS_AGAIN = Work(6, client_steps.test_again, title="Read through the clients' address again")

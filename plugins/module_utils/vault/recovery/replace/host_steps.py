@@ -13,6 +13,7 @@ from ..engine.context import Context
 from ..engine.operations import read_ca
 from ..quorum.preflight_steps import note_locks
 from ..rebuild import certificate_steps, host_steps
+from ..rebuild.certificate_command import sign_by_command
 from ..rebuild.progress import RebuildRun
 from .membership import find_leader
 from .progress import ReplaceRun
@@ -31,12 +32,16 @@ def note_install(context: Context) -> None:
     rebuild, host = context.journal.get(RebuildRun), context.journal.get(ReplaceRun).host
     report, trusted = rebuild.reports[host], read_ca(context) or read_system_bundle()
     requests = host_steps.accept_install(context)
-    if requests and rebuild.own_pki:
+    result = None
+    if requests and context.settings.certificate_command:
+        result = sign_by_command(context.settings.certificate_command, host, requests[host], trusted)
+    elif requests and rebuild.own_pki:
         signer = find_leader(context, context.settings.pki_token or get_token(context))
         result = sign_node(signer, rebuild.own_pki, requests[host], trusted)
+    if result:
         if isinstance(result, Refusal):
             raise RecoveryError(
-                f"The cluster has not signed a certificate for {host}: {result.reason} Let the role allow that host, "
+                f"Cannot get a certificate for {host}: {result.reason} Let the CA allow that host, "
                 "or set vault_server_tls_cert and vault_server_tls_key."
             )
         report["chain"], report["root"] = result.chain, result.ca

@@ -40,7 +40,7 @@ def check_consent(context: Context) -> None:
 def signs_certificate(context: Context) -> bool:
     """Return whether the new host needs a certificate from the cluster's own PKI."""
     rebuild = context.journal.get(RebuildRun)
-    return rebuild.installs and bool(rebuild.list_uncertified())
+    return rebuild.installs and bool(rebuild.list_uncertified()) and not context.settings.certificate_command
 
 
 def describe_permissions(context: Context) -> str:

@@ -19,9 +19,20 @@ from ...snapshot.chosen import ChosenSnapshot, describe_uncertainty, get_earlier
 from ...snapshot.manifest import known_product
 from ..engine.facts import PostcheckResult
 from ..engine.journal import Journal
-from .next_steps import Situation, iter_duties, iter_repairs, plan_steps, read_steps
-from .record import CHOICE_STEP, HANDOVER, RECORD_FORMAT, RECOVERED, REPAIR, SAFETY_STEP, RecoveryRecord, Step
-from .remarks import derive_remarks
+from .next_steps import Situation, iter_duties, iter_repairs, plan_steps, read_steps, update_steps
+from .record import (
+    CHOICE_STEP,
+    CLIENTS_STEP,
+    HANDOVER,
+    RECORD_FORMAT,
+    RECOVERED,
+    REPAIR,
+    SAFETY_STEP,
+    Clients,
+    RecoveryRecord,
+    Step,
+)
+from .remarks import derive_remarks, read_remarks
 
 
 @dataclass(frozen=True)
@@ -112,6 +123,7 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> Reco
         "rpo_seconds": None if rpo is None else round(rpo, 3),
         "rpo_objective_seconds": rpo_objective,
         "rpo_met": rpo_met,
+        "readable_seconds": None if rto is None else round(rto, 3),
         "rto_seconds": None if rto is None else round(rto, 3),
         "rto_objective_seconds": run_result.objective,
         "rto_met": rto <= run_result.objective if rto is not None else False if late and not recovered else None,
@@ -155,11 +167,63 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> Reco
         record["has_temporary_certificates"] = True
         # The outage lasts for the clients, so the objective can only be missed or still open.
         record["rto_met"] = False if late else None
+    if recovered and (clients := find_clients(data)):
+        record["wish"] = journal.run.wish
+        _add_clients(record, clients)
     record["next_steps"] = plan_steps(record, run_result.situation, list(iter_repairs(data)), list(iter_duties(data)))
-    record["required_actions"] = list(map(str, read_steps(record, REPAIR, HANDOVER)))
-    remarks = dict.fromkeys([*derive_remarks(record), *run_result.remarks])
-    record["remarks"] = [remark.to_dict() for remark in remarks]
+    _add_remarks(record, run_result.remarks)
     return record
+
+
+def find_clients(journal: Mapping[str, Any]) -> Clients | None:
+    """Return the last test of the clients, if there was one. A resumed run that only repeats it keeps the time."""
+    tests = [step["detail"] for step in journal["steps"] if step["name"] == CLIENTS_STEP]
+    if not tests:
+        return None
+    last = tests[-1]
+    served_at = last["served_at"]
+    if served_at and journal.get("readable_at"):
+        times = [test["served_at"] for test in tests if test["served_at"] and test["url"] == last["url"]]
+        served_at = min((one for one in times if one >= journal["readable_at"]), default=served_at)
+    return Clients(url=last["url"], served_at=served_at, problem=last["failure"])
+
+
+def complete_record(
+    earlier: RecoveryRecord,
+    clients: Clients,
+    remarks: Sequence[Remark],
+    now: datetime,
+    *,
+    has_replaced_certificates: bool,
+) -> RecoveryRecord:
+    """Return the record of a takeover with a later test of its clients. Its other open points stay."""
+    record = earlier.copy()
+    record["runs"] += 1
+    record["finished_at"] = now.isoformat(timespec="milliseconds")
+    if has_replaced_certificates:
+        del record["has_temporary_certificates"]
+    _add_clients(record, clients)
+    record["next_steps"] = update_steps(earlier, record)
+    derived = derive_remarks(earlier)
+    _add_remarks(record, [*(remark for remark in read_remarks(earlier) if remark not in derived), *remarks])
+    return record
+
+
+def _add_clients(record: RecoveryRecord, clients: Clients) -> None:
+    record["clients"] = clients
+    end = parse_datetime(clients["served_at"] or record["finished_at"])
+    seconds = (end - parse_datetime(record["started_at"])).total_seconds()
+    is_in_time = seconds <= record["rto_objective_seconds"]
+    if clients["served_at"]:
+        record["rto_seconds"], record["rto_met"] = round(seconds, 3), is_in_time
+    else:
+        # The outage lasts, so the objective can only be missed or still open.
+        record["rto_seconds"], record["rto_met"] = None, None if is_in_time else False
+
+
+def _add_remarks(record: RecoveryRecord, of_tasks: Sequence[Remark]) -> None:
+    record["required_actions"] = list(map(str, read_steps(record, REPAIR, HANDOVER)))
+    record["remarks"] = [remark.to_dict() for remark in dict.fromkeys([*derive_remarks(record), *of_tasks])]
 
 
 def _find_last_write(journal: Mapping[str, Any], snapshot: ChosenSnapshot) -> datetime:

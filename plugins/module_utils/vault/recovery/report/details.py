@@ -23,6 +23,11 @@ def get_start(record: RecoveryRecord) -> float:
     return parse_timestamp(record["started_at"])
 
 
+def get_readable_seconds(record: RecoveryRecord) -> float | None:
+    """Return the time until the nodes served the secrets. A record of format 1 has no other time."""
+    return record.get("readable_seconds", record["rto_seconds"])
+
+
 def describe_run(record: RecoveryRecord) -> list[str]:
     """Return who has run the recovery, on which nodes, and with which programs."""
     runs = f" in {record['runs']} runs" if record["runs"] > 1 else ""
@@ -85,12 +90,12 @@ def _draw_steps(record: RecoveryRecord) -> Timeline:
         if step["run"] != run:
             spans.append(Span("Between two runs", end, begin, Level.NEUTRAL))
         run, end = step["run"], begin + step["seconds"]
-        level = Level.DOUBTFUL if step["detail"].get("problem") else Level.GOOD
+        level = Level.DOUBTFUL if step["detail"].get("problem") or step["detail"].get("failure") else Level.GOOD
         spans.append(Span(_name_step(record, step), begin, end, level))
     seconds = _get_offset(record, record["finished_at"])
     if record["status"] != RECOVERED:
         spans.append(Span(record.get("failed_task") or "Stopped", end, seconds, Level.BAD))
-    readable = record["rto_seconds"]
+    readable = get_readable_seconds(record)
     return Timeline(spans, seconds, None if readable is None else (readable, f"readable after {duration(readable)}"))
 
 

@@ -18,7 +18,7 @@ from ....report.model import Report
 from ....report.page import render_page
 from ..engine.journal import Journal
 from .builder import RunResult, build_record
-from .record import CANARY_STEP, RECOVERED
+from .record import CANARY_STEP, RECOVERED, RecoveryRecord
 from .result import build_report
 from .summary import render_metrics
 
@@ -32,11 +32,19 @@ def write_record(journal: Journal, run_result: RunResult, now: datetime) -> dict
         FileError: the record cannot be written.
     """
     record = build_record(journal, run_result, now)
+    if not journal.writes:
+        return {"record": record}
+    result = save_record(record, journal.directory / f"recovery-{now:%Y%m%dT%H%M%SZ}")
+    if run_result.status == RECOVERED:
+        journal.close()
+    playbook_lock.release(journal.directory, playbook_lock.current_holder(), "recovery")
+    return result
+
+
+def save_record(record: RecoveryRecord, stem: Path) -> dict[str, Any]:
+    """Write the three forms of a record, and return the result of `write_record`. Raises FileError."""
     report = build_report(record)
     result: dict[str, Any] = {"record": record}
-    if not journal.writes:
-        return result
-    stem = journal.directory / f"recovery-{now:%Y%m%dT%H%M%SZ}"
     files = [stem.with_suffix(".json"), stem.with_suffix(".md")]
     write_json(files[0], record)
     with new_file(files[1]) as file:
@@ -46,9 +54,6 @@ def write_record(journal: Journal, run_result: RunResult, now: datetime) -> dict
         result["unwritten"] = [reason]
     else:
         files.append(page)
-    if run_result.status == RECOVERED:
-        journal.close()
-    playbook_lock.release(journal.directory, playbook_lock.current_holder(), "recovery")
     return {**result, "record_files": [str(path) for path in files]}
 
 

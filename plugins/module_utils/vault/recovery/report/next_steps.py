@@ -18,6 +18,7 @@ from .record import CERTIFICATE_STEP, HANDOVER, RECOVERED, REPAIR, RESUME, ROUTI
 from .summary import get_detail, has_earlier_shares, has_replaced_other_keys, is_lossless
 
 _VALID_AGAIN = "Access that was withdrawn after the recovered state is valid again."
+_FINISH_TAKEOVER = Fix("Finish the takeover, as the line about the backups describes.")
 
 
 @dataclass(frozen=True)
@@ -33,6 +34,7 @@ class Situation:
         resume_directory: the only directory in which a failed recovery can continue, or "" if it starts again.
         lock_id: the ID of the locks that a failed recovery leaves on the nodes, or "".
         is_quorum: the run recovers a quorum, and so has no temporary cluster.
+        needs_backups: the run is a takeover. Without a kit, rebuild_vault starts the backups after this record.
     """
 
     is_in_kit: bool = False
@@ -44,6 +46,7 @@ class Situation:
     resume_directory: str = ""
     lock_id: str = ""
     is_quorum: bool = False
+    needs_backups: bool = False
 
 
 def plan_steps(
@@ -52,7 +55,9 @@ def plan_steps(
     """Return each step once, for the record."""
     is_recovered = record["status"] == RECOVERED
     kinds = {} if is_recovered else dict.fromkeys(iter_resumption(situation), RESUME)
-    kinds |= dict.fromkeys(repairs, REPAIR)
+    kinds |= dict.fromkeys([*_iter_failing_clients(record), *repairs], REPAIR)
+    if is_recovered and situation.needs_backups and not (record.get("backups") or {}).get("running"):
+        kinds[_FINISH_TAKEOVER] = REPAIR
     kinds |= dict.fromkeys(duties, HANDOVER)
     if has_earlier_shares(record):
         kinds[_advise_on_shares(record)] = HANDOVER
@@ -82,7 +87,30 @@ def iter_repairs(journal: Mapping[str, Any]) -> Iterator[Fix]:
     if rebuild.get("has_certificate_problem"):
         yield from _iter_certificate_steps(rebuild)
     if journal.get("has_incomplete_takeover"):
-        yield Fix("Finish the takeover, as the line about the backups describes.")
+        yield _FINISH_TAKEOVER
+
+
+def _iter_failing_clients(record: RecoveryRecord) -> Iterator[Fix]:
+    clients = record.get("clients")
+    if not (clients and clients["problem"]):
+        return
+    address = clients["url"] or "their address"
+    otherwise = "For another address, add" if clients["url"] else "Add"
+    yield Fix(
+        f"The clients were not shown to work. {clients['problem'].rstrip('.')}. Point {address} to "
+        f"{', '.join(record['nodes'])}, and run the same command again. It restores nothing, and completes this "
+        f"record. {otherwise} -e vault_client_addr=URL, and for another CA -e vault_client_ca_cert=FILE."
+    )
+
+
+def update_steps(earlier: RecoveryRecord, record: RecoveryRecord) -> list[NextStep]:
+    """Return the steps of `earlier` after a later test of its clients, whose result is in `record`."""
+    outdated = [name_product(fix.advice, earlier["product"]) for fix in _iter_failing_clients(earlier)]
+    steps = [step for step in earlier["next_steps"] if step["advice"] not in outdated]
+    if not record.get("has_temporary_certificates"):
+        steps = [step for step in steps if "install-vault-certificates.yml" not in step["command"]]
+    current = [name_product(fix.advice, record["product"]) for fix in _iter_failing_clients(record)]
+    return [*(NextStep(kind=REPAIR, advice=advice, command="") for advice in current), *steps]
 
 
 def _iter_certificate_steps(rebuild: Mapping[str, Any]) -> Iterator[Fix]:
@@ -144,7 +172,7 @@ def _advise_on_shares(record: RecoveryRecord) -> Fix:
 def _iter_handover(record: RecoveryRecord, situation: Situation) -> Iterator[Fix]:
     if record.get("failover", {}).get("moves") and not situation.moves_clients:
         yield Fix(f"Point your clients to site {record['failover']['to'].upper()}, unless they follow the leader.")
-    elif situation.new_machines:
+    elif situation.new_machines and not any(record.get("clients", {}).values()):
         yield Fix(f"Point your clients to the new {situation.new_machines}.")
     if expires_at := get_detail(record, CERTIFICATE_STEP, "expires_at"):
         yield Fix(f"Renew the nodes' certificates before {expires_at}. Nothing renews them.")

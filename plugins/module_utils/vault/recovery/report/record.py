@@ -15,7 +15,8 @@ from ...snapshot.chosen import DroppedLeases, PassedOver, Replay, RestoreTest
 from ...snapshot.manifest import Manifest
 from ..engine.facts import Backups, PostcheckResult
 
-RECORD_FORMAT = 1
+RECORD_FORMAT = 2
+"""In format 1, ``rto_seconds`` always ended at the nodes."""
 
 # Names of the steps that the reports look for.
 CHOICE_STEP = "Choose the snapshot"
@@ -24,6 +25,7 @@ CANARY_STEP = "Read the canaries on every node"
 REDUNDANCY_STEP = "Tolerates the loss of a node"
 CERTIFICATE_STEP = "Install certificates of the cluster's own PKI"
 COMMAND_STEP = "Move the clients"
+CLIENTS_STEP = "Read through the clients' address"
 
 RESUME, REPAIR, HANDOVER, ROUTINE = "resume", "repair", "handover", "routine"
 
@@ -78,6 +80,14 @@ class CanaryRead(TypedDict, total=False):
     readable: bool
     fields: list[str]
     problem: str | None
+
+
+class Clients(TypedDict):
+    """The test of the clients. Without `served_at`, a `problem` is an open point. `url` is "" if it is unknown."""
+
+    url: str
+    served_at: str | None
+    problem: str
 
 
 class RecoveryRecord(TypedDict, total=False):
@@ -161,8 +171,16 @@ class RecoveryRecord(TypedDict, total=False):
     """
     rpo_objective_seconds: float | None
     """Objective for ``rpo_seconds``."""
+    readable_seconds: float | None
+    """Time until the secrets were readable on the nodes."""
+    clients: Clients
+    """Only after a takeover: the clients' ``url``, and ``served_at``, the time of the first read there that came from
+    the recovered cluster. Until then, that is ``null``, and ``problem`` has the reason.
+    """
+    wish: list[str]
+    """(Internal) The requested snapshot and the confirmed cluster, by which a later run recognizes the same command."""
     rto_seconds: float | None
-    """Time until the secrets were readable."""
+    """Time until ``served_at`` in ``clients``. Without ``clients``, it equals ``readable_seconds``."""
     rto_objective_seconds: float
     """Objective for ``rto_seconds``."""
     rpo_met: bool | None
@@ -170,7 +188,7 @@ class RecoveryRecord(TypedDict, total=False):
     includes the outage.
     """
     rto_met: bool | None
-    """``true`` if ``rto_seconds`` meets its objective. Never ``true`` while the nodes have temporary certificates."""
+    """``true`` if ``rto_seconds`` meets its objective. Never ``true`` while the clients reject the certificates."""
     redundant: bool | None
     """``true`` if the cluster tolerates the loss of a node."""
     backups: Backups
@@ -213,6 +231,16 @@ def read_record(path: Path) -> RecoveryRecord:
         postcheck = PostcheckResult(problems=[], unchecked=[], leases=[])
         record = {"product": "Vault", "postcheck": postcheck, **unknown, **empty, **record}
     return cast("RecoveryRecord", record)
+
+
+def find_last_restore(directory: Path) -> tuple[Path, RecoveryRecord] | None:
+    """Return the file and the record of the last run that has restored a snapshot. Raises as `read_record` does."""
+    # The pattern must not match the manifest of a snapshot that is in the same directory.
+    for file in sorted(directory.glob("recovery-*Z.json"), reverse=True):
+        record = read_record(file)
+        if record["restore"]:
+            return file, record
+    return None
 
 
 RECOVERED, FAILED = "recovered", "failed"

@@ -15,7 +15,16 @@ from . import details
 from .next_steps import read_steps
 from .record import HANDOVER, RECOVERED, REDUNDANCY_STEP, RESUME, ROUTINE, RecoveryRecord
 from .remarks import list_left_behind, read_remarks
-from .summary import describe_dropped, get_detail, get_objective, is_lossless, lacks_newer_data, name_data, verdict
+from .summary import (
+    awaits_certificates,
+    describe_dropped,
+    get_detail,
+    get_objective,
+    is_lossless,
+    lacks_newer_data,
+    name_data,
+    verdict,
+)
 
 _BACKUPS = {True: "Backups run.", False: "Backups are NOT in place.", None: "It is not known whether backups run."}
 _RESTORES = {"done": "The snapshot is restored.", "begun": "The restore started, but its result is unknown."}
@@ -62,19 +71,28 @@ def _describe_success(record: RecoveryRecord) -> tuple[Verdict, str]:
     site = record.get("failover", {}).get("to")
     status = f"SITE {site.upper()} IS ACTIVE" if site else "RECOVERED"
     caveat = _describe_caveat(record)
-    seconds = record["rto_seconds"]
+    seconds = details.get_readable_seconds(record)
     readable_at = None if seconds is None else details.get_start(record) + seconds
-    is_temporary = bool(record.get("has_temporary_certificates"))
+    is_temporary = awaits_certificates(record)
     service = describe_service(record["product"], readable_at, has_temporary_certificates=is_temporary)
     if voters := get_detail(record, REDUNDANCY_STEP, "voters"):
         # A failover of OpenBao records their IDs.
         service += f", with {count(len(voters) if isinstance(voters, list) else voters, 'voter')}"
     missed = [name.upper() for name in ("rto", "rpo") if get_objective(record, name)[2] is False]
-    sentences = [f"{service}.", *(f"The {name} was MISSED." for name in missed)]
+    sentences = [f"{service}.", *_iter_clients(record), *(f"The {name} was MISSED." for name in missed)]
     if "backups" in record:
         sentences.append(_BACKUPS[record["backups"]["running"]])
-    level = Level.NEUTRAL if caveat or missed or is_temporary or readable_at is None else Level.GOOD
+    level = Level.NEUTRAL if caveat or missed or is_temporary or record["rto_seconds"] is None else Level.GOOD
     return Verdict(f"{status}{caveat}.", level), " ".join(sentences)
+
+
+def _iter_clients(record: RecoveryRecord) -> Iterator[str]:
+    clients = record.get("clients")
+    if clients and clients["served_at"]:
+        _date, clock = format_time(parse_timestamp(clients["served_at"])).split(" ", 1)
+        yield f"Clients have read through {clients['url']} since {clock}."
+    elif clients:
+        yield "The clients were NOT shown to work."
 
 
 def _describe_caveat(record: RecoveryRecord) -> str:
@@ -99,6 +117,8 @@ def _iter_facts(record: RecoveryRecord) -> Iterator[Fact]:
     # During most of a planned change, the old site serves the clients.
     time_name = "Duration of the change, mostly without an outage" if is_lossless(record) else "Recovery time (RTO)"
     yield Fact("Time", f"{time_name}: {_format_measurement(record, 'rto')}")
+    if "clients" in record and (seconds := record["readable_seconds"]) is not None:
+        yield Fact("Time", f"The nodes served secrets after {duration(seconds)}.")
     if record["safety_snapshot"]:
         yield Fact("Saved", f"Safety snapshot of the replaced cluster: {record['safety_snapshot']}")
     for path in (step["detail"].get("safety_snapshot") for step in record["steps"]):

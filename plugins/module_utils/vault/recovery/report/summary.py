@@ -69,6 +69,8 @@ def get_objective(record: RecoveryRecord, name: str) -> tuple[float | None, floa
 def verdict(record: RecoveryRecord, name: str) -> str:
     """Return text that says whether an objective (``rto`` or ``rpo``) was met. All report formats use this text."""
     measured, _limit, met = get_objective(record, name)
+    if name == "rto" and "clients" in record and measured is None:
+        return f"{'missed' if met is False else 'not met yet'}: no client was shown to work"
     if name == "rto" and awaits_certificates(record):
         return f"{'missed' if met is False else 'not met yet'}: clients reject the certificates"
     if met and name == "rpo" and lacks_newer_data(record):
@@ -89,7 +91,9 @@ def verdict(record: RecoveryRecord, name: str) -> str:
 
 def awaits_certificates(record: RecoveryRecord) -> bool:
     """Return whether the cluster is recovered, but its clients cannot connect."""
-    return record["status"] == RECOVERED and bool(record.get("has_temporary_certificates"))
+    # A load balancer that ends TLS may accept the temporary certificates.
+    has_working_clients = record.get("clients", {}).get("served_at")
+    return record["status"] == RECOVERED and bool(record.get("has_temporary_certificates")) and not has_working_clients
 
 
 def lacks_newer_data(record: RecoveryRecord) -> bool:

@@ -31,24 +31,33 @@ _WRAPPED_REQUESTS = (("POST", "sys/wrapping/wrap", {"marker": "1"}), ("GET", "sy
 """The default policy allows the first request. A token for a restore may send the second. Neither returns a secret."""
 
 
-def create_marker(nodes: Sequence[VaultClient], directory: Path, now: float) -> str:
-    """Create a marker and save it. Return the reason if that is not possible, or an empty string. Raises FileError."""
+def issue_marker(nodes: Sequence[VaultClient], seconds: int) -> tuple[str, int]:
+    """Return a new marker, and its lifetime in seconds. Raises RecoveryError."""
     leader, *others = _find_active(nodes)
-    marker: dict[str, object] = {}
     for method, path, body in _WRAPPED_REQUESTS:
         try:
-            response = leader.request(method, path, json=body, headers={"X-Vault-Wrap-TTL": str(TTL)})
+            response = leader.request(method, path, json=body, headers={"X-Vault-Wrap-TTL": str(seconds)})
             check_types(response, {"wrap_info": {"token": str, "ttl": int}})
             token, ttl = ((response.get("wrap_info") or {}).get(name) for name in ("token", "ttl"))
             # The absence of the marker proves something only if the same lookup finds it now.
             # If several nodes claim to be the leader, the first could invent a token that the real one never had.
-            if token and ttl and all(_exists(node, token) for node in (leader, *others)):
-                # Half of the lifetime is a margin for clocks that differ.
-                marker = {"token": token, "reliable_until": now + min(ttl, TTL) / 2}
-                break
-            marker = {"problem": f"{leader.connection.url} returned no valid wrapping token"}
+            if token and ttl and all(has_marker(node, token) for node in (leader, *others)):
+                return token, min(ttl, seconds)
+            problem = f"{leader.connection.url} returned no valid wrapping token"
         except (VaultError, DataError) as error:
-            marker = {"problem": f"no marker was created before the restore: {error}"}
+            problem = f"no marker was created: {error}"
+    raise RecoveryError(problem)
+
+
+def create_marker(nodes: Sequence[VaultClient], directory: Path, now: float) -> str:
+    """Create a marker and save it. Return the reason if that is not possible, or an empty string. Raises FileError."""
+    marker: dict[str, object]
+    try:
+        token, ttl = issue_marker(nodes, TTL)
+        # Half of the lifetime is a margin for clocks that differ.
+        marker = {"token": token, "reliable_until": now + ttl / 2}
+    except RecoveryError as error:
+        marker = {"problem": str(error)}
     # A failure also replaces the file, because the marker of an earlier restore proves nothing about this restore.
     write_json(directory / MARKER_FILE, {"format": FORMAT, **marker})
     return str(marker.get("problem", ""))
@@ -73,7 +82,7 @@ def check_marker(nodes: Sequence[VaultClient], directory: Path, now: float) -> s
     problem = "the marker may have expired" if now > (marker.get("reliable_until") or 0) else ""
     for node in _find_active(nodes):
         try:
-            exists = _exists(node, marker["token"])
+            exists = has_marker(node, marker["token"])
         except VaultError as error:
             problem = f"the lookup of the marker failed: {error}"
             continue
@@ -92,7 +101,8 @@ def _find_active(nodes: Sequence[VaultClient]) -> Sequence[VaultClient]:
     return [node for node in nodes if read_health(node).http_status == 200] or nodes
 
 
-def _exists(node: VaultClient, token: str) -> bool:
+def has_marker(node: VaultClient, token: str) -> bool:
+    """Look up a marker on a new connection, without a login. Raises VaultError."""
     try:
         VaultClient(node.connection).request("POST", "sys/wrapping/lookup", json={"token": token})
     except VaultApiError as error:

@@ -31,7 +31,7 @@ from ...snapshot.chosen import ChosenSnapshot
 from ...snapshot.passport import get_passport
 from ..engine.facts import NEW_NODES
 from ..engine.journal import ABANDONED_AFTER, INIT_FILE, Journal
-from ..report.record import RECOVERED, RecoveryRecord, read_record
+from ..report.record import RECOVERED, RecoveryRecord, find_last_restore
 from ..report.remarks import read_remarks
 from .marker import check_marker
 from .plan import Plan, plan
@@ -225,11 +225,9 @@ def _find_recent_record(
     sha256 = snapshot.get("sha256") or manifest.get("sha256")
     # A damaged record, or one of a later release, must not prevent a recovery.
     with suppress(FileError, OSError, LookupError, TypeError, ValueError):
-        # The pattern must not match the manifest of a snapshot that is in the same directory.
-        for file in sorted(directory.glob("recovery-*Z.json"), reverse=True):
-            record = read_record(file)
-            if record["restore"]:
-                return record if _is_recent_success(record, sha256, now) else {}
+        found = find_last_restore(directory)
+        if found and _is_recent_success(found[1], sha256, now):
+            return found[1]
     return {}
 
 

@@ -1,0 +1,52 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test the team's command that signs the request of a node."""
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.own_pki import Refusal
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild.certificate_command import (
+    sign_by_command,
+)
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives.asymmetric import ec
+from lab.pki import Authority
+
+KEY = ec.generate_private_key(ec.SECP256R1())
+
+
+def request(*names):
+    builder = x509.CertificateSigningRequestBuilder().subject_name(x509.Name.from_rfc4514_string(f"CN={names[0]}"))
+    builder = builder.add_extension(x509.SubjectAlternativeName(list(map(x509.DNSName, names))), critical=False)
+    return builder.sign(KEY, hashes.SHA256()).public_bytes(serialization.Encoding.PEM).decode()
+
+
+REQUESTS = [request("new.test", "shared.test", "vault.test"), request("new.test", "shared.test")]
+
+
+@pytest.fixture
+def authority(tmp_path):
+    return Authority(tmp_path / "ca")
+
+
+def test_the_command_gets_all_names_and_its_certificate_is_verified(authority):
+    check = 'test "$VAULT_NODE: $VAULT_NODE_NAMES" = "new: new.test shared.test vault.test"'
+    trusted = authority.ca_file.read_text()
+    assert sign_by_command(f"{check} && {authority.create_signing_command()}", "new", REQUESTS, trusted).ca == trusted
+
+
+def test_no_certificate_that_clients_would_reject_is_accepted(authority, tmp_path):
+    (tmp_path / "short.csr").write_text(request("new.test"))
+    commands = {
+        "failed with status 3": "exit 3",
+        "no usable VAULT_CERT_FILE": "true",
+        "would reject": 'echo "<html>" > "$VAULT_CERT_FILE"',
+        "does not belong": f'cp {authority.issue("new", ["new.test", "shared.test"])[0]} "$VAULT_CERT_FILE"',
+        "clients would reject": Authority(tmp_path / "other").create_signing_command(),
+        "shared.test": f"VAULT_CSR_FILE={tmp_path}/short.csr; {authority.create_signing_command()}",
+    }
+    for reason, command in commands.items():
+        result = sign_by_command(command, "new", REQUESTS, authority.ca_file.read_text())
+        assert isinstance(result, Refusal)
+        assert reason in result.reason
