@@ -47,7 +47,7 @@ SCRIPT = Path(__file__).with_name("rebuild.sh")
 
 def run_playbook(world):
     started = time.time()
-    finished = check(world.start(*RECOVER, vault_recovery_takeover=True, **world.answers).finish(TIMEOUT))
+    finished = check(world.start(*RECOVER, **world.takeover).finish(TIMEOUT))
     print_steps(finished.record["steps"], started)
 
 

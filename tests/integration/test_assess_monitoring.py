@@ -421,3 +421,10 @@ def test_playbook_on_a_host_without_pyyaml(servers, tmp_path):
     assert "Watchdog" in {alert["alert"] for alert in assessment["standing"]}
     assert "Broken" in page
     assert SECRET not in result.output + record + page + servers.stack.notifiers[0].config_text
+
+    groups = {"prometheus": {"hosts": {"mon-1": host}}, "vault": {"hosts": {"127.0.0.9": None}}}
+    inventory.write_text(json.dumps(groups))
+    result = playbook.run()
+    assessment = json.loads((playbook.cwd / "monitoring-assessment.json").read_text())
+    assert (result.rc, assessment["unscraped"]) == (2, ["127.0.0.9"]), result.output
+    assert assessment["rows"][0]["verdict"] == "nobody"

@@ -84,9 +84,21 @@ class Estate(World):
     def install(self, size):
         super().install(size)
         self.balance()
+        self._write_project()
+
+    def _write_project(self):
         self.write_inventory()
-        (self.home / "group_vars").mkdir()
-        (self.home / "group_vars/all.yml").write_text(yaml.safe_dump(self._describe_monitoring()))
+        for_takeover = {
+            "vault_client_addr": f"https://{self.balancer}",
+            "vault_certificate_command": self.lab.authority.create_signing_command(),
+        }
+        (self.home / "group_vars").mkdir(exist_ok=True)
+        (self.home / "group_vars/all.yml").write_text(yaml.safe_dump(self._describe_monitoring() | for_takeover))
+
+    def check_out_project(self):
+        """Give the second controller the collection, and the team's inventory with its variables."""
+        self._install_collection()
+        self._write_project()
 
     def balance(self):
         """Point the load balancer to the present nodes."""
@@ -168,9 +180,12 @@ class Estate(World):
         # Ansible must not find the checkout through the Python of the tests.
         self.environment |= {"PYTHONPATH": str(self.clock.directory), "ANSIBLE_COLLECTIONS_SCAN_SYS_PATH": "false"}
         if has_collection:
-            self.environment["ANSIBLE_STDOUT_CALLBACK"] = "custodes.security_dr.brief"
-            command = ["ansible-galaxy", "collection", "install", "--offline", self._artifact]
-            subprocess.run(command, cwd=self.home, env=self.environment, stdin=subprocess.DEVNULL, check=True)
+            self._install_collection()
+
+    def _install_collection(self):
+        self.environment["ANSIBLE_STDOUT_CALLBACK"] = "custodes.security_dr.brief"
+        command = ["ansible-galaxy", "collection", "install", "--offline", self._artifact]
+        subprocess.run(command, cwd=self.home, env=self.environment, stdin=subprocess.DEVNULL, check=True)
 
     def _add_host(self, name, options):
         mounts = {self.clock.directory: clock.MOUNT, debs(*_PACKAGES): "/srv/debs", self.ca_file: _CA_ON_HOST}

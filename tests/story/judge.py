@@ -55,6 +55,10 @@ class Judge:
         """Return the keys of the writes that Vault has acknowledged before a real time."""
         return {write.key for write in self.client.writes if _WALL_CLOCK + write.acknowledged < moment}
 
+    def find_first_success(self, moment):
+        """Return the real time of the first write that Vault has acknowledged after another one."""
+        return min(at for write in self.client.writes if (at := _WALL_CLOCK + write.acknowledged) > moment)
+
     def write_off(self):
         """Stop expecting in later backups the writes that the disaster may have taken."""
         self._written_off = self.list_writes_before(time.time()) - self._backed_up

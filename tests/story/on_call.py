@@ -22,6 +22,8 @@ _QUERY = 'curl -sf --netrc-file /etc/custodes/monitoring/netrc "localhost:9090/a
 _OLDEST_SCRAPE = 'min(timestamp(up{job="node"}))'
 _LAST_EVALUATION = "min(prometheus_rule_group_last_evaluation_timestamp_seconds)"
 _FIRING = 'ALERTS{alertstate="firing", alertname!="Watchdog"}'
+_WAITING = "Point .* Waiting for the clients"
+_WATCH = r"(?s)Nothing\s+watches.*?(ansible-playbook [^\n]*)"
 _RUNBOOKS = {
     # vault-snapshot-failed.md, for a key that the store refuses
     ("VaultSnapshotFailed",): "-e vault_store_credentials=ask -e vault_kit_store_credentials=ask",
@@ -55,7 +57,8 @@ class Operator:
         """Run a command, and return its output. Raises LabError if it fails, or if it asks to accept a risk."""
         estate = self.estate
         print(f"day {estate.clock.day}: $ {command}", flush=True)
-        transcript = type_command(command, directory or estate.home, estate.environment, self._list_answers())
+        directory, answers = directory or estate.home, self._list_answers()
+        transcript = type_command(command, directory, estate.environment, answers, before_answer=self._act)
         print(f"{transcript.output[-3000:]}\n({transcript.seconds:.0f} s)", flush=True)
         self.screens.append(transcript.output)
         return check(transcript).output
@@ -82,15 +85,26 @@ class Operator:
         self.follow(self.type(f"{self._format_protect()} {options}"))
 
     def recover(self):
-        """Recover onto the hosts in the kit's file new-hosts, and do what the result asks for the clients."""
-        estate = self.estate
-        result = self.type(find_command("README.md", "recover-vault.yml"), estate.kit)
-        for host in estate.hosts:
-            estate.issue(host)
-        (command,) = re.findall(r"ansible-playbook install-vault-certificates.yml .*", result)
-        self.follow(self.type(command.replace("DIR", str(estate.lab.authority.directory)), estate.kit))
-        assert "Point your clients" in result
-        estate.balance()
+        """Recover onto the hosts in the kit's file new-hosts, and return the result."""
+        return self.type(find_command("README.md", "recover-vault.yml"), self.estate.kit)
+
+    def watch_new_nodes(self, output):
+        """Update the team's inventory, and paste the one command of a result."""
+        (command,) = re.findall(_WATCH, output)
+        self.estate.write_inventory()
+        with self.estate.clock.in_the_present():
+            self.type(command)
+
+    def list_alerts_about(self, names):
+        """Return the labels of each firing alert that has one of these host names or addresses."""
+        self.estate.run_timers(["detection"])
+        self._list_firing()
+        pattern = rf"\b({'|'.join(map(re.escape, names))})\b"
+        return [series["metric"] for series in self._query(_FIRING) if re.search(pattern, str(series["metric"]))]
+
+    def _act(self, question):
+        if question == _WAITING:
+            self.estate.balance()
 
     def deploy_monitoring(self):
         with self.estate.clock.in_the_present():
@@ -108,12 +122,10 @@ class Operator:
             shutil.rmtree(self.safe, ignore_errors=True)
             shutil.copytree(estate.kit, self.safe, ignore=shutil.ignore_patterns(*BESIDE_KIT))
         self.on_success()
-        if re.search("the load balancer, the monitoring and your own inventory", steps):
+        if "to DNS or the load balancer" in steps:
             estate.balance()
-            estate.write_inventory()
-            self.deploy_monitoring()
-        if "deploy_host_detection" in steps:
-            self.deploy_scanner()
+        if re.search(_WATCH, output):
+            self.watch_new_nodes(output)
         if (command := "ansible-playbook protect-vault.yml") in steps:
             self.follow(self.type(command, estate.kit))
 
@@ -163,6 +175,7 @@ class Operator:
         return {
             "Risk: The run makes spare": "yes",
             "Risk:": "no",
+            _WAITING: "",
             "nothing to use VAULT_TOKEN": "",
             "Key for the kit": " ".join(kit.values()),
             "(?i)password": KIT_PASSWORD,

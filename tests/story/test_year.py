@@ -114,7 +114,7 @@ def lost_at(year, last_day):
     for host in year.estate.hosts:
         year.estate.run(host, "systemctl stop custodes-snapshot.timer custodes-snapshot.service")
     year.judge.client.wait_accepted(["balancer"])
-    moment = time.time()
+    moment, year.dead = time.time(), list(year.estate.hosts)
     year.estate.destroy(year.operator.safe)
     year.judge.write_off()
     return moment
@@ -124,7 +124,7 @@ def lost_at(year, last_day):
 def record(year, lost_at):
     estate = year.estate
     estate.add_blank_hosts(estate.kit / NEW_HOSTS)
-    year.operator.recover()
+    year.result = year.operator.recover()
     (file,) = estate.kit.glob("vault-recovery/recovery-*.json")
     return json.loads(file.read_text())
 
@@ -142,6 +142,13 @@ def test_the_client_works_again_with_its_token_and_its_ca(year, record):
     year.judge.client.wait_accepted(["balancer"])
 
 
+def test_the_recovery_time_ends_with_the_first_success_of_the_client(year, record):
+    year.judge.client.wait_accepted(["balancer"])
+    started = datetime.fromisoformat(record["started_at"]).timestamp()
+    assert abs(year.judge.find_first_success(started) - (started + record["rto_seconds"])) < 2
+    assert record["readable_seconds"] < record["rto_seconds"]
+
+
 def test_the_loss_has_paged(year, lost_at, record):
     wait_for("a page", lambda: any(at > lost_at for _name, at in year.judge.list_pages()), 120)
 
@@ -151,6 +158,30 @@ def test_the_new_nodes_back_up(year, record):
     year.estate.run_timers(["snapshot"])
     assert year.estate.list_snapshots() - before
     year.judge.assert_recoverable()
+
+
+@pytest.fixture(scope="module")
+def watched(year, record):
+    """Paste the command of the result. Return the names and addresses that only the dead nodes have had."""
+    dead = {name for host in year.dead for name in (host.name, host.address)}
+    dead -= {host.address for host in year.estate.hosts}
+    wait_for("an alert for a dead node", lambda: year.operator.list_alerts_about(dead), 300)
+    year.estate.check_out_project()
+    year.operator.watch_new_nodes(year.result)
+    return dead
+
+
+def test_no_alert_fires_for_a_dead_node(year, watched):
+    wait_for("no alert for a dead node", lambda: not year.operator.list_alerts_about(watched), 600)
+    checks = year.estate.run(year.estate.monitor, "cat /etc/custodes/detect.json")
+    assert [name for name in watched if f"//{name}:" in checks] == []
+
+
+def test_a_sealed_new_node_pages(year, watched):
+    leader, sealed_at = year.estate.find_leader(), time.time()
+    assert year.estate.ask(leader, "sys/seal", method="PUT")["status"] == 204
+    pages = year.judge.list_pages
+    wait_for("a page", lambda: any(name == "VaultSealed" and at > sealed_at for name, at in pages()), 300)
 
 
 def test_no_screen_has_shown_a_secret(year, record):

@@ -6,21 +6,30 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import asdict
 from pathlib import Path
+from typing import Any
+from urllib.parse import urlsplit
 
 from ansible.errors import AnsibleError
 
 from ...filter.controller_path import controller_path
 from ...module_utils.base.door.marks import on_controller
 from ...module_utils.base.errors import AlertingError, CustodesError
+from ...module_utils.base.text import join_names
 from ...module_utils.monitoring.assessment import report
+from ...module_utils.monitoring.assessment.outcomes import ADD_TARGETS
 from ...module_utils.monitoring.assessment.settings import AssessmentSettings
+from ...module_utils.monitoring.assessment.unscraped import VaultNode
 from ...module_utils.monitoring.login.files import USERNAME
 from ...module_utils.monitoring.prometheus.api import Http
 from ...module_utils.report.model import NEVER, Fix, Note, OpenPoint
+from ...module_utils.vault_api.sites.record import GROUPS
 from .. import run_state
 from ..ansible_core import Result, is_controller
 from ..door.task import Task
+from ..inputs.inventory import open_inventory
 from ..inputs.variables import Reader
 from ..terminal.reports import conclude, list_inventories
 from .login import list_holders, locate_servers
@@ -81,12 +90,36 @@ def assess(task: Task, ends_deployment: bool = False) -> Result:
 
 def _assess(task: Task, *, ends_deployment: bool) -> Result:
     settings = read_settings(task.templar, task.variables)
-    options = {"promtool": settings.rules_promtool, "skip": settings.assess_skip, "ignore": settings.kubernetes_ignore}
+    options: dict[str, Any] = {
+        "promtool": settings.rules_promtool,
+        "skip": settings.assess_skip,
+        "ignore": settings.kubernetes_ignore,
+    }
+    options["nodes"] = list(map(asdict, _list_vault_nodes(task)))
     assessment = read_stack(task, "monitoring.assessment.tasks.assess", settings, **options)["assessment"]
+    if unscraped := assessment["unscraped"]:
+        # In check mode, a deployment has not added its targets.
+        kind = Note if task.check_mode and ends_deployment else OpenPoint
+        run_state.report(kind(f"No Prometheus scrapes or probes Vault on {join_names(unscraped)}.", Fix(ADD_TARGETS)))
     inventory, access = list_inventories(task.variables), _describe_access(settings)
     built = report.build_report(assessment, inventory, access, ends_deployment=ends_deployment)
     stem = Path(settings.assess_directory, report.NAME)
     return conclude(built, assessment, stem, settings.assess_fail_on, check_mode=task.check_mode)
+
+
+def _list_vault_nodes(task: Task) -> list[VaultNode]:
+    inventory = open_inventory(task.templar, task.variables)
+    urls = dict.fromkeys((host for group in GROUPS.values() for host in inventory.groups.get(group, ())), "")
+    # vault_api_addr may need facts, which this playbook does not gather.
+    with suppress(AnsibleError):
+        urls = dict(inventory.vault_nodes)
+    nodes = []
+    for host, url in urls.items():
+        # Several nodes advertise the same address if it is that of a load balancer.
+        own = urlsplit(url if list(urls.values()).count(url) == 1 else "")
+        aliases = filter(None, [host, inventory.get_address(host), own.hostname])
+        nodes.append(VaultNode(host, list(aliases), own.port or 8200))
+    return nodes
 
 
 @on_controller

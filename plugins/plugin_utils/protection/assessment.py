@@ -88,4 +88,6 @@ def _assess(task: Task, reader: Reader, given: dict[str, Any], *, writes: bool) 
         options["url"] = normalize_address(options["url"])
     hosts, free_bytes = collect_hosts(variables, _INSPECTION), collect_free_bytes(variables, _INSPECTION)
     unread = list_unread(backup.stores, variables, backup.untested)
-    return assess_options(options, os.environ, hosts, free_bytes, settings.rto, unread)
+    result = assess_options(options, os.environ, hosts, free_bytes, settings.rto, unread)
+    result["assessment"]["manual_steps"] = finder.list_manual_steps(vault)
+    return result

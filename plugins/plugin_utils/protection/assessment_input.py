@@ -18,7 +18,10 @@ from ...filter.controller_path import controller_path
 from ...module_utils.base.errors import ConfigError, FileError, KubectlError
 from ...module_utils.report.model import Note
 from ...module_utils.vault.assessment.facts import Unread
+from ...module_utils.vault.assessment.manual_steps import iter_manual_steps
 from ...module_utils.vault.catalog.escrows import locate_escrow
+from ...module_utils.vault.kit.location import find_kit
+from ...module_utils.vault.kit.servers import read_servers
 from ...module_utils.vault.kit.stores import STORES
 from ...module_utils.vault.protection import discovery
 from ...module_utils.vault.protection.discovery import Backup
@@ -132,6 +135,16 @@ class Finder:
         if not installed.stores:
             return self._read_kit_directory(path, kit)
         return self._take_keys_of_kit(installed, path, kit)
+
+    def list_manual_steps(self, vault: Mapping[str, Any]) -> list[str]:
+        """Return the steps that a takeover would leave to a person, or [] without a readable kit."""
+        with suppress(FileError):
+            if path := find_kit(self._variables["ansible_inventory_sources"]):
+                kit: Mapping[str, Any] = read_kit_without_secrets(path)
+            else:
+                path, kit = self._find_kit(vault)
+            return list(iter_manual_steps(kit, read_servers(path))) if kit else []
+        return []
 
     def _find_kit(self, vault: Mapping[str, Any]) -> tuple[Path, Mapping[str, Any]]:
         """Return the kit that protect_vault has written here, and its public variables if it is that of the cluster."""

@@ -77,9 +77,6 @@ def ask(question: str, is_secret: bool) -> str | None:
         raise ProtectionError(INTERRUPTED) from None
 
 
-        raise ProtectionError("The prompt was interrupted.") from None
-
-
 def pause(text: str, seconds: int) -> bool:
     """Show a text, and wait. Return False if the operator presses Enter or Ctrl+C, or if no operator can."""
     if not _may_ask():

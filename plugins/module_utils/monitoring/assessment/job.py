@@ -17,24 +17,33 @@ from ...base.times import format_utc
 from ..alerts.rules import reject_unknown
 from .delivery import Delivery, is_heartbeat
 from .nodes import Estate
-from .outcomes import UNKNOWN, Outcome
+from .outcomes import ADD_TARGETS, NOBODY, NOT_SCRAPED, UNKNOWN, Outcome
 from .prediction.failures import ROWS, Failures, Row
 from .prediction.forms import Failure
 from .stack import Stack, read_clock
+from .unscraped import VaultNode, list_unscraped
 from .verdicts import Judge, iter_unread
 
 FORMAT = 1
 MAX_CASES = 24
 """Maximum number of failures that are played for one row."""
+_OF_NODES = frozenset({"vault_down", "vault_sealed"})
 _NOT_FOUND = "no known metric of such a system was found"
 
 
-def assess(stack: Stack, promtool: str, skip: Collection[str] = (), ignore: Collection[str] = ()) -> dict[str, Any]:
+def assess(
+    stack: Stack,
+    promtool: str,
+    skip: Collection[str] = (),
+    ignore: Collection[str] = (),
+    nodes: Sequence[VaultNode] = (),
+) -> dict[str, Any]:
     """Return the assessment without the rows in `skip`. Each server needs its `config`. Raises AlertingError."""
     reject_unknown("row in monitoring_assess_skip:", skip, [row.id for row in ROWS])
     now = read_clock(stack.monitors[0].api)
     catalog = Failures(Estate(stack, ignore), now)
-    rows = {row: _list_failures(row, catalog, stack) for row in ROWS if row.id not in skip}
+    unscraped = [] if _OF_NODES.issubset(skip) else list_unscraped(stack, nodes)
+    rows = {row: _list_failures(row, catalog, stack, unscraped) for row in ROWS if row.id not in skip}
     delivery = Delivery(stack, now)
     judge = Judge(stack, delivery, [one for failures in rows.values() for one in failures], promtool, now)
     with ThreadPoolExecutor(min(4, os.cpu_count() or 1)) as pool:
@@ -46,6 +55,7 @@ def assess(stack: Stack, promtool: str, skip: Collection[str] = (), ignore: Coll
         "alertmanagers": [notifier.url for notifier in stack.notifiers],
         "rows": [_describe_row(row, failures, list(outcomes[row])) for row, failures in rows.items()],
         "skipped": sorted(skip),
+        "unscraped": unscraped,
         "standing": list(_iter_standing(stack, delivery)),
         "open_prometheus": [one.url for one in stack.monitors if one.url in stack.open_urls],
         "open_alertmanagers": [one.url for one in stack.notifiers if one.url in stack.open_urls],
@@ -53,13 +63,15 @@ def assess(stack: Stack, promtool: str, skip: Collection[str] = (), ignore: Coll
     }
 
 
-def _list_failures(row: Row, catalog: Failures, stack: Stack) -> list[Failure]:
+def _list_failures(row: Row, catalog: Failures, stack: Stack, unscraped: Sequence[str]) -> list[Failure]:
     try:
         failures = list(islice(row.list_failures(catalog), MAX_CASES + 1))
     except AlertingError as error:
         return [Failure("", outcome=Outcome(UNKNOWN, str(error)))]
     if len(failures) > MAX_CASES:
         failures[-1].outcome = Outcome(UNKNOWN, f"only {MAX_CASES} kinds of targets are simulated per failure")
+    if row.id in _OF_NODES:
+        failures += [Failure(name, outcome=Outcome(NOBODY, NOT_SCRAPED, ADD_TARGETS)) for name in unscraped]
     return failures or [Failure("", outcome=_explain_absence(row, stack))]
 
 

@@ -12,6 +12,7 @@ from typing import NamedTuple, Optional
 PAGED, LATE, NOTIFIED, UNKNOWN, NOBODY = VERDICTS = ("paged", "late", "notified", "unknown", "nobody")
 """From the best to the worst."""
 DEPLOY = "Run deploy_monitoring, which installs the collection's rules."
+ADD_TARGETS = "Add each node to the targets of Prometheus. If the collection has installed it, run deploy_monitoring."
 NOT_SCRAPED, NO_RULE = "it is not scraped", "no rule fires"
 UNWATCHED = "no other Prometheus scrapes it, and no dead man's switch gets a heartbeat from it"
 

@@ -27,6 +27,7 @@ from ..prometheus.logins import has_generated_login
 from . import job
 from .forecast import forecast
 from .stack import Access, Server, Stack
+from .unscraped import VaultNode
 
 _PROBE_SECONDS = 3
 
@@ -110,6 +111,7 @@ def assess(
     promtool: str,
     skip: Sequence[str],
     ignore: Sequence[str],
+    nodes: Sequence[VaultNode] = (),
     parsed: Mapping[str, Any] = EMPTY,
 ) -> dict[str, Any]:
     """Predict who is paged for each failure."""
@@ -117,7 +119,7 @@ def assess(
     stack = location.read_stack()
     if unparsed := _parse_configs(stack, parsed):
         return {"unparsed": unparsed}
-    return {"assessment": job.assess(stack, program, skip, ignore)}
+    return {"assessment": job.assess(stack, program, skip, ignore, nodes)}
 
 
 @on_host

@@ -42,6 +42,7 @@ def build_report(assessment: Mapping[str, Any], *, is_brief: bool = False) -> Re
     if hidden:
         attention.append(Notice(f"{NAME}.html has {hidden} more findings about the PKI."))
     unchecked = [Notice(one["message"], _build_fix(one["fix"])) for one in findings if not one["checked"]]
+    manual = list(map(Notice, assessment.get("manual_steps", ())))
     rows = [_build_row(disaster, is_brief=is_brief) for disaster in assessment["disasters"]]
     stores, objective = ", ".join(assessment["stores"]) or "none given", duration(assessment["objective_seconds"])
     report = Report(
@@ -53,7 +54,11 @@ def build_report(assessment: Mapping[str, Any], *, is_brief: bool = False) -> Re
             f"Stores: {stores}. Accepted loss of data: {objective}. Assessed at {assessment['assessed_at']}.",
         ],
         attention=attention,
-        sections=[Section("Disasters", SCALE.sort(rows)), Section("Not checked", notices=unchecked)],
+        sections=[
+            Section("Disasters", SCALE.sort(rows)),
+            Section("Left to a person in a takeover", notices=manual),
+            Section("Not checked", notices=unchecked),
+        ],
         next_steps=[],
         scale=SCALE,
         outcome=outcome,

@@ -43,6 +43,7 @@ from ..catalog.abandoned import KEPT_SECONDS, iter_abandoned, list_recorded, rec
 from ..catalog.clusters import advise
 from ..catalog.copies import MAX_CLOCK_SKEW, MAX_COMPARED
 from ..catalog.lineage import Identity, Line, Relation, identify, identify_cluster, list_replaced_names, relate
+from ..node.server.surroundings import list_companions
 from ..snapshot.archive import SnapshotInfo
 from ..snapshot.manifest import Manifest, Origin, build_manifest
 from . import audit_loss, metrics, pki_metrics, readiness, take
@@ -471,6 +472,8 @@ class _Run:
         manifest["max_key_loss_percent"] = self.settings.max_key_loss_percent
         manifest["archives_log"] = any(destination.log_days for destination in self.settings.destinations)
         manifest["stores"] = self.upkeep.describe()
+        if self.settings.only_on_leader and (companions := list_companions()):
+            manifest["companions"] = companions
         self.line = self._trace(identify(manifest))
         self._record_line(manifest)
         manifest["flagged"] = self._get_flag_reason(info, origin)

@@ -63,6 +63,8 @@ class Manifest(TypedDict, total=False):
     """Time at which the backup requested the snapshot."""
     taken_by: dict[str, str] | None
     """Host and user of the backup."""
+    companions: object
+    """The units that ship the logs of that host, scan it or measure it, if the backup has run on a node."""
     cluster_name: str | None
     """Name of the source cluster."""
     cluster_id: str | None

@@ -15,6 +15,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.se
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import exposure
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.takeover import choose_keys
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery import procedures
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common import end_steps
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import opening
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.context import (
     Context,
@@ -261,6 +262,19 @@ def test_built_hosts_get_the_note_of_the_restore_even_without_their_agents(start
     context.run.done.append("take_over")
     context.state["has_incomplete_takeover"] = is_incomplete
     assert procedures.RECOVERY.decide(context).code == step
+
+
+@pytest.mark.parametrize("takeover", [True, False])
+def test_one_command_renews_the_watchers_that_the_kit_or_the_backup_knows(start, takeover):
+    context = start(answer(), takeover=takeover)
+    advance(context)
+    context.state["rebuild"]["companions"] = ["custodes-detection.timer", "vector.service"]
+    context.state["chosen"]["manifest"]["companions"] = ["prometheus-node-exporter.service", {"forged": "unit"}]
+    steps = end_steps.describe_situation(context).watchers
+    command = "ansible-playbook -i inventory {0}.deploy_host_detection {0}.deploy_monitoring".format(
+        "custodes.security_dr"
+    )
+    assert [(step.command, "vector" in step.advice) for step in steps] == [(command, False), ("", True)] * takeover
 
 
 OLD, NEW, TYPED = ({"access_key": name, "secret_key": name} for name in ("old", "new", "typed"))

@@ -162,8 +162,8 @@ def test_the_next_steps_name_the_log_shipper_of_the_kit_and_the_scanner_of_the_l
         cluster.today["entries"] = [*SERVER["entries"], {"kind": "file", "path": "/new", "content": "new"}]
     assert cluster.run(typed="yes") == ""
     steps = " ".join(cluster.shown).partition("Still to do")[2]
-    assert ("deploy_log_pipeline" in steps, "deploy_host_detection" in steps) == (True, True)
-    assert "If the previous nodes" not in steps
+    assert "-i inventory custodes.security_dr.deploy_log_pipeline custodes.security_dr.deploy_host_detection" in steps
+    assert "custodes.security_dr.deploy_monitoring" not in steps
 
 
 @pytest.mark.parametrize(("name", "address"), [("c", "c:8201"), ("new", f"{IP}:8201")])

@@ -100,7 +100,7 @@ class SavedServer(_LaterFields):
         entries: in the order of their installation. The configuration files are in the order of loading.
         seal_variables: the variables that only the seal uses.
         rotated_logs: the logs that another program rotates.
-        companions: the enabled units of its host that ship logs or scan for intruders.
+        companions: the enabled units of its host that ship logs, scan for intruders or serve metrics.
         has_firewall: whether its host filters incoming packets.
     """
 

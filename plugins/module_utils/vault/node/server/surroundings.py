@@ -22,7 +22,8 @@ _SYSTEM_LIBRARY = re.compile(r"(?:/usr)?/lib(?:64)?(?:/\w+-linux-\w+)?/(?:[^/]+|
 _SYSTEM_UNITS = ("systemd-", "custodes-", "dbus", "network", "NetworkManager")
 
 OWN_SHIPPER, SCANNER = "fluent-bit.service", "custodes-detection.timer"
-_OTHER_SHIPPERS = ("alloy", "filebeat", "fluentd", "promtail", "td-agent", "vector")
+EXPORTER = "prometheus-node-exporter.service"
+OTHER_SHIPPERS = tuple(f"{name}.service" for name in ("alloy", "filebeat", "fluentd", "promtail", "td-agent", "vector"))
 
 
 def iter_held_files(pid: int) -> Iterator[Reference]:
@@ -57,8 +58,8 @@ def list_other_units(server: Unit) -> list[str]:
 
 
 def list_companions() -> list[str]:
-    """Return the enabled units that ship the logs of this host, or scan it. A new host has none of them."""
-    units = [OWN_SHIPPER, *(f"{name}.service" for name in _OTHER_SHIPPERS), SCANNER]
+    """Return the enabled units that ship the logs of this host, scan it or measure it. A new host has none of them."""
+    units = [OWN_SHIPPER, *OTHER_SHIPPERS, SCANNER, EXPORTER]
     return [unit for unit in units if glob.glob(f"{_LOCAL_UNITS}/*.wants/{unit}")]
 
 

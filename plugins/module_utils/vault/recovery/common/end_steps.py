@@ -9,6 +9,7 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any
 
+from ....report.model import Fix
 from ....report.outcome import OPEN_POINTS, Outcome, judge
 from ....report.terminal import render_brief, render_lines, render_remarks
 from ..engine.context import Context
@@ -18,6 +19,7 @@ from ..report.files import require_canary_step, write_metrics, write_record
 from ..report.next_steps import Situation
 from ..report.record import RECOVERED
 from ..report.result import build_report
+from ..report.watchers import advise_on_watchers
 from .leftovers import remove_leftovers
 from .lock_steps import unlock
 from .newer_command import build_command
@@ -78,8 +80,16 @@ def describe_situation(context: Context) -> Situation:
         resume_directory=str(context.directory) if context.keeps_locks else "",
         lock_id=context.run.holder["id"] if has_locked_nodes else "",
         is_quorum=settings.is_quorum,
+        watchers=_list_watchers(context) if has_new_machines and context.run.hosts else (),
         needs_backups=bool(context.takes_over) and not (context.inventory.kit is None and "rebuild" in context.state),
     )
+
+
+def _list_watchers(context: Context) -> list[Fix]:
+    """Only the newest backup knows what was installed after the kit was written."""
+    of_backup = (context.state.get("chosen", {}).get("manifest") or {}).get("companions")
+    units = [*context.state["rebuild"].get("companions", ()), *(of_backup if isinstance(of_backup, list) else ())]
+    return advise_on_watchers(units, list(context.run.hosts.values()), context.inventory.kit)
 
 
 def end_run(context: Context, status: str, problem: str | None = None, title: str | None = None) -> dict[str, Any]:

@@ -48,12 +48,14 @@ class Rebuild(TypedDict, total=False):
         actions, command: what the operator must do about the certificates, and the command for it.
         has_certificate_problem: the run has tried to install real certificates, and has failed.
         todo: what the operator must set up around the new servers.
+        companions: the units that have watched the previous hosts.
         is_installing: Helm has begun to install the release of the pods, and has not finished.
     """
 
     is_installing: bool
     has_seal: bool
     todo: list[str]
+    companions: list[str]
     ca_file: str
     temporary_ca: str
     chains: dict[str, str]

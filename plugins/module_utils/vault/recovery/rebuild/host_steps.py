@@ -17,6 +17,7 @@ from ..engine.context import Context
 from ..engine.operations import get_host, list_problems, on_hosts, read_ca
 from ..engine.procedure_options import RestoreOptions
 from ..engine.run import Operation
+from ..report.watchers import list_companions
 from ..restore.host_steps import START_SECONDS
 from ..restore.progress import RestoreRun
 from ..restore.snapshot_choice import make_downloads
@@ -32,8 +33,9 @@ _SEAL_ADVICE = (
 
 def intend_install(context: Context) -> None:
     """Make the next run survey the hosts, even if their servers respond."""
-    todo = list_todo(context.journal.get(RebuildRun).plans.values())
-    context.save({"rebuild": {"has_seal": not context.run.is_shamir, "todo": todo}})
+    progress = context.journal.get(RebuildRun)
+    todo, companions = list_todo(progress.plans.values()), list_companions(progress.servers.values())
+    context.save({"rebuild": {"has_seal": not context.run.is_shamir, "todo": todo, "companions": companions}})
 
 
 def request_install(context: Context) -> list[Operation]:

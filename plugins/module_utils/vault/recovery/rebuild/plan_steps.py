@@ -34,7 +34,7 @@ from .progress import NamespaceRun, RebuildRun
 from .rewrite import HostPlan, describe_plan, list_notes, list_old_urls
 from .survey import PROBE_SECONDS, plan_servers
 
-_TAKEOVER = "the new nodes back up to production's store, and the kit is updated."
+_TAKEOVER = "clients and backups move to the new nodes, and the kit is updated."
 _REHEARSAL = "store and kit stay as they are, and the cluster has no backups."
 
 

@@ -6,13 +6,12 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 
 from ....vault_api.products import read_variable
 from ...node.server import texts as server_texts
 from ...node.server.listeners import is_loopback
 from ...node.server.saved import SavedServer
-from ...node.server.surroundings import OWN_SHIPPER, SCANNER
 from .rewrite_config import read_config
 
 
@@ -29,28 +28,6 @@ def iter_todo(saved: Mapping[str, SavedServer], source: str, *, is_seal_lost: bo
     for gap in server["gaps"]:
         if not (is_seal_lost and gap["is_for_seal"]):
             yield gap["text"]
-    yield from _iter_companions(saved)
-
-
-def list_companions(servers: Iterable[SavedServer]) -> list[str]:
-    """Return the log shippers and the scanner that any of these servers had on its host."""
-    return list(dict.fromkeys(unit for server in servers for unit in server.get("companions", ())))
-
-
-def _iter_companions(saved: Mapping[str, SavedServer]) -> Iterator[str]:
-    """A new host may get the server of a living node, so the companions of all saved servers count."""
-    if any("companions" not in server for server in saved.values()):
-        yield (
-            "If the previous nodes shipped logs or had a scanner, add each new node to your own inventory, and run "
-            "deploy_log_pipeline and deploy_host_detection."
-        )
-    for unit in list_companions(saved.values()):
-        if unit == OWN_SHIPPER:
-            yield "Ship the logs of each new node again: add it to your own inventory, and run deploy_log_pipeline."
-        elif unit == SCANNER:
-            yield "Install the scanner on each new node: add it to your own inventory, and run deploy_host_detection."
-        else:
-            yield f"Ship the logs of each new node again, as {unit} did on the previous nodes."
 
 
 def _find_front_url(saved: Mapping[str, SavedServer], source: str) -> str:

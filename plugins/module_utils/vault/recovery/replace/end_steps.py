@@ -16,6 +16,7 @@ from ..common.end_steps import conclude
 from ..common.failure_steps import get_failure
 from ..engine.context import Context
 from ..rebuild.progress import RebuildRun
+from ..report.watchers import advise_on_watchers, list_companions
 from . import membership
 from .progress import ReplaceRun
 
@@ -26,14 +27,20 @@ def finish(context: Context) -> None:
     if takeover["problem"]:
         raise RecoveryError(f"{progress.host} is a voter, but its agent or the kit is not ready. {takeover['problem']}")
     todo = [*context.journal.get(RebuildRun).plans[progress.host]["todo"], *takeover["notes"]]
-    todo.append(f"Add {progress.host} to DNS, the load balancer, the monitoring and your own inventory.")
+    todo.append(f"Add {progress.host} to DNS or the load balancer.")
     if context.journal.get(RebuildRun).plans[progress.host]["server"]["tls"]:
         todo.append("Set up the renewal of its certificate.")
     version = read_health(context.client(context.nodes[-1])).version
     if parse_version(version) != parse_version(progress.version):
         todo.append(f"Install one version on all nodes: {progress.host} has {version}, the leader {progress.version}.")
     protect = format_playbook("protect_vault", is_in_kit=True)
-    steps = [*map(Fix, context.clean(todo)), Fix("Destroy the backup login of a lost host, in the kit:", protect)]
+    companions = list_companions(context.journal.get(RebuildRun).servers.values())
+    watchers = advise_on_watchers(companions, [progress.host], context.inventory.kit)
+    steps = [
+        *map(Fix, context.clean(todo)),
+        *watchers,
+        Fix("Destroy the backup login of a lost host, in the kit:", protect),
+    ]
     facts = [
         Fact("Peers", f"New: {context.nodes[-1]}. Removed: {', '.join(progress.lost) or 'none in this run'}."),
         Fact("Backups", f"The store has the new snapshot {takeover['snapshot']}, and the kit has today's nodes."),

@@ -19,8 +19,8 @@ from ..engine.operations import list_problems, on_hosts, on_nodes, read_ca
 from ..engine.run import Operation
 from ..rebuild import plan_steps
 from ..rebuild.progress import RebuildRun
-from ..rebuild.rewrite_todo import list_companions
 from ..rebuild.survey import plan_servers
+from ..report.watchers import list_companions
 from . import key_shares, lost_peers, membership, questions
 from .progress import ReplaceRun
 

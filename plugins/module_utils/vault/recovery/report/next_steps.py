@@ -34,6 +34,7 @@ class Situation:
         resume_directory: the only directory in which a failed recovery can continue, or "" if it starts again.
         lock_id: the ID of the locks that a failed recovery leaves on the nodes, or "".
         is_quorum: the run recovers a quorum, and so has no temporary cluster.
+        watchers: the steps with which new hosts are watched again.
         needs_backups: the run is a takeover. Without a kit, rebuild_vault starts the backups after this record.
     """
 
@@ -46,6 +47,7 @@ class Situation:
     resume_directory: str = ""
     lock_id: str = ""
     is_quorum: bool = False
+    watchers: Sequence[Fix] = ()
     needs_backups: bool = False
 
 
@@ -56,7 +58,8 @@ def plan_steps(
     is_recovered = record["status"] == RECOVERED
     kinds = {} if is_recovered else dict.fromkeys(iter_resumption(situation), RESUME)
     kinds |= dict.fromkeys([*_iter_failing_clients(record), *repairs], REPAIR)
-    if is_recovered and situation.needs_backups and not (record.get("backups") or {}).get("running"):
+    has_backups = "backups" in record and record["backups"]["running"]
+    if is_recovered and situation.needs_backups and not has_backups:
         kinds[_FINISH_TAKEOVER] = REPAIR
     kinds |= dict.fromkeys(duties, HANDOVER)
     if has_earlier_shares(record):
@@ -174,6 +177,7 @@ def _iter_handover(record: RecoveryRecord, situation: Situation) -> Iterator[Fix
         yield Fix(f"Point your clients to site {record['failover']['to'].upper()}, unless they follow the leader.")
     elif situation.new_machines and not any(record.get("clients", {}).values()):
         yield Fix(f"Point your clients to the new {situation.new_machines}.")
+    yield from situation.watchers
     if expires_at := get_detail(record, CERTIFICATE_STEP, "expires_at"):
         yield Fix(f"Renew the nodes' certificates before {expires_at}. Nothing renews them.")
 

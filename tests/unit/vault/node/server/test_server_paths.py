@@ -438,12 +438,9 @@ def test_a_program_that_a_simulated_fapolicyd_keeps_denying_is_an_error(host, al
         allow_programs(SlowFapolicyd(host, 100).run)
 
 
-def test_the_next_steps_name_the_log_shipper_and_the_scanner_of_the_previous_host(host):
-    assert not [step for step in plan(host.save())["todo"] if "deploy_" in step]
+def test_the_kit_names_the_log_shipper_and_the_scanner_of_the_previous_host(host):
+    assert host.save()["companions"] == []
     host.write({"multi-user.target.wants/fluent-bit.service": "", "timers.target.wants/custodes-detection.timer": ""})
     host.write({"servers.json": format_servers(collect_servers({"old": {"server": host.save()}}))})
     saved = read_servers(host.root).servers["old"]
-    logs, scanner = plan(saved)["todo"][-2:]
-    assert ("deploy_log_pipeline" in logs, "deploy_host_detection" in scanner) == (True, True)
-    del saved["companions"]
-    assert plan(saved)["todo"][-1].startswith("If the previous nodes shipped logs or had a scanner")
+    assert saved["companions"] == ["fluent-bit.service", "custodes-detection.timer"]
