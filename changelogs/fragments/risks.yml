@@ -1,6 +1,8 @@
 ---
 minor_changes:
   - docs - ``docs/reference/risks.md`` lists every risk with its harm, its remedy and the setting that accepts it.
+  - Server - with ``vault_server_audit_file``, ``deploy_vault`` and ``rebuild_vault`` install logrotate. Without it, the audit log filled the disk.
+  - Single secrets, lost window - the result no longer repeats the notes of the plan.
 bugfixes:
   - >-
     Recovery: ``custodes_accept_risks`` among the variables of a Vault node, or of its group, now counts in a recovery and in ``protect_vault``.
@@ -22,3 +24,21 @@ breaking_changes:
     Risks: ``alertmanager_routes_replace``, ``vault_recovery_allow_audit_removal`` and ``vault_server_accept_dead_mounts`` are removed. Add
     ``replace_alertmanager_config``, ``audit_removal`` or ``dead_mounts:VERSION`` to ``custodes_accept_risks``. A dead mount is an open point
     of each restart, until you install its plugin or disable it.
+  - >-
+    Logs, monitoring: a risk of the configuration of Fluent Bit or Alertmanager now stops each run, and not only one that changes it.
+    A run that changed nothing had only a note. Remove the risk, or add its name to ``custodes_accept_risks``.
+  - >-
+    Logs: ``fluent_bit_inputs`` without Vault's audit log is an open point, and a disk without room for the full local copy is a risk. Add the input and free
+    the space, or accept ``unshipped_audit_log:PATH`` and ``small_local_copy``. ``prove_log_pipeline`` fails for an output that drops lines after three retries,
+    so set its ``retry_limit`` to ``no_limits``.
+  - >-
+    Monitoring: ``deploy_monitoring`` fails at its end if it cannot install ``Watchdog``. Give that alert a route, or set
+    ``monitoring_rules_overrides: {Watchdog: {enabled: false}}``. In Kubernetes, it also fails while a critical alert reaches nobody, no dead man's switch
+    gets a ping, or Vault lacks its telemetry. Follow the open points, and run it again.
+  - >-
+    Recovery: a mount whose built-in plugin the server lacks, and a KMS that a node cannot reach, now stop the run before the restore.
+    Install the version of the snapshot and open the way to the KMS, or accept ``dead_mounts:VERSION`` and ``seal_key:HOST``.
+  - >-
+    Single secrets, lost window, backups, server: these were notes, and are now open points with the exit code 2. They are a lost version of a transit key,
+    an incomplete audit entry, secrets in an audit log with ``log_raw``, a CRL number that has gone back, a script or a key that an earlier release has uploaded
+    to a store, and a logrotate that cannot be installed. Do what the open point says. In a script, read ``remarks`` to tell them from a failure.

@@ -44,11 +44,13 @@ class _State:
         is_in_job: a playbook of the collection has begun, and will show the remarks at its end.
         answers: the operator's answers by their questions.
         secret: the seed of `get_secret`.
+        shown: the text of each note that a plan has shown.
     """
 
     is_in_job: bool = False
     answers: dict[str, str] = field(default_factory=dict)
     secret: str = ""
+    shown: list[str] = field(default_factory=list)
 
 
 def _locate(name: str) -> Path:
@@ -120,6 +122,19 @@ def end_job() -> list[Remark]:
     return [_name_hosts(remark, names) for remark, names in hosts.items()]
 
 
+def mark_shown(remarks: Iterable[Remark]) -> None:
+    """Keep the notes of a plan out of the result on the screen."""
+    with _open_state() as state:
+        state.shown += [remark.text for remark in remarks if isinstance(remark, Note)]
+
+
+def omit_shown(remarks: Iterable[Remark]) -> list[Remark]:
+    """Return the remarks without the notes of `mark_shown`, which may begin with a host now. An open point stays."""
+    with _open_state() as state:
+        shown = tuple(state.shown)
+    return [remark for remark in remarks if not (isinstance(remark, Note) and remark.text.endswith(shown))]
+
+
 def _name_hosts(remark: Remark, hosts: Iterable[str]) -> Remark:
     names = sorted(filter(None, hosts))
     return replace(remark, text=f"{join_names(names)}: {remark.text}") if names else remark
@@ -160,4 +175,4 @@ def _show_rest() -> None:
     A worker ends without these handlers.
     """
     if any(_locate(kind).exists() for kind in _KINDS):
-        show_lines(render_remarks(end_job()))
+        show_lines(render_remarks(omit_shown(end_job())))

@@ -52,7 +52,8 @@ class Site:
 def create_site(directory: Path, product: str, nodes: int, **programs: Program) -> Iterator[Site]:
     """Start the hosts with each program at /srv/NAME. `deploy_vault` installs the one named ``server``."""
     files = {binary(program): f"/srv/{name}" for name, program in programs.items()}
-    mounts = {**SCENARIOS["default"].mounts(directory), **files}
+    # The hosts have no package repository, so logrotate is simulated.
+    mounts = {**SCENARIOS["default"].mounts(directory), **files, Path("/bin/true"): "/usr/local/sbin/logrotate"}
     with Hosts(directory, SCENARIOS["default"].names[:nodes], mounts) as hosts, Lab(address=hosts.gateway) as lab:
         inventory = vault_inventory(hosts, lab, directory)
         inventory["all"]["vars"]["vault_recovery_ca_cert"] = str(lab.authority.ca_file)

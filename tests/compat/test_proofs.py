@@ -107,7 +107,7 @@ def test_the_runbook_moves_vault_to_openbao_and_keeps_the_way_back(lab, tmp_path
         cluster = world.cluster
         world.save("stopped")
         switch(cluster, OPENBAO_2_7)
-        world.recover(world.store, world.login, allow_other_product=True)
+        world.recover(world.store, world.login, allow_other_product=True, accept_risks=["dead_mounts:2.7.2"])
         # Each mount without its plugin is an open point.
         assert (world.outcome.rc, world.outcome.record["status"]) == (2, "recovered")
         assert "OpenBao 2.7.2 lacks the built-in plugins of" in " ".join(world.outcome.output.split())

@@ -208,6 +208,7 @@ def test_one_run_pages_for_a_dead_log_backend_and_for_nothing_else(tmp_path):
         assert not list(file.parent.glob("rules/*"))
 
         file.with_name("own.yml").write_text("groups: []")
+        playbook.variables = {**playbook.variables, "monitoring_rules_overrides": {"Watchdog": {"enabled": False}}}
         result = playbook.run(monitoring_rules_lables={}, custodes_accept_risks="ignored:monitoring_rules_lables")
         assert result.rc == 0, result.output
         assert "monitoring_rules_lables" in result.output.partition("Notes:")[2]
@@ -255,8 +256,8 @@ def test_the_run_ends_with_its_remarks_also_if_the_assessment_cannot_run(tmp_pat
         file.write_text(yaml.safe_dump(json.loads(file.read_text())))
         playbook = make_playbook(tmp_path, ["prometheus"], monitoring_rules_url=stack.prometheus.url)
         result = playbook.run(monitoring_prometheus=f"http://127.0.0.1:{free_port()}")
-    open_points, _, notes = result.flat_output.partition("Open points:")[2].partition("Notes:")
+    open_points = result.flat_output.partition("Open points:")[2].partition("Notes:")[0]
     assert result.rc != 0
     assert "Cannot assess the monitoring" in open_points, result.output
-    assert "does not install Watchdog" in notes
+    assert "does not install Watchdog" in open_points
     assert file.with_name("rules").joinpath("monitoring-health.yml").exists()

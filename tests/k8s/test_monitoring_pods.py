@@ -68,10 +68,10 @@ class Operator:
         self.environment = log_in(kubernetes, stack.namespace, "watcher", "monitoring.yml")
         self.environment.update(VAULT_CACERT=str(vault.ca_file), PWD=str(directory))
 
-    def run(self, name, **variables):
+    def run(self, name, rc=0, **variables):
         playbook = Playbook(self.variables, self.directory / "run", None, f"playbooks/{name}.yml", self.environment)
         finished = playbook.run(timeout=1200, **variables)
-        assert finished.rc == 0, finished.output
+        assert finished.rc == rc, finished.output
         return finished
 
     def deploy(self, **variables):
@@ -110,7 +110,7 @@ def test_a_stack_is_quiet_and_then_pages_for_vault_and_its_backups(kubernetes, s
     assert "the context lab" in operator.run("assess_monitoring").output
     assert set(operator.read_verdicts().values()) <= {"nobody", "unknown"}
 
-    steps = operator.deploy(monitoring_rules_kubernetes_apply=False).output
+    steps = operator.deploy(rc=2, monitoring_rules_kubernetes_apply=False).output
     assert "NOT APPLIED" in steps
     assert not list_objects(kubernetes, stack)
     kubernetes.kubectl("apply", "--dry-run=server", f"--filename={tmp_path}/monitoring-health.prometheusrule.yml")

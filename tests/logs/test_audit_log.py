@@ -103,9 +103,9 @@ class Estate(ExitStack):
         inventory = self.directory / "inventory.json"
         return Playbook({}, self.directory / "operator", inventory, f"custodes.security_dr.{name}", environment)
 
-    def run(self, name, *arguments, **variables):
+    def run(self, name, *arguments, rc=0, **variables):
         finished = self.playbook(name).run(*arguments, timeout=900, **variables)
-        assert finished.rc == 0, finished.output[-8000:]
+        assert finished.rc == rc, finished.output[-8000:]
         return " ".join(finished.output.split())
 
     @property
@@ -174,9 +174,9 @@ def estate(tmp_path_factory):
         yield created
 
 
-def test_set_inputs_without_the_audit_file_get_one_note(estate):
+def test_set_inputs_without_the_audit_file_are_one_open_point(estate):
     variables = {"fluent_bit_inputs": [{"type": "journal"}], "vault_server_audit_file": estate.file}
-    output = estate.run("deploy_log_pipeline", "--check", **variables)
+    output = estate.run("deploy_log_pipeline", "--check", rc=2, **variables)
     assert output.count(f"does not ship Vault's audit log {estate.file}") == 1
     assert "alerts.log" not in output
 
@@ -188,8 +188,8 @@ def test_the_pipeline_can_come_before_the_server(estate):
     assert "error" not in estate.on_leader("journalctl --unit fluent-bit --output cat")
 
 
-def test_the_deployment_names_logrotate(estate):
-    output = estate.run("deploy_vault", vault_server_audit_file=estate.file)
+def test_the_deployment_is_open_without_logrotate(estate):
+    output = estate.run("deploy_vault", rc=2, vault_server_audit_file=estate.file)
     estate.initialize()
     estate.write()
     assert output.count("logrotate is not installed") == 1

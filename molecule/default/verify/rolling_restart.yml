@@ -26,6 +26,17 @@
       vars:
         secret: secret/data/dr/canary
 
+- name: Simulate logrotate, because the hosts have no package repository
+  hosts: vault
+  gather_facts: false
+  become: true
+  tasks:
+    - name: Create an empty program
+      ansible.builtin.copy:
+        content: ""
+        dest: /usr/local/sbin/logrotate
+        mode: "0755"
+
 - name: Change the configuration
   ansible.builtin.import_playbook: ../../../playbooks/deploy_vault.yml
   vars:

@@ -6,6 +6,8 @@
   become: true
   vars:
     monitoring_rules_install: false
+    # The package's Alertmanager has no route for it.
+    monitoring_rules_overrides: {Watchdog: {enabled: false}}
   pre_tasks:
     - name: Restore the package's configuration
       ansible.builtin.raw: cp /etc/prometheus/prometheus.yml.orig /etc/prometheus/prometheus.yml && systemctl reload prometheus

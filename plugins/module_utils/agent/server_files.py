@@ -76,7 +76,7 @@ def _upload(
             except (CustodesError, OSError) as error:
                 remarks.append(OpenPoint(f"Cannot save {paths[sha256]}: {error}"))
         try:
-            remarks += map(Note, iter_exposures(store, files))
+            remarks += map(OpenPoint, iter_exposures(store, files))
         except CustodesError as error:
             remarks.append(Note(f"Cannot check the earlier uploads for secrets: {error}"))
     result = {"changed": changed, "stored": sorted(stored), "remarks": [remark.to_dict() for remark in remarks]}

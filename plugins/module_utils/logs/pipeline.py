@@ -103,12 +103,7 @@ def configure(
     if not validated:
         remarks.append(_note_unvalidated(params["binary"]))
     risks = service.list_takeover_risks() if may_replace_service else []
-    if (params["manifest"] or config_path) in changed_paths:
-        risks += option_risks
-    else:
-        # The installed configuration already has these options, so this run adds no harm.
-        remarks += [Note(risk.text, risk.fix) for risk in option_risks]
-    consent.require(*risks)
+    consent.require(*risks, *option_risks)
     runs_on_this_host = starts_config and root == "/"
     if check_mode and runs_on_this_host:
         sections = fluent_bit.build_sections(options)
@@ -188,7 +183,7 @@ def _prepare_options(params: Mapping[str, Any], secrets: Mapping[str, str], root
     elif is_for_chart:
         params = ca_files.use_copies({**params, "config_directory": chart.CONFIG_DIRECTORY}, None)
     options, type_risks = _build_options(params)
-    options, disk_notes = disk.fit_local_copy(options, host_root)
+    options, disk_risks = disk.fit_local_copy(options, host_root)
     preflight.validate_options(options, secrets if is_on_host else None, host_root)
     options, rotation_notes = rotation.exclude_rotated(options, host_root)
     installed = read_config_text(params["config_directory"], root) if is_on_host else ""
@@ -198,6 +193,7 @@ def _prepare_options(params: Mapping[str, Any], secrets: Mapping[str, str], root
     risks = [
         *listeners.list_risks(sections["inputs"]),
         *s3.list_risks(options["s3"]),
+        *disk_risks,
         *position_risks,
         *unshipped.list_risks(options, host_root),
         *stored_lines.list_risks(sections, installed, root),
@@ -209,10 +205,8 @@ def _prepare_options(params: Mapping[str, Any], secrets: Mapping[str, str], root
         earlier = kubernetes.read_manifest_config(root.rstrip("/") + os.path.abspath(params["manifest"]))
         risks += stored_lines.list_pod_risks(sections["outputs"], earlier)
     notes = [
-        *disk_notes,
         *rotation_notes,
         *stored_lines.list_notes(sections, installed),
-        *listeners.list_notes(sections["inputs"]),
         *snippet.list_notes(own, sections["inputs"]),
     ]
     if is_for_chart:

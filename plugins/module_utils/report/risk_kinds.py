@@ -432,6 +432,17 @@ BY_JOB = {
             subject="OUTPUT",
         ),
         Kind(
+            "unshipped_audit_log",
+            "No input reads Vault's audit log, so it is lost with its node.",
+            "Add the file to fluent_bit_inputs.",
+            subject="PATH",
+        ),
+        Kind(
+            "small_local_copy",
+            "The local copy may lack the lines that a full queue drops.",
+            "Free some space, or lower fluent_bit_queue_max_bytes.",
+        ),
+        Kind(
             "duplicate_lines",
             "An input loses its read positions, so lines arrive twice.",
             "To avoid it, keep the inputs as they are.",

@@ -131,17 +131,27 @@ class Consent:
         unaccepted = [risk for risk in risks if not self.is_accepted(risk)]
         if unaccepted and not self.is_plan:
             self._obtain(unaccepted)
+            unaccepted = []
+        self._report(risks, unaccepted, "The real run asks about it. To accept it, add:")
+
+    def disclose(self, *risks: Risk) -> None:
+        """Report harms that a stop would not prevent. Each is an open point, unless a variable accepts it."""
+        self._report(risks, [risk for risk in risks if not self.is_accepted(risk)], "To accept it, add:")
+
+    def _report(self, risks: Sequence[Risk], unaccepted: Sequence[Risk], advice: str) -> None:
+        # A harm to several objects has one text, which stands once.
+        by_text: dict[tuple[str, Fix], list[Risk]] = {}
         for risk in risks:
-            if risk.kind.rule is Rule.PURPOSE:
-                continue
-            text = f"Risk: {risk.text} {risk.fix}".strip()
-            if risk.kind.rule is Rule.REFUSED:
+            if risk.kind.rule is not Rule.PURPOSE:
+                by_text.setdefault((risk.text, risk.fix), []).append(risk)
+        for (harm, fix), group in by_text.items():
+            text = f"Risk: {harm} {fix}"
+            if group[0].kind.rule is Rule.REFUSED:
                 self.report(OpenPoint(text, Fix("The real run refuses this, because it is known to fail.")))
-            elif self.is_plan and risk in unaccepted:
-                fix = Fix("The real run asks about it. To accept it, add:", self._format([risk]))
-                self.report(OpenPoint(text, fix))
+            elif pending := [risk for risk in group if risk in unaccepted]:
+                self.report(OpenPoint(text, Fix(advice, self._format(pending))))
             else:
-                self.report(Note(f"Accepted risk: {risk.text}"))
+                self.report(Note(f"Accepted risk: {harm}"))
 
     def _obtain(self, risks: Sequence[Risk]) -> None:
         described = "\n".join(dict.fromkeys(map(_describe, risks)))

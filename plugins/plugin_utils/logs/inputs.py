@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from functools import partial
 from typing import Any
 
 from ansible.template import Templar
@@ -13,6 +14,7 @@ from ansible.template import Templar
 from ...module_utils.base.door.marks import as_lookup
 from ...module_utils.logs.host import default_inputs
 from ...module_utils.logs.host.default_inputs import Observation
+from ...module_utils.report.risks import Consent
 from ...module_utils.vault_api.sites.record import GROUPS
 from .. import run_state
 from ..ansible_core import to_plain
@@ -34,7 +36,7 @@ def choose(
     cluster = _list_cluster(variables, result, host, other_nodes)
     settings = {name: render_variable(templar, name) for name in default_inputs.VARIABLES if name in variables}
     choice = default_inputs.check_given(settings, host, cluster) if is_set else default_inputs.choose(settings, cluster)
-    run_state.report(*choice.notes)
+    Consent(read=partial(render_variable, templar), report=run_state.report).disclose(*choice.risks)
     return {"inputs": choice.inputs, "derived": choice.derived}
 
 

@@ -25,6 +25,7 @@ from ..run_state import show_lines
 def show(report: Report) -> None:
     """Print a report that does not end the job, such as a plan."""
     show_lines(render_lines(report))
+    run_state.mark_shown(report.remarks)
 
 
 def conclude(
@@ -41,7 +42,7 @@ def conclude(
     With a `stem`, also write STEM.html and STEM.json. Raises FileError.
     """
     report = replace(report, remarks=[*report.remarks, *run_state.end_job()])
-    show_lines(render(report))
+    show_lines(render(replace(report, remarks=run_state.omit_shown(report.remarks))))
     files = []
     if stem and not check_mode:
         fields = {**(record or {}), REMARKS: [remark.to_dict() for remark in dict.fromkeys(report.remarks)]}
@@ -53,7 +54,7 @@ def conclude(
 def conclude_without_report() -> dict[str, Any]:
     """End a job whose tasks have shown its work: print the remarks, and return the result of the task."""
     remarks = run_state.end_job()
-    show_lines(render_remarks(remarks))
+    show_lines(render_remarks(run_state.omit_shown(remarks)))
     return to_result(Outcome(remarks))
 
 

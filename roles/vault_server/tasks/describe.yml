@@ -13,11 +13,7 @@
   when: not __vault_server_has_data
 
 - name: Set up the rotation of the audit log for the rebuild
-  custodes.security_dr._call:
-    on_host: vault.node.role_tasks.rotate_audit_file
-    path: "{{ vault_server_audit_file }}"
-    user: "{{ vault_server_user }}"
-    service: "{{ vault_server_service }}"
+  ansible.builtin.include_tasks: rotate_audit.yml
   when: vault_server_audit_file is match('/(?!dev/)') and not __vault_server_has_data
 
 - name: Prepare the rebuilt host for a failover

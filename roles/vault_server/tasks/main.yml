@@ -39,11 +39,7 @@
         msg: "{{ ansible_failed_result.msg | default('Another node has failed.') }}"
 
 - name: Set up the rotation of the audit log
-  custodes.security_dr._call:
-    on_host: vault.node.role_tasks.rotate_audit_file
-    path: "{{ vault_server_audit_file }}"
-    user: "{{ vault_server_user }}"
-    service: "{{ vault_server_service }}"
+  ansible.builtin.include_tasks: rotate_audit.yml
   when: vault_server_audit_file is match('/(?!dev/)')
 
 - name: Prepare the host for a failover

@@ -75,7 +75,7 @@ def receiver(kind: str, options: str) -> str:
         ("slack", "api_url: {secret: s}, http_config: {basic_auth: {password: {secret: s}}}", 25, ""),
     ],
 )
-def test_a_secret_that_alertmanager_shows_is_a_risk_of_a_change(
+def test_a_secret_that_alertmanager_shows_is_a_risk_of_each_run(
     install: Install, tmp_path: Path, kind: str, options: str, minor: int, place: str
 ) -> None:
     config = receiver(kind, options)
@@ -84,8 +84,10 @@ def test_a_secret_that_alertmanager_shows_is_a_risk_of_a_change(
             install(config, minor)
         assert not list(tmp_path.iterdir())
         install(config, minor, accepted=refusal.value.risks[0].name)
-    notes = install(config, minor)[1]
-    assert place in notes if place else not notes
+        with pytest.raises(RiskError, match=place):
+            install(config, minor)
+    else:
+        assert not install(config, minor)[1]
 
 
 def test_the_operators_own_file_is_replaced_only_with_consent(install: Install, tmp_path: Path) -> None:

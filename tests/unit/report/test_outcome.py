@@ -140,5 +140,13 @@ def test_a_host_accepts_a_risk_beside_those_of_the_controller():
     assert list(map(consent.is_accepted, risks)) == [True, True, False, False]
 
 
+def test_a_harm_that_no_stop_prevents_is_open_once_until_each_object_is_accepted():
+    risks = [Risk(f"unshipped_audit_log:/{name}", "Unshipped.") for name in "abc"]
+    for accepted, kind, rest in ((1, OpenPoint, "log:/c"), (3, Note, "")):
+        remarks, variables = [], {ACCEPT: [risk.name for risk in risks[:accepted]]}
+        Consent(read=variables.get, report=remarks.append).disclose(*risks)
+        assert [(type(remark), remark.fix.command.endswith(rest)) for remark in remarks] == [(kind, True)]
+
+
 def test_a_risk_survives_json():
     assert [load_risk(json.loads(json.dumps(risk.to_dict()))) for risk in (LEASES, WIPE)] == [LEASES, WIPE]

@@ -25,7 +25,6 @@ from ...base.disk.input_files import open_input
 from ...base.errors import LogsError
 from ...net.addresses import is_loopback
 from ...net.tls import create_tls_context
-from ...report.model import Note
 from ...report.risks import Risk
 from .formats import Section
 from .lua import build_lua_filter
@@ -190,7 +189,10 @@ def _build_tls(number: int, spec: Mapping[str, Any], listen: str) -> Section:
 def list_risks(sections: Iterable[Section]) -> list[Risk]:
     """Return a risk for each input that accepts every sender on the network."""
     risks = []
-    for section in _select_open(sections, on_loopback=False):
+    for section in sections:
+        is_anonymous = section["name"] in PORTS and "tls.verify_client_cert" not in section
+        if not is_anonymous or is_loopback(str(section["listen"])):
+            continue
         text = (
             f"The input {section['alias']} accepts every sender on {section['listen']}, port {section['port']}. Anyone "
             "who reaches that port can forge lines, and fill the queues until Fluent Bit drops the lines of all inputs."
@@ -198,24 +200,6 @@ def list_risks(sections: Iterable[Section]) -> list[Risk]:
         crash = " One OTLP request can also crash Fluent Bit." if section["name"] == "opentelemetry" else ""
         risks.append(Risk(f"open_log_listener:{section['port']}", text + crash))
     return risks
-
-
-def list_notes(sections: Iterable[Section]) -> list[Note]:
-    """Return a note for each OTLP input that accepts every local user."""
-    return [
-        Note(
-            f"The input {section['alias']} accepts OTLP without a client certificate. A local user can crash Fluent "
-            "Bit with one request, which stops every input. Set client_ca_file to limit the senders."
-        )
-        for section in _select_open(sections, on_loopback=True)
-        if section["name"] == "opentelemetry"
-    ]
-
-
-def _select_open(sections: Iterable[Section], *, on_loopback: bool) -> list[Section]:
-    """Return the listeners without client certificates, either those on loopback or the others."""
-    anonymous = (one for one in sections if one["name"] in PORTS and "tls.verify_client_cert" not in one)
-    return [one for one in anonymous if is_loopback(str(one["listen"])) == on_loopback]
 
 
 def build_parsers(kinds: Iterable[Any]) -> list[Section]:

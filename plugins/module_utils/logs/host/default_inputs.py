@@ -16,7 +16,8 @@ from dataclasses import dataclass
 from enum import Enum
 from typing import Any, NamedTuple
 
-from ...report.model import Note
+from ...report.model import Fix
+from ...report.risks import Risk
 from ..config.formats import Section, parse_sections
 from ..config.inputs import DETECTION_ALERTS, VAULT_AUDIT, get_content
 from .read_files import is_read
@@ -72,11 +73,11 @@ class AuditLog(NamedTuple):
 
 
 class Choice(NamedTuple):
-    """The default of fluent_bit_inputs, a line for each derived input, and the notes."""
+    """The default of fluent_bit_inputs, a line for each derived input, and the risks of given inputs."""
 
     inputs: list[dict[str, str]]
     derived: list[str]
-    notes: list[Note]
+    risks: list[Risk]
 
 
 def describe_installed(config: str) -> dict[str, Any]:
@@ -122,21 +123,23 @@ def choose(variables: Mapping[str, Any], cluster: Sequence[Observation]) -> Choi
 
 
 def check_given(variables: Mapping[str, Any], host: Observation, cluster: Sequence[Observation]) -> Choice:
-    """Return the note for a host whose fluent_bit_inputs lacks the audit log. See `choose` for `cluster`."""
-    return Choice([_JOURNAL], [], _note_unread(variables, host.tails, cluster))
+    """Return the risks of a host whose fluent_bit_inputs lacks the audit log. See `choose` for `cluster`."""
+    return Choice([_JOURNAL], [], _list_unread(variables, host.tails, cluster))
 
 
-def _note_unread(variables: Mapping[str, Any], tails: Sequence[Section], cluster: Sequence[Observation]) -> list[Note]:
+def _list_unread(variables: Mapping[str, Any], tails: Sequence[Section], cluster: Sequence[Observation]) -> list[Risk]:
     if not cluster:
         return []
     audit_log = find_audit_log(variables, cluster)
     if audit_log.origin is Origin.USUAL:
         return []
     return [
-        Note(
-            f"Fluent Bit does not ship Vault's audit log {path}. No input in fluent_bit_inputs reads it. On the Vault "
-            f"nodes, list {{type: files, path: {path}, content: {VAULT_AUDIT}}} with the other inputs in "
-            "fluent_bit_inputs."
+        Risk(
+            f"unshipped_audit_log:{path}",
+            f"Fluent Bit does not ship Vault's audit log {path}. No input in fluent_bit_inputs reads it.",
+            Fix(
+                f"On the Vault nodes, list {{type: files, path: {path}, content: {VAULT_AUDIT}}} with the other inputs."
+            ),
         )
         for path in audit_log.paths
         if not is_read(path, tails)

@@ -18,7 +18,7 @@ from fnmatch import fnmatchcase
 from typing import Any, NamedTuple, Optional
 
 from ...base.errors import LogsError
-from ...report.model import Note
+from ...report.risks import Risk
 from ..config import fluent_bit, local_file
 from ..config.queues import CHUNK_BYTES, MAX_WAITING_CHUNKS, parse_size
 
@@ -83,8 +83,8 @@ def problems(sections: Mapping[str, Any], root: str) -> list[str]:
         return [f"Cannot check the free disk space of {error.filename}: {error.strerror}."]
 
 
-def fit_local_copy(options: Mapping[str, Any], root: Optional[str]) -> tuple[dict[str, Any], list[Note]]:
-    """Return the options with a smaller local copy and a note, if only that copy fits the disk. Raises LogsError.
+def fit_local_copy(options: Mapping[str, Any], root: Optional[str]) -> tuple[dict[str, Any], list[Risk]]:
+    """Return the options with a smaller local copy and its risk, if only that copy fits the disk. Raises LogsError.
 
     Args:
         options: as for fluent_bit.build_sections().
@@ -96,11 +96,8 @@ def fit_local_copy(options: Mapping[str, Any], root: Optional[str]) -> tuple[dic
     for smaller in ({"archives": local_file.MIN_ARCHIVES}, {"is_plain": True}):
         fitted = {**options, "local_file": {**spec, **smaller}}
         if not problems(fluent_bit.build_sections(fitted), root):
-            note = Note(
-                f"The local copy in {spec['path']} may lack lines that a full queue drops, because the disk has no "
-                "room for a larger copy. Free some space, and run this task again."
-            )
-            return fitted, [note]
+            text = f"{spec['path']} has no room for a full local copy, so it may lack lines that a full queue drops."
+            return fitted, [Risk("small_local_copy", text)]
     return dict(options), []
 
 

@@ -44,7 +44,7 @@ def list_remarks(proof: HostProof) -> list[Remark]:
         *_iter_of_accounts(proof),
         *map(OpenPoint, proof.pipeline.get("rotation_losses", ())),
         *iter_of_local_copy(proof.local, proof.period),
-        *_iter_notes(proof),
+        *_iter_of_pipeline(proof),
     ]
 
 
@@ -95,7 +95,9 @@ def _iter_of_accounts(proof: HostProof) -> Iterator[Remark]:
             yield OpenPoint(text, _MAY_REFUSE) if is_refusing else OpenPoint(text)
         if account["missing"] and account["is_refilled"] and account["is_index"]:
             text = f"{alias} has accepted the refill, but does not return those lines."
-            yield Note(text, Fix("Look for an ingest pipeline that drops them, or that changes their time or host."))
+            yield OpenPoint(
+                text, Fix("Look for an ingest pipeline that drops them, or that changes their time or host.")
+            )
         if account["changed"]:
             text = (
                 f"{count(account['changed'], 'line')} in {alias} are not checked: it has changed their time or fields."
@@ -119,10 +121,10 @@ def _iter_of_accounts(proof: HostProof) -> Iterator[Remark]:
             yield OpenPoint(f"{alias} has no line of any host from the start of the period.", Fix(advice))
 
 
-def _iter_notes(proof: HostProof) -> Iterator[Note]:
+def _iter_of_pipeline(proof: HostProof) -> Iterator[Remark]:
     if lossy := proof.logged.get("lossy_outputs"):
         text = f"Fluent Bit drops lines after at most three retries of {', '.join(lossy):.500}."
-        yield Note(text, Fix("Set their retry_limit to no_limits, or run deploy_log_pipeline."))
+        yield OpenPoint(text, Fix("Set their retry_limit to no_limits, or run deploy_log_pipeline."))
     yield from (Note(row["problem"]) for row in proof.inputs if row["problem"] and not row["is_wrong"])
     for alias, output in proof.outputs.items():
         if output["has_dead_letters"]:

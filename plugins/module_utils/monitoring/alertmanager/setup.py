@@ -82,11 +82,7 @@ def configure(task: HostTask, settings: Flat[Settings]) -> dict[str, Any]:
     changes, risks = _plan_install(settings, files, run, task.report) if is_present else _Plan(files.plan_removal())
     if note := files.check(changes):
         task.report(note)
-    if changes:
-        task.consent.require(*risks)
-    else:
-        for risk in risks:
-            task.report(Note(risk.text, risk.fix))
+    task.consent.require(*risks)
     # An interrupted run may have written the files without reloading Alertmanager.
     stale = (bool(changes) or is_present) and files.needs_reload(changes)
     changed = bool(changes) or stale

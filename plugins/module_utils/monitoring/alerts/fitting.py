@@ -9,7 +9,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from ...base.errors import AlertingError
-from ...report.model import Note, Remark
+from ...report.model import Note, OpenPoint, Remark
 from ..alertmanager.routing import list_ordinary_receivers, parse_config, route_alert
 from .declarations import Rule, RuleFile, map_rules
 from .rendering import Plan
@@ -33,12 +33,12 @@ def omit_unfit_alerts(
             reason = plan["unfit"].get(title)
         if not reason:
             return rule
-        report(
-            Note(
-                f"The role does not install {title}, because {reason}. Change that and run the role again, or decide "
-                f"with monitoring_rules_overrides: {{{name}: {{enabled: true}}}}, or false."
-            )
+        text = (
+            f"The role does not install {title}, because {reason}. Change that and run the role again, or decide "
+            f"with monitoring_rules_overrides: {{{name}: {{enabled: true}}}}, or false."
         )
+        # Another alert does not apply to this estate yet, and a later run installs it. Watchdog guards all of them.
+        report(OpenPoint(text) if name == "Watchdog" else Note(text))
         return None
 
     return map_rules(rules, keep_if_fit)

@@ -16,7 +16,7 @@ from ...base.errors import AlertingError
 from ...base.waiting import attempts
 from ...formats.pem import select_certificates
 from ...net.kubernetes_objects import Object, get_field
-from ...report.model import Fix, Note, Remark
+from ...report.model import Fix, Note, OpenPoint, Remark
 from ..alertmanager.routing import parse_config
 from ..alerts.rendering import Plan
 from ..assessment.prediction.rulebook import Rulebook
@@ -223,7 +223,7 @@ class Deployment:
             path = self._request.manifest.with_name(f"{vault.namespace}.{vault.name}.values.yml")
             self._request.write(path, [build_values(config)], 0o600)
             self._outcome.remarks.append(
-                Note(
+                OpenPoint(
                     f"Merge {path} into the Helm values of {vault}, upgrade the release, and restart its pods one at a "
                     "time. Without this telemetry, only their readiness is watched. The file has the whole "
                     "configuration, with any secret in it. Then run this playbook again."
@@ -252,4 +252,4 @@ class Deployment:
             )
             text = "Without a dead man's switch, nobody learns of the loss of the whole cluster."
             advice = f"Put its ping URL into a FILE, run this command, and apply {path}. Check that the pings arrive."
-            remarks.append(Note(text, Fix(advice, command)))
+            remarks.append(OpenPoint(text, Fix(advice, command)))

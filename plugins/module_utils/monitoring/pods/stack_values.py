@@ -79,10 +79,13 @@ class StackValues:
             try:
                 self._add_heartbeat()
             except AlertingError as error:
-                self._note(f"Route the alert Watchdog to a dead man's switch outside of the cluster. {error}")
+                self._open(f"Route the alert Watchdog to a dead man's switch outside of the cluster. {error}")
 
     def _note(self, text: str) -> None:
         self.remarks.append(Note(text))
+
+    def _open(self, text: str) -> None:
+        self.remarks.append(OpenPoint(text))
 
     def _set(self, path: str, value: Any, purpose: str, *, is_new: bool) -> None:
         *parents, name = path.split(".")
@@ -128,7 +131,7 @@ class StackValues:
         if routes.unrouted:
             name = max(routes.unrouted)
             fix = find_route_fix(self._config, routes.unrouted[name])
-            self._note(f"Critical alerts such as {name} can reach nobody, in at least one namespace. {fix}")
+            self._open(f"Critical alerts such as {name} can reach nobody, in at least one namespace. {fix}")
         obstacle = self._explain_foreign_config()
         manual = routes.slow if obstacle else set(filter(is_from_resource, routes.slow))
         if manual:
@@ -153,7 +156,7 @@ class StackValues:
     def _check_heartbeat(self, switch: Finding) -> None:
         """The values do not speed it up, because its receiver may be a chat."""
         if switch.health > Health.UNPROVEN:
-            self._note(
+            self._open(
                 f"Check the heartbeat's URL and Alertmanager's log. No ping is known to arrive. {switch.evidence}"
             )
         labels = relabel(self._monitor.config, {"alertname": "Watchdog", "severity": "none"}) or {}

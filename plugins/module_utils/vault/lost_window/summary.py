@@ -83,7 +83,8 @@ def _list_source_limits(source: Mapping[str, Any]) -> Iterator[Remark]:
     name = source["name"]
     yield from (OpenPoint(f"{name}: {problem}") for problem in source["problems"])
     if source["cut_lines"]:
-        yield Note(f"{name}: lines with an incomplete entry: {source['cut_lines']}. Each may hide a change.")
+        text = f"{name}: lines with an incomplete entry: {source['cut_lines']}. Each may hide a change."
+        yield OpenPoint(text, Fix("Look for these requests in another source, or ask their clients."))
     if source["entries"] and (UNKNOWN_DEVICE in source["devices"] or not source["devices"]):
         known = (
             "An entry of the canary has an HMAC that the restored cluster does not reproduce"
@@ -96,7 +97,7 @@ def _list_source_limits(source: Mapping[str, Any]) -> Iterator[Remark]:
             f"matches nothing stays open. Check the open withdrawals manually.{advice}"
         )
     if source["log_raw"]:
-        yield Note(f"{name}: SECRETS IN CLEAR TEXT (log_raw). Treat the tokens and secrets in it as leaked.")
+        yield OpenPoint(f"{name}: SECRETS IN CLEAR TEXT (log_raw). Treat the tokens and secrets in it as leaked.")
 
 
 def format_confirmation(record: ReviewRecord) -> str:
@@ -159,8 +160,11 @@ def build_report(result: Mapping[str, Any]) -> Report:
             Fact("Sources", f"cover {record['coverage']['covered_minutes']} of {window['minutes']} minutes"),
             Fact("Repairs", f"{earlier} withdrawn before this review. The file repairs.jsonl lists all repairs."),
         ],
-        remarks=[*list_limits(record), *_list_remaining_work(record, result.get("rebuilt_crls", []))],
-        attention=[Notice(f"DATA LOSS: {group['kind']}. The keys are listed below.") for group in lost_keys],
+        remarks=[
+            *(OpenPoint(f"DATA LOSS: {group['kind']}. The keys are listed below.") for group in lost_keys),
+            *list_limits(record),
+            *_list_remaining_work(record, result.get("rebuilt_crls", [])),
+        ],
         sections=[
             *map(_describe_kind, lost_keys),
             Section("Sources", table=_tabulate_sources(record)),

@@ -49,9 +49,7 @@ def configure(
 @on_host
 def rotate_audit_file(task: HostTask, path: str, user: str, service: str) -> Result:
     """Let logrotate rotate the file that `user` writes in the unit `service`."""
-    result = audit_rotation.set_up(audit_rotation.AuditFile(path, user, service), check_mode=task.check_mode)
-    task.report(*result.pop("remarks"))
-    return result
+    return audit_rotation.set_up(audit_rotation.AuditFile(path, user, service), check_mode=task.check_mode)
 
 
 @on_host

@@ -17,6 +17,7 @@ from ...report.model import (
     Level,
     Note,
     Notice,
+    OpenPoint,
     RepeatedFix,
     Report,
     Section,
@@ -63,7 +64,7 @@ def build_restore(result: Mapping[str, Any]) -> Report:
     counts = Counter(row["result"] for row in rows)
     counts += Counter({"not confirmed": len(skipped), "not restorable": len(left), "not tried": result["untried"]})
     totals = ", ".join(f"{count} {outcome}" for outcome, count in counts.items())
-    problems = [Notice(f"{row['path']}: {row['problem']}") for row in rows if row["problem"]]
+    problems = [OpenPoint(f"{row['path']}: {row['problem']}") for row in rows if row["problem"]]
     refusals = [Note(f"Not restored, because not confirmed: {', '.join(skipped)}.", _CONFIRM)] if skipped else []
     copies = [Notice(f"The previous content of {row['path']} is in {row['copy']}.") for row in rows if row["copy"]]
     open_points = [load_remark(row["open_point"]) for row in rows if row.get("open_point")]
@@ -72,8 +73,7 @@ def build_restore(result: Mapping[str, Any]) -> Report:
         title="Restore of single objects",
         headline=Verdict(f"Objects: {totals}.", level),
         facts=[Fact("Record", result["record_file"])],
-        remarks=[*open_points, *refusals],
-        attention=problems,
+        remarks=[*problems, *open_points, *refusals],
         sections=[Section("Replaced", notices=copies)],
         next_steps=list(_list_next_steps(rows)),
     )

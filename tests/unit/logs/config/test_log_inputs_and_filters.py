@@ -146,14 +146,6 @@ def test_the_role_documents_every_option_and_rule() -> None:
     assert {*listeners.OPTIONS, *listeners.FRAMINGS, *redact.RULES, redact.NO_DEFAULTS} <= set(documented)
 
 
-def test_an_otlp_input_without_client_certificates_gets_a_note(tmp_path: Path) -> None:
-    Authority(tmp_path).issue("a")
-    mutual = {"type": "opentelemetry", "port": 1, "cert_file": "/a.pem", "key_file": "/a.key"}
-    inputs = [SYSLOG, {**mutual, "client_ca_file": "/ca.pem"}, {"type": "opentelemetry"}]
-    notes = configure(tmp_path, inputs=inputs)["remarks"]
-    assert [note.text.split()[2] for note in notes if "client_ca_file" in note.text] == ["opentelemetry.2"]
-
-
 def list_risks(directory: Path, **changed: Any) -> list[str]:
     try:
         configure(directory, **changed)

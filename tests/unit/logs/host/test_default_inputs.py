@@ -106,15 +106,15 @@ def test_the_inputs_of_a_released_configuration_are_not_taken_for_an_audit_log(c
 )
 def test_set_inputs_without_the_audit_file_get_a_note(given, notes):
     host = Observation(tails=describe_tails(build_planned([given])))
-    assert len(check_given({}, host, [host, LEADER]).notes) == notes
-    assert check_given({}, host, [host, STANDBY]).notes == []
+    assert len(check_given({}, host, [host, LEADER]).risks) == notes
+    assert check_given({}, host, [host, STANDBY]).risks == []
 
 
 def test_an_input_reads_the_audit_file_through_a_link(tmp_path):
     (tmp_path / "link").symlink_to(tmp_path / "real")
     tails = describe_tails(build_planned([{"type": "files", "path": f"{tmp_path}/link/*.log"}]))
     host = Observation(audit_files=[f"{tmp_path}/real/audit.log"], tails=tails)
-    assert check_given({}, host, [host]).notes == []
+    assert check_given({}, host, [host]).risks == []
 
 
 def test_a_missing_derived_file_does_not_fail_the_proof(tmp_path):

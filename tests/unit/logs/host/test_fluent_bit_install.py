@@ -20,7 +20,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import Completed
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import pipeline
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host import ca_files, earlier_service, install
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import ACCEPT, Consent, RiskError
 from lab.pki import Authority
 from unit.fake_systemd import RUNNING, FakeSystemd
@@ -352,7 +351,7 @@ def test_notes_about_accepted_options(host: Host) -> None:
     assert host.configure(state="absent", primary=None, secondary=None, inputs=[])["remarks"] == []
 
 
-def test_an_option_is_a_risk_only_in_a_run_that_changes_the_configuration(host: Host) -> None:
+def test_an_option_stays_a_risk_after_its_installation(host: Host) -> None:
     s3 = {"bucket": "logs", "region": "eu-central-1"}
     with pytest.raises(RiskError, match="custodes_accept_risks=unverified_s3_copy"):
         host.configure(s3=s3)
@@ -360,8 +359,8 @@ def test_an_option_is_a_risk_only_in_a_run_that_changes_the_configuration(host: 
     host.consent = Consent(read={ACCEPT: "unverified_s3_copy"}.get)
     host.configure(s3=s3)
     host.consent = Consent()
-    (note,) = host.configure(s3=s3, secrets={"LOKI_TOKEN": "rotated"})["remarks"]
-    assert (type(note), "does not verify the host name" in note.text) == (Note, True)
+    with pytest.raises(RiskError, match="custodes_accept_risks=unverified_s3_copy"):
+        host.configure(s3=s3)
 
 
 def test_the_configuration_is_not_validated_if_fluent_bit_is_missing(host: Host) -> None:

@@ -9,11 +9,13 @@ import io
 import json
 import os
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.dead_letters import DeadLetters
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.config import formats
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
 from unit.logs.host.test_disk_space import GB, simulate
 from unit.logs.host.test_fluent_bit_install import host
 
@@ -53,15 +55,17 @@ def test_a_pod_keeps_ten_plain_files(host):
     assert "rotate_gzip: 'off'" in config_map
 
 
-@pytest.mark.parametrize(("queue", "notes"), [(3 * GB, 0), (5 * GB, 1)])
-def test_a_disk_that_just_fits_ten_plain_files_is_accepted(host, monkeypatch, queue, notes):
+@pytest.mark.parametrize(("queue", "risks"), [(3 * GB, 0), (5 * GB, 1)])
+def test_a_disk_that_just_fits_ten_plain_files_is_accepted(host, monkeypatch, queue, risks):
     needed = 3 * queue + 2 * GB + 11 * 102_000_000
     options = {**DEFAULTS, "queue_max_bytes": queue}
     simulate(monkeypatch, needed - 1)
     with pytest.raises(LogsError, match="may write"):
         host.configure(**options)
     simulate(monkeypatch, needed)
-    assert len(host.configure(**options)["remarks"]) == notes
+    host.consent = Consent(ask=Mock(return_value="yes"))
+    host.configure(**options)
+    assert host.consent.ask.call_count == risks
     assert read_rotation(host) == (90, "on")
 
 

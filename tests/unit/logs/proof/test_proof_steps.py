@@ -322,7 +322,7 @@ def test_an_input_without_files_is_reported(hosts, is_wrong, kind):
 def test_an_output_with_few_retries_is_named(hosts):
     hosts.logged["lossy_outputs"] = ["loki.0"]
     result = hosts.show()
-    assert list_kinds(result) == [Note]
+    assert list_kinds(result) == [OpenPoint]
     assert "loki.0" in as_words(result)
 
 

@@ -77,7 +77,7 @@ def recorded(**dependencies: Any) -> dict[str, Any]:
         (STATIC, {"key_ids": ["b"]}, "sealed with the key a, but n1 has the key b", True),
         (KMS, {"key_ids": ["b"], "kms": {"clock_offset": 0}}, "still has permission to decrypt", False),
         (KMS, {"key_ids": ["alias/vault"]}, "Not checked on n1", False),
-        (KMS, {"key_ids": ["a"], "kms": {"problem": "timed out"}}, "cannot reach", False),
+        (KMS, {"key_ids": ["a"], "kms": {"problem": "timed out"}}, "cannot reach", True),
         (STATIC, {"key_ids": ["b", "a"], "kms": {"clock_offset": -400}}, "KMS is 6 min 40 s behind", True),
         ({"store_clock_offset": 400}, {}, "snapshot store", False),
         ({"taken_at": "2026-11-25T02:00:00Z"}, {}, "in the future", False),

@@ -19,7 +19,6 @@ from ....base.disk.files import explain
 from ....base.disk.paths import make_directory
 from ....base.errors import ConfigError, FileError
 from ....logs.host import logrotate
-from ....report.model import Note
 
 KEPT_DAYS = 90
 
@@ -81,14 +80,8 @@ def set_up(file: AuditFile, *, check_mode: bool, root: str = "") -> dict[str, An
     has_changed = wanted != (found and owned_files.Content(found.data, found.mode))
     if has_changed and not check_mode:
         _write(path, wanted)
-    remarks = []
-    if not any(os.path.exists(root + program) for program in _PROGRAMS):
-        text = (
-            f"Nothing rotates the audit log {file.path}, because logrotate is not installed. Vault refuses every "
-            "request when the disk is full. Install the package logrotate on each node. Its configuration is ready."
-        )
-        remarks.append(Note(text))
-    return {"changed": has_changed, "changes": [path] if has_changed else [], "remarks": remarks}
+    has_program = any(os.path.exists(root + program) for program in _PROGRAMS)
+    return {"changed": has_changed, "changes": [path] if has_changed else [], "has_program": has_program}
 
 
 def _write(path: str, content: owned_files.Content | None) -> None:

@@ -289,13 +289,10 @@ def _restore_crl(mounts: Mounts) -> Outcome:
     revocations.revoke_missing(mounts, scope)
     lag = revocations.raise_numbers(mounts, imported)
     if lag > 0:
-        todo = Fix(
-            f"THE CRL'S NUMBER HAS GONE BACK by {lag}. A client that keeps the CRL with the highest number ignores the "
-            "new ones, so clear its cache."
-        )
-    else:
-        todo = Fix(
-            "Its number is above that of the snapshot, but a CRL from after that moment may have had a higher one. "
-            "Revoke again what was revoked since then."
-        )
+        text = f"THE CRL'S NUMBER HAS GONE BACK by {lag}. A client that keeps the highest number ignores the new CRLs."
+        return Outcome(RESTORED, open_point=OpenPoint(text, Fix("Clear the cache of each such client.")))
+    todo = Fix(
+        "Its number is above that of the snapshot, but a CRL from after that moment may have had a higher one. "
+        "Revoke again what was revoked since then."
+    )
     return Outcome(RESTORED, todo=todo)

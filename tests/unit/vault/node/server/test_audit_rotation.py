@@ -36,7 +36,7 @@ def test_the_configuration_is_written_once_and_a_missing_program_is_named(root):
     first, second = (set_up(FILE, check_mode=False, root=str(root)) for _run in range(2))
     assert (first["changed"], second["changed"]) == (True, False)
     assert FILE.path in (root / OURS).read_text()
-    assert bool(second["remarks"]) != (root / "usr/sbin/logrotate").exists()
+    assert second["has_program"] == (root / "usr/sbin/logrotate").exists()
 
 
 @pytest.mark.parametrize(

@@ -131,12 +131,14 @@ def describe_finding(finding: Finding) -> dict[str, Any]:
 
 
 def check_built_in_plugins(snapshot: ChosenSnapshot, product: str, version: str) -> Iterator[Finding]:
-    """Yield a note if this server lacks the plugin of a mount in the manifest."""
+    """Yield a risk if this server lacks the plugin of a mount in the manifest."""
     mounts = known_dependencies(snapshot.get("manifest") or {})["mounts"]
     if dead := predict_dead(mounts, product, version):
-        yield Note(
+        yield Risk(
+            f"dead_mounts:{version}",
             f"{product} {version} lacks the built-in plugins of {shorten_output(format_mounts(dead))}. These mounts "
             "will be listed, but will not work, and the previous server may not run on the data afterward.",
+            Fix("Install the version of the snapshot."),
         )
 
 
@@ -258,7 +260,9 @@ def _check_seal_key(passport: Passport, hosts: Hosts) -> Iterator[Finding]:
             name = "wrong_seal_key" if set(has_it.values()) == {False} else f"seal_key:{host}"
             yield Risk(name, difference, Fix(advice)) if is_static else Note(f"{difference} {advice}")
         if problem := result.get("kms", {}).get("problem"):
-            yield Note(f"{host} cannot reach the KMS of its {passport['seal_type']} seal: {problem}.")
+            yield Risk(
+                f"seal_key:{host}", f"{host} cannot reach the KMS of its {passport['seal_type']} seal: {problem}."
+            )
     if key_id and unchecked:
         yield Note(f"Not checked on {', '.join(unchecked)}: the seal needs access to the key {key_id}.")
 
