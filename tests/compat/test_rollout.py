@@ -10,6 +10,7 @@ import pytest
 import requests
 from compat.example_site import GROUPS, PASSWORD, prepare_site
 from lab.fluent_bit import WHERE_FROM, fluent_bit_binary
+from lab.operator_shell import list_notes
 from lab.processes import wait_for
 
 pytestmark = pytest.mark.skipif(not fluent_bit_binary(), reason=f"The example needs Fluent Bit. {WHERE_FROM}")
@@ -18,6 +19,8 @@ PARTS = {"vault", "logs", "certificates", "alerting", "host_detection", "monitor
 MINER = "cp /bin/sleep /var/tmp/xmrig && systemd-run --unit=harmless /var/tmp/xmrig 900"
 WITHOUT_HARDWARE = {"HostClockNotSynchronized", "FilesystemFillingUp"}
 """The hosts share the clock and the disk of this machine, so these warnings say nothing about the rollout."""
+OF_THE_LAB = "Accepted risk: An intruder|If applications use a load balancer|The role does not install|cannot fire for"
+"""moto's own key may delete versions. The site has no load balancer, no time service and no drill yet."""
 
 
 @pytest.fixture
@@ -82,6 +85,9 @@ def test_rollout(operator):
 
     repeated = operator.follow(4)
     assert set(re.findall(r" changed=(\d+)", repeated)) == {"0"}, repeated
+    assert [note for note in list_notes(repeated) if not re.search(OF_THE_LAB, note)] == []
+    accepted = re.findall(r"Accepted risk: (\w+ \w+)", " ".join((deployed + repeated).split()))
+    assert set(accepted) <= {"An intruder"}
 
     rehearsed = operator.follow(5)
     record = json.loads(max((operator.working_directory / "dr-drills").rglob("drill-*.json")).read_text())

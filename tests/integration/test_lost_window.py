@@ -352,8 +352,8 @@ def test_the_repair_withdraws_access_and_changes_nothing_else(
     variables = {f"vault_lost_window_{name}": value for name, value in variables.items()}
     playbook = Playbook(variables, incident.directory / "run", None, "playbooks/review_lost_window.yml")
     run = playbook.run("-vvv")
-    # The operator must still repeat the deletions, and judge the withdrawals of the intruder.
-    assert (run.rc, "11 open points" in run.flat_output) == (2, True), run.output[-6000:]
+    # The operator must still repeat the deletions, judge the withdrawals of the intruder, and mind the lost key.
+    assert (run.rc, "13 open points" in run.flat_output) == (2, True), run.output[-6000:]
     assert valid - afternoon.list_valid() == incident.withdrawn
     assert incident.list_changes("repair") == Counter(afternoon.journal)
     crl = x509.load_pem_x509_crl(afternoon.send("pki/issuer/default/crl", "GET")["crl"].encode())

@@ -35,6 +35,12 @@ class Transcript:
     seconds: float
 
 
+def list_notes(output: str) -> list[str]:
+    """Return the notes on a screen, each as one line."""
+    blocks = re.findall(r"(?m)^Notes:\n((?:  .*\n)+)", output)
+    return [" ".join(item.split()) for block in blocks for item in re.split(r"(?m)^  - ", block) if item]
+
+
 def create_home(home: Path, *, has_collection: bool) -> dict[str, str]:
     """Create an empty home directory, and return the environment of a login with the Python packages."""
     home.mkdir(mode=0o700, parents=True, exist_ok=True)

@@ -16,6 +16,7 @@ from datetime import datetime
 from types import SimpleNamespace
 
 import pytest
+from lab.operator_shell import list_notes
 from lab.processes import wait_for
 from lab.sites import BUCKET, KIT_PASSWORD
 from lab.total_loss import NEW_HOSTS
@@ -29,6 +30,8 @@ IS_LONG = os.environ.get("LAB_EXTRA") == "1"
 SEED = int(os.environ.get("SEED") or 1)
 DAYS_BETWEEN_BACKUPS = 3 if IS_LONG else 40
 """The story starts only these of the year's 38,000 backups, and those that follow an event."""
+UNDONE = "Set vault_server_metrics_unauthenticated|The role does not install|cannot fire for"
+"""The advice that this team does not follow: its servers have no telemetry."""
 
 
 @pytest.fixture(scope="module")
@@ -57,6 +60,16 @@ def first_day(year):
     operator.deploy_scanner()
     operator.deploy_monitoring()
     operator.handle_alerts()
+
+
+def test_a_second_run_has_only_notes_that_need_an_action(year, first_day):
+    operator = year.operator
+    first = len(operator.screens)
+    operator.protect()
+    operator.deploy_scanner()
+    operator.deploy_monitoring()
+    notes = list_notes("".join(operator.screens[first:]))
+    assert [note for note in notes if not re.search(UNDONE, note)] == []
 
 
 def pass_time(year, last_day, seen):
@@ -182,6 +195,10 @@ def test_a_sealed_new_node_pages(year, watched):
     assert year.estate.ask(leader, "sys/seal", method="PUT")["status"] == 204
     pages = year.judge.list_pages
     wait_for("a page", lambda: any(name == "VaultSealed" and at > sealed_at for name, at in pages()), 300)
+
+
+def test_the_team_has_accepted_no_risk(year, record):
+    assert "Accepted risk" not in "".join(year.operator.screens)
 
 
 def test_no_screen_has_shown_a_secret(year, record):

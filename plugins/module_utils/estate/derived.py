@@ -95,11 +95,8 @@ def propose_checks(inventory: Inventory, host: str) -> Derived:
     """Return the checks that host detection could run. `host.choose_checks` decides on the host."""
     derived = Derived()
     checks: dict[str, Any] = {"vault": []}
-    if inventory.groups.get(GROUPS["b"]):
-        derived.notes.append(
-            "Host detection does not check Vault, because the servers of a standby site can be stopped."
-        )
-    elif inventory.vault_nodes:
+    # The servers of a standby site can be stopped.
+    if inventory.vault_nodes and not inventory.groups.get(GROUPS["b"]):
         ca_file = derived.place("vault", inventory.vault_trust)
         checks["vault"] = [_with_ca(node._asdict(), ca_file) for node in inventory.vault_nodes]
     if inventory.has_pipeline(host) and (backend := inventory.find_backend(host, PRIMARY)):

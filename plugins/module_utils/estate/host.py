@@ -71,15 +71,13 @@ def set_up_checks(
 ) -> Json:
     """Choose the checks of host detection, and write their CA files. Raises CustodesError."""
     proposed = dict(checks)
-    notes = []
     pipeline = read_config_text(pipeline_directory)
     ships_findings = log_directory in pipeline if pipeline else will_ship_findings
     if "log_store" in proposed and not ships_findings:
         del proposed["log_store"]
-        notes.append("Host detection does not rely on the log backend, because the pipeline lacks its alerts.log.")
     chosen, left_out = choose_checks(proposed, _read_checks(), lambda section: _find_problem(section, certificates))
     used = {path: pem for path, pem in certificates.items() if path in str(chosen)}
-    return {**write_certificates(task, used), "checks": chosen, "notes": notes + left_out}
+    return {**write_certificates(task, used), "checks": chosen, "notes": left_out}
 
 
 def _read_checks() -> Json:

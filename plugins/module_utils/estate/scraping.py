@@ -10,7 +10,6 @@ from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
 from ..base.text import join_names
-from ..base.times import format_utc
 from ..monitoring.alerts import awaited
 from ..monitoring.alerts.awaited import Subject
 from ..net.addresses import format_host_port
@@ -177,10 +176,6 @@ def _await_new_targets(
     existing = set(_iter_existing_targets(inventory, targets))
     deadlines = awaited.plan(subjects, optional, awaited.read_record(installed.rules), now, existing)
     derived.private["plan"] = {"awaited": deadlines, "record": awaited.format_record(deadlines)}
-    if last := awaited.find_last_deadline(deadlines, now):
-        derived.notes.append(
-            f"Until {format_utc(last)}, a target or job that is not installed yet pages only after it has worked once."
-        )
 
 
 def _iter_existing_targets(inventory: Inventory, targets: Mapping[str, Any]) -> Iterator[Subject]:

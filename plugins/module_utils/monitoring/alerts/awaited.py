@@ -95,11 +95,6 @@ def plan(
     return {key: deadline if deadline > now else 0 for key, deadline in deadlines.items()}
 
 
-def find_last_deadline(deadlines: Deadlines, now: float) -> int:
-    """Return the last deadline in the future, or 0."""
-    return max((deadline for deadline in deadlines.values() if now < deadline < _NEVER), default=0)
-
-
 def format_record(deadlines: Deadlines) -> str:
     """Return the comment for the rule file."""
     return _RECORD + json.dumps({"format": FORMAT, "deadlines": deadlines}, sort_keys=True)
