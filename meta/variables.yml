@@ -22,6 +22,7 @@ shared:
   vault_client_ca_cert: "File with the CA that the clients trust. Default: the one that protect_vault has recorded in the kit."
   vault_failover_command: Shell command on the controller that moves DNS or the load balancer. It gets VAULT_ACTIVE_SITE (a or b) and VAULT_ACTIVE_NODES.
   vault_certificate_command: Shell command on the controller that signs the request in VAULT_CSR_FILE for a new node, and writes VAULT_CERT_FILE.
+  vault_kit_time: "In a recovery kit, the time whose saved servers a recovery installs, or `latest`. Default: the time that you recover."
   vault_kit_url: "In a recovery kit, the address of the cluster. Default: the first of the kit's nodes."
   custodes_accept_risks: Names of the risks that a run without a terminal accepts. A run that stops at a risk prints the value.
   custodes_docs_url: Address of your copy of this manual, for the links in alerts and in systemd units.
@@ -34,6 +35,7 @@ written:
   vault_kit_secrets: In a kit, its encrypted values.
   vault_kit_audit_shipping: In a kit, the log backends, host names and files of the audit log.
   vault_store_history: In a kit, the stores that the backups have left.
+  vault_protect_skips_heartbeat: In a kit, whether the operator wants no heartbeat.
   vault_protect_accepted_risks: In a kit, the accepted risks of its stores and its key.
   vault_recovery_clients: In a kit, the address and the CA of the clients.
   vault_protect_agent: In a kit, the settings of the agents.

@@ -151,7 +151,6 @@
             msg: >-
               Cannot set up the snapshots: see the error above. {{ inventory_hostname }} has its previous configuration again.
               The kit holds the logins that this run has created. Fix the cause, and run the playbook again.
-              If the plan has issued a secret ID, then replace your copies of the kit.
   post_tasks:
     - name: Accept the changes
       ansible.builtin.import_tasks: tasks/end_changes.yml

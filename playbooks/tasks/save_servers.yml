@@ -39,6 +39,15 @@
       register: __save_servers_written
       when: lookup('custodes.security_dr._call', 'hosts.play.is_controller')
 
+    - name: Publish the kit's content, for its copies
+      custodes.security_dr._call:
+        on_controller: kit.publishing.publish_from_host
+        agent_name: "{{ __save_servers_agent }}"
+      become: true
+      # Hosts that share a store must not upload the same content simultaneously.
+      throttle: 1
+      when: inventory_hostname in __save_servers_agents and hostvars['localhost'].__save_servers_written.record is defined and not ansible_check_mode
+
     - name: Record in the store which cluster the kit describes
       custodes.security_dr._call:
         on_host: vault.protection.tasks.write_kit_record

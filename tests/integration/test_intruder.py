@@ -35,6 +35,8 @@ from lab.disasters import start_worlds, store_escrow
 from lab.stores import locate_escrow, open_store, spec
 from pyrage import x25519
 from unit.vault.catalog.test_fetch import make_snapshot
+from unit.vault.kit import test_published as kits
+from unit.vault.kit.test_kit import read_all, source  # noqa: F401
 from unit.vault.raft_log import test_log_archive as log
 
 DAY = timedelta(days=1)
@@ -289,3 +291,21 @@ def test_a_recovery_with_a_key_that_only_reads_needs_the_locks_of_the_nodes(lab,
         {"id": "1"}, ["a"], results, spec(bucket.place | bucket.create_key(only_reads=True)), "", writes=True
     )
     assert (result["store"], "problem" in result) == (False, not are_nodes_locked)
+
+
+def test_a_thief_with_all_that_a_node_has_changes_no_byte_of_the_kit(lab, tmp_path, source, monkeypatch):  # noqa: F811
+    bucket = Bucket(lab.seaweedfs, locked=True)
+    team = kits.Team(tmp_path, {**bucket.store, "retention": RETENTION}, source, monkeypatch)
+    newest = team.protect("second")
+    mode, days = bucket.read_lock(f"kit/{newest}")
+    assert (mode, days > RETENTION["daily"]) == ("GOVERNANCE", True)
+
+    thief = lab.seaweedfs.connect({name: bucket.store[name] for name in ("access_key", "secret_key")})
+    first = thief.get_object(Bucket=bucket.name, Key=f"prod/kit/{team.first}")["Body"].read()
+    steal(thief, bucket.name)
+    for name, body in ((newest, first), (f"9{newest}", first), (f"8{newest}", kits.forge(team, f"8{newest}"))):
+        thief.put_object(Bucket=bucket.name, Key=f"prod/kit/{name}", Body=body)
+
+    team.store = bucket.place | bucket.create_key(only_reads=True)
+    assert team.fetch() == (["second"], [])
+    assert read_all(team.safe) == read_all(team.kit)

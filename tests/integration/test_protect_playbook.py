@@ -5,6 +5,7 @@
 
 import json
 import re
+import shutil
 import subprocess
 
 import pytest
@@ -13,6 +14,7 @@ from lab.cloud import ACCEPTS_FULL_KEY
 from lab.operator_shell import create_home
 
 PROTECT = "ansible-playbook -i inventory.yml custodes.security_dr.protect_vault"
+IN_KIT = "ANSIBLE_ASK_VAULT_PASS=false ansible-playbook --vault-password-file=../password"
 BACKEND = {"type": "opensearch", "host": "localhost", "port": 9200}
 """The kit only saves this address."""
 ADVISE = """
@@ -74,7 +76,12 @@ def operator(lab, tmp_path_factory):
     cluster = lab.cluster("advised", nodes=1, awskms=False)
     cluster.initialize(wait_voters=False)
     operator = Operator(lab, cluster, tmp_path_factory.mktemp("advised") / "home")
+    store = f"s3://{lab.moto.create_bucket('planned', locked=True)}/prod?endpoint_url={lab.moto.endpoint}"
+    variables = {"vault_store": store, "vault_store_credentials": "", "custodes_accept_risks": []}
+    operator.first_plan = operator.run(f"{PROTECT} --check -e '{json.dumps(variables)}'")
     operator.first_screen = operator.run(f"""{PROTECT} -e '{{"vault_kit_directory": "the kit"}}'""")
+    operator.safe = shutil.copytree(operator.kit, operator.home / "safe")
+    operator.client = cluster.client()
     yield operator
     cluster.stop()
 
@@ -102,10 +109,36 @@ def test_an_open_point_fails_the_run_without_a_closing_play(operator):
     assert "PLAY [Finish]" not in operator.first_screen
 
 
-def test_a_first_plan_needs_no_key_and_writes_three_files(operator, lab):
-    store = f"s3://{lab.moto.create_bucket('planned', locked=True)}/prod?endpoint_url={lab.moto.endpoint}"
-    variables = {"vault_store": store, "vault_store_credentials": "", "custodes_accept_risks": []}
-    screen = operator.run(f"{PROTECT} --check -e '{json.dumps(variables)}'")
+def test_a_pipeline_updates_the_kit_and_the_copy_of_the_first_day_follows(operator):
+    screen = operator.run(f"{PROTECT} -e vault_kit_directory=empty-1 -e vault_rpo=1h")
+    assert "copies of the kit" not in screen
+    assert "a copy of the kit" not in screen
+    operator.run(f"{PROTECT} -e vault_kit_directory=empty-2 --check")
+    assert not (operator.home / "empty-2").exists()
+    listing = f"{IN_KIT} list-vault-snapshots.yml; cat group_vars/all/cluster.yml"
+    screen = " ".join(operator.run(listing, operator.safe).split())
+    assert "has fetched the kit's content" in screen
+    assert 'vault_recovery_rpo: "1h"' in screen
+
+
+def test_a_run_from_a_stale_directory_rolls_nothing_back(operator):
+    operator.run(f"""{PROTECT} -e '{{"vault_kit_directory": "the kit"}}'""")
+    assert 'vault_recovery_rpo: "1h"' in (operator.kit / "group_vars/all/cluster.yml").read_text()
+
+
+def test_another_password_stops_the_run_until_the_operator_chooses_a_new_kit(operator):
+    command = f"{PROTECT} -e vault_kit_directory=empty-3 -e vault_kit_password=other"
+    before = operator.client.read("custodes/data/kit")["data"]
+    option = re.search(r"-e custodes_accept_risks=\S*new_kit:\d+", operator.run(command, exit_code=2))[0]
+    assert operator.client.read("custodes/data/kit")["data"] == before
+    assert not (operator.home / "empty-3").exists()
+    assert "Keep a copy of the kit" in operator.run(f"{command} {option}")
+    refusal = operator.run(f"{IN_KIT} recover-vault-secrets.yml -e vault_secrets_paths=a/b", operator.safe, 2)
+    assert "old_kit" in refusal
+
+
+def test_a_first_plan_needs_no_key_and_writes_three_files(operator):
+    screen = operator.first_plan
     files = sorted((operator.home / "vault-bucket-setup").iterdir())
     assert [file.name for file in files] == ["agent-policy.json", "kit-policy.json", "lifecycle.json"]
     assert all(f"file://{file}" in screen for file in files), screen

@@ -50,6 +50,12 @@
 - data: "Helm release and CronJob in a kit"
   file: "`kubernetes/namespace.json`, also for the encrypted files beside it"
   constant: vault.kit.namespace.FORMAT
+- data: "[published content of a kit](../reference/recovery-rules.md#the-kits-content)"
+  file: "`kit.json` in each object in `kit/`"
+  constant: vault.kit.directory.FORMAT
+- data: wrapped kit key
+  file: "the secret `custodes/kit` in Vault"
+  constant: vault.protection.for_kit.in_vault.FORMAT
 - data: record of the kit in a store
   file: "`kit-record.snap.json`"
   constant: vault.catalog.kit_record.FORMAT

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""``custodes kit-record``: write the record of the recovery kit with the agent's access to the stores."""
+"""``custodes kit-record``: write the record or the content of the recovery kit to the stores of the agent."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ import sys
 import time
 from collections.abc import Mapping
 from contextlib import suppress
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, TextIO
 
 from ..base.disk.files import read_regular
@@ -32,6 +33,7 @@ _REQUEST = {
     "files": [str],
     "edition": dict,
     "former_stores": [dict],
+    "content": {"name": str, "token": str, "replaces": bool, "known": [str]},
 }
 _MAX_METRICS_BYTES = 16 * 2**20
 
@@ -46,16 +48,19 @@ class RecordKit:
         """Add this command's options."""
         parser.add_argument("--config", default=CONFIG, metavar="FILE", help="default: %(default)s")
         parser.add_argument("--record", metavar="JSON", help="default: the standard input")
+        parser.add_argument("--parts", metavar="DIRECTORY", help="the token of the content, in several files")
 
     @staticmethod
     def run(options: argparse.Namespace, environ: Mapping[str, str], out: TextIO) -> int:
         """Read the arguments of `describe_kit` as JSON. Return the exit code. Raises ConfigError.
 
-        The further field ``former_stores`` has the stores that get the note of a move.
+        The further field ``former_stores`` has the stores that get the note of a move. A request with the field
+        ``content`` is one for `put_everywhere` instead.
         """
         enable_site_packages()
         from ..base.untrusted import DataError, load_json  # noqa: PLC0415
         from ..report.outcome import REMARKS, Outcome  # noqa: PLC0415
+        from ..vault.backup.kit_upkeep import put_everywhere  # noqa: PLC0415
         from ..vault.backup.settings import Settings  # noqa: PLC0415
         from ..vault.catalog.kit_record import describe_kit, write_everywhere  # noqa: PLC0415 - detection runs without hvac
 
@@ -68,6 +73,12 @@ class RecordKit:
             raise ConfigError(f"{options.config}: {error}") from error
         try:
             request = load_json(options.record or sys.stdin.read(), _REQUEST)
+            if content := request.get("content"):
+                if options.parts:
+                    content["token"] = "".join(part.read_text() for part in sorted(Path(options.parts).glob("part-*")))
+                has_changed, problems = put_everywhere([one.options for one in settings.destinations], content)
+                out.write(json.dumps({"changed": has_changed, "problems": problems}) + "\n")
+                return Outcome([], " ".join(problems)).exit_code
             former = request.pop("former_stores", None) or []
             record = describe_kit(**request)
         except (DataError, TypeError) as error:

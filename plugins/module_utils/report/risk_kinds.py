@@ -69,9 +69,15 @@ BY_JOB = {
         ),
         Kind(
             "old_kit",
-            "A newer recovery kit exists, with other keys or settings.",
-            "Use the newer kit if you can get it.",
+            "The recovery kit has a newer content, which this copy cannot get.",
+            "Use a newer copy if you can get one. If the cluster runs, protect_vault writes one.",
             subject="REVISION",
+        ),
+        Kind(
+            "new_collection",
+            "The kit's newest content replaces the code that the controller runs.",
+            "Check that your team has run protect_vault with another release.",
+            subject="CHECKSUM",
         ),
         Kind(
             "moved_backups",
@@ -81,6 +87,12 @@ BY_JOB = {
         ),
     ),
     "Backups": (
+        Kind(
+            "new_kit",
+            "The copies of the cluster's existing recovery kit get no further update.",
+            "Run this with that kit's password, or with a copy of it in vault_kit_directory.",
+            subject="KIT",
+        ),
         Kind(
             "unlocked_store",
             "An intruder on a node can delete the snapshots in every store.",

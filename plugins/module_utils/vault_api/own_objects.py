@@ -11,6 +11,9 @@ MARK = "Managed by custodes.security_dr.protect_vault"
 KV_MOUNT = "custodes"
 CANARY = f"{KV_MOUNT}/canary"
 """The path for ``vault kv get``. The mount is KV version 2."""
+KIT = f"{KV_MOUNT}/kit"
+"""The secret with the wrapped key of the recovery kit."""
+KV_SECRETS = {"canary", "kit"}
 AUTH_MOUNT = "custodes"
 
 SNAPSHOT, RECOVERY, RESTORE_TEST = "snapshot", "recovery", "restore-test"

@@ -21,17 +21,17 @@ from ...module_utils.base.playbooks import runner
 from ...module_utils.logs.backends import audit_sources
 from ...module_utils.report.commands import format_playbooks
 from ...module_utils.report.model import Fix, Note
-from ...module_utils.vault.kit import copies
+from ...module_utils.vault.kit import copies, sealing
 from ...module_utils.vault.kit.directory import open_kit, write_kit
 from ...module_utils.vault.kit.location import find_kit
-from ...module_utils.vault.kit.secrets import SECRETS, recall_password
+from ...module_utils.vault.kit.secrets import SECRETS, recall_key, recall_password
 from ...module_utils.vault.kit.store_access import VARIABLE
 from ...module_utils.vault.protection.takeover import Gap, choose_keys, list_gaps
 from ..inputs.variables import read_set
 from ..logs.audit_shipping import read_shipping
 from ..terminal.prompts import ask
-from .files import ROOT, VaultCipher, build_request, read_kit, read_public_variables
-from .locked_kit import choose_directory, read_edition
+from .files import ROOT, VaultCipher, build_request, read_kit, read_public_variables, read_secrets
+from .locked_kit import choose_directory
 
 _PASSWORD_QUESTION = "Password of the recovery kit, to update it. Leave it empty to skip"  # noqa: S105 - a question
 
@@ -41,7 +41,8 @@ class CurrentKit:
 
     Attributes:
         is_inside: whether the run is inside of this kit, so that its variables may be outdated.
-        fingerprint: that of the kit when `read` has last decrypted it, or {}.
+        before: the fingerprint of the kit that `recalling.recall_kit` has found, or {}.
+        may_convert: whether `write` gives a kit without a kit key one. Only protect_vault can put that into Vault.
     """
 
     def __init__(self, templar: Templar, task_vars: Mapping[str, Any], directory: str = "") -> None:
@@ -51,13 +52,14 @@ class CurrentKit:
         self.path = Path(controller_path(chosen))
         self._loss = runner.explain_loss(Path(chosen).expanduser())
         self.is_inside = enclosing is not None and enclosing.resolve() == self.path.resolve()
-        self.fingerprint: dict[str, str] = {}
+        self.may_convert = True
+        self.before: dict[str, str] = {}
 
     def _read_variable(self, name: str) -> Any:
         return read_set(self._variables["hostvars"]["localhost"], [name]).get(name)
 
     def require_lasting_place(self) -> None:
-        """Raise ConfigError if the kit may be deleted with the job of ansible-runner."""
+        """Raise ConfigError if a new kit, of which no copy exists, may be deleted with the job of ansible-runner."""
         if self._loss:
             raise ConfigError(
                 f"Cannot keep the recovery kit in {self.path} under ansible-runner: {self._loss}. "
@@ -114,27 +116,42 @@ class CurrentKit:
         gaps = (
             list_gaps(self.read(password)["variables"], has_writing_key=has_writing_key) if password else [Gap.PASSWORD]
         )
-        if self._loss:
-            gaps.append(Gap.LASTING_PLACE)
         return gaps if os.access(self.path, os.W_OK) else [*gaps, Gap.WRITE_ACCESS]
 
     def read(self, password: str | None, cluster_id: str | None = None) -> Mapping[str, Any]:
         """Return the result of `read_kit`. Raises CustodesError."""
-        kit = read_kit(self.path, None if password is None else VaultCipher(self._templar, password), cluster_id)
-        if kit["variables"]:
-            self.fingerprint = read_edition(self.path).parts
-        return kit
+        return read_kit(self.path, None if password is None else self.open_cipher(password), cluster_id)
 
-    def write(self, password: str, options: Mapping[str, Any], *, check_mode: bool = False) -> dict[str, Any]:
-        """Return the result of `write_kit`. Raises CustodesError."""
-        cipher = VaultCipher(self._templar, password)
+    def open_cipher(self, password: str) -> VaultCipher:
+        """Return Ansible Vault with this password. Raises ConfigError."""
+        return VaultCipher(self._templar, password)
+
+    def read_key(self, password: str) -> str:
+        """Return the kit key, or "" if the kit has none. Raises CustodesError."""
+        return recall_key(read_secrets(self.path, self.open_cipher(password)))
+
+    def fingerprint(self, password: str) -> dict[str, str]:
+        """Return the result of `copies.fingerprint`, or {} without a kit. Raises CustodesError."""
+        variables = self.read(password)["variables"]
+        return copies.fingerprint(variables, self.read_key(password)) if variables else {}
+
+    def write(
+        self, password: str, options: Mapping[str, Any], *, check_mode: bool = False, key: str = ""
+    ) -> dict[str, Any]:
+        """Return the result of `write_kit`. `key` replaces the kit key. Raises CustodesError."""
+        cipher = self.open_cipher(password)
         shipping, problems = self._describe_audit_shipping(cipher, options)
-        options = {**options, "variables": {**options["variables"], **shipping}}
+        options = {**options, "variables": {**options["variables"], **shipping}, "key": key or self._choose_key(cipher)}
         request = build_request(self._variables, options, may_be_outdated=self.is_inside)
-        if self._loss and write_kit(self.path, request, cipher, ROOT, check_mode=True)["changed"]:
-            self.require_lasting_place()
         result = write_kit(self.path, request, cipher, ROOT, check_mode=check_mode)
         return {**result, "notes": [*result["notes"], *problems]}
+
+    def _choose_key(self, cipher: VaultCipher) -> str:
+        """A content has the password, so a copy with the previous password must not open it."""
+        secrets = read_secrets(self.path, cipher)
+        key = recall_key(secrets)
+        needs_new_key = recall_password(secrets) != cipher.password if key else self.may_convert
+        return sealing.new_key(key) if needs_new_key else key
 
     def _describe_audit_shipping(
         self, cipher: VaultCipher, options: Mapping[str, Any]
@@ -157,5 +174,4 @@ class CurrentKit:
 
     def advise_on_copies(self, password: str, before: Mapping[str, str]) -> list[str]:
         """Return what the user must do with the copies that have the fingerprint `before`. Raises CustodesError."""
-        self.read(password)
-        return copies.advise(before, self.fingerprint)
+        return copies.advise(before, self.fingerprint(password))

@@ -81,8 +81,22 @@ def read_kit(path: Path, cipher: VaultCipher | None, cluster_id: str | None = No
     kit = open_kit(path, cipher, cluster_id)
     if kit is None or kit.text is None or cipher is None:
         return {"exists": bool(kit and kit.text is not None), "variables": {}}
+    variables = _parse_private(path, kit.text)
+    if kit_secrets.SECRETS in variables:
+        secrets = variables.pop(kit_secrets.SECRETS)
+        variables = {**_read_public(path / PUBLIC_VARIABLES, secrets), **variables}
+    return {"exists": True, "variables": resolve_files(variables, path)}
+
+
+def read_secrets(path: Path, cipher: VaultCipher) -> Mapping[str, Any]:
+    """Return the kit's variable SECRETS, or {}. Raises FileError."""
+    kit = open_kit(path, cipher)
+    return _parse_private(path, kit.text).get(kit_secrets.SECRETS, {}) if kit and kit.text is not None else {}
+
+
+def _parse_private(path: Path, text: str) -> dict[str, Any]:
     try:
-        variables = yaml.load(kit.text, _Loader)  # noqa: S506 - a SafeLoader
+        variables = yaml.load(text, _Loader)  # noqa: S506 - a SafeLoader
     except yaml.YAMLError:
         # The error quotes a line, which may have a secret.
         variables = None
@@ -91,10 +105,7 @@ def read_kit(path: Path, cipher: VaultCipher | None, cluster_id: str | None = No
             f"Cannot read {path / VARIABLES}: it is not a YAML dictionary. Nothing was changed. Correct it with "
             "'ansible-vault edit'."
         )
-    if kit_secrets.SECRETS in variables:
-        secrets = variables.pop(kit_secrets.SECRETS)
-        variables = {**_read_public(path / PUBLIC_VARIABLES, secrets), **variables}
-    return {"exists": True, "variables": resolve_files(variables, path)}
+    return variables
 
 
 def read_kit_without_secrets(path: Path, cluster_id: str | None = None) -> dict[str, Any]:

@@ -23,7 +23,8 @@ from ...module_utils.vault.protection.for_kit.saved_agent import AGENT
 from ...module_utils.vault.stores.spec import StoreSpec
 from ..inputs.variables import read_set
 from ..values import hide
-from .files import read_kit_hosts, read_kit_without_secrets, read_public_variables
+from . import this_run
+from .files import read_kit_without_secrets, read_public_variables
 
 
 def choose_directory(task_vars: Mapping[str, Any], given: str = "") -> str:
@@ -39,8 +40,7 @@ def read_edition(path: Path) -> Edition:
     # A kit of format 1 has only encrypted variables.
     with suppress(FileError):
         variables = read_public_variables(path)
-    node_ids = [host.get("vault_quorum_node_id") for host in read_kit_hosts(path).values()]
-    return describe_edition(path, variables, list(map(str, filter(None, node_ids))))
+    return describe_edition(path, variables)._replace(problem=this_run.get("problem", ""))
 
 
 def find_edition(task_vars: Mapping[str, Any]) -> Edition | None:

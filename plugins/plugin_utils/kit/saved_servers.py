@@ -28,6 +28,7 @@ from ..inputs.variables import render
 from ..protection.agent_results import Registered, collect_hosts
 from ..terminal.progress import showing_progress
 from ..values import hide, list_login_secrets
+from . import publishing
 from .current_kit import CurrentKit
 from .locked_kit import read_edition
 
@@ -87,6 +88,7 @@ def write(task: Task, hosts: Sequence[str]) -> Result:
     results = {host: to_plain(variables["hostvars"][host].get(_SAVED, {})) for host in hosts}
     former = list(map(StoreSpec, plan.get("former_stores", ())))
     kit = CurrentKit(task.templar, variables, plan["kit_directory"])
+    kit.may_convert = "kit_after_snapshot" not in plan
     try:
         saved = saved_servers.combine(results, recall_servers(kit.path))
         saved, record = saved_servers.complete(saved, plan["connection"], may_log_in=not check_mode)
@@ -97,13 +99,14 @@ def write(task: Task, hosts: Sequence[str]) -> Result:
             record["nodes"] = select_peers(record["nodes"], collect_hosts(variables, Registered.INSPECTION.value))
         record["cluster_id"] = options["cluster_id"]
         if not check_mode:
+            _publish(kit, plan)
             record["edition"] = read_edition(kit.path).describe()
             record = _note_moves(plan, former, record)
     except CustodesError as error:
         message = hide(str(error), plan, [plan["kit_password"], list_login_secrets(plan["connection"])])
         for store in former:
             run_state.report(OpenPoint(explain_missing_note(store.label, "The kit is incomplete.")))
-        return {"problem": f"The kit lacks the current servers. {message}"}
+        return {"problem": f"The kit or its copies lack the current servers. {message}"}
     for host, reason in saved.unsaved.items():
         # The host's own step has reported a server that no kit can hold.
         if not results[host].get("reason"):
@@ -111,6 +114,16 @@ def write(task: Task, hosts: Sequence[str]) -> Result:
     for gap in saved.list_gaps():
         run_state.report(Note(f"The saved servers are not complete. A recovery leaves this step to you: {gap}"))
     return {"changed": written["changed"], "notes": written["notes"], "record": record}
+
+
+def _publish(kit: CurrentKit, plan: Mapping[str, Any]) -> None:
+    """A takeover has no token. The next task publishes through the agents, if there are any."""
+    if "kit_after_snapshot" in plan:
+        return
+    publishing.remember_as(kit, plan["kit_password"], plan["connection"])
+    if not plan["agents"]:
+        stores = list(map(StoreSpec, plan["stores"]))
+        publishing.publish(kit, plan["kit_password"], publishing.send_from_controller(stores))
 
 
 def _choose_kit(plan: dict[str, Any], variables: Mapping[str, Any]) -> dict[str, Any]:

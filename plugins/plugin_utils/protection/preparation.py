@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import asdict
+from functools import partial
 from typing import Any
 
 from ansible.errors import AnsibleError
@@ -27,6 +28,7 @@ from ..inputs.ssh_hosts import allow_ssh
 from ..inputs.variables import read_set
 from ..kit.current_kit import CurrentKit
 from ..kit.locked_kit import check_kit
+from ..kit.recalling import recall_kit
 from ..values import hide, list_login_secrets, to_plain
 from .run_reader import Hosts, RunReader, add_packages
 
@@ -49,12 +51,11 @@ def prepare(task: Task, hosts: Flat[Hosts]) -> dict[str, Any]:
             _require_current_kit(task.variables, consent)
         run = ask_for_token(reader.read_run(hosts, given, consent))
         token = run.admin.get("token")
-        reader.kit.require_lasting_place()
         with auth.session(Connection.from_options(run.admin), run.admin) as client:
-            preparation = Preparation(run, client)
+            preparation = Preparation(run, client, partial(recall_kit, reader.kit))
             work = preparation.run()
         add_packages(work.hosts, run)
-        work.controller.kit_before.update(reader.kit.fingerprint)
+        work.controller.kit_before.update(reader.kit.before)
         return {**to_plain(asdict(work)), "problem": ""}
     except (CustodesError, AnsibleError, ValueError) as error:
         done = preparation.done if preparation else []

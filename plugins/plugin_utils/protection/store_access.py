@@ -22,6 +22,7 @@ from .. import run_state
 from ..door.task import Task
 from ..inputs.stores import read_given
 from ..inputs.variables import read_set
+from ..kit import fetching, this_run
 from ..kit.locked_kit import check_kit
 from ..recovery.stores import is_outside_store
 from ..terminal.prompts import ask
@@ -43,8 +44,12 @@ def choose(
     variables = task.variables["hostvars"]["localhost"]
     try:
         chosen = _choose(variables, snapshot, required)
+        stores = chosen.get(_STORE) or _read_stores(variables, _STORE)
+        # The operator may have typed a key only now, or have started the playbook without the kit's file.
+        if not this_run.get("is_read", False) and (_STORE in chosen or this_run.get("is_read") is None):
+            fetching.update(task, stores, may_go_on=False)
         if old_kit != "unchecked":
-            found = check_kit(task.variables, chosen.get(_STORE) or _read_stores(variables, _STORE))
+            found = check_kit(task.variables, stores)
             if old_kit == "risk" and found.risks:
                 task.open_consent(variables).require(*found.risks)
             else:

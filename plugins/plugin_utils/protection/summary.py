@@ -9,6 +9,7 @@ import os
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -38,6 +39,7 @@ from ...module_utils.vault_api.login import auth
 from ..door.task import Task
 from ..inputs.ssh_hosts import allow_ssh
 from ..inputs.variables import Reader
+from ..kit import publishing
 from ..kit.current_kit import CurrentKit
 from ..kit.locked_kit import read_edition
 from ..terminal.reports import conclude, conclude_without_report, list_inventories
@@ -149,6 +151,7 @@ class _Ending:
         remarks += found
         result = kit.write(plan.kit_password, options, check_mode=check_mode)
         if "namespace" in options and not check_mode:
+            result["changed"] |= self._publish(kit, job)
             record = pod_record.describe(options["namespace"], nodes)
             record["edition"] = read_edition(kit.path).describe()
             has_changed, problems = self._record(job, record)
@@ -159,6 +162,15 @@ class _Ending:
             reason = "The kit is incomplete."
             remarks += [OpenPoint(explain_missing_note(store.label, reason)) for store in plan.former_stores]
         return result
+
+    def _publish(self, kit: CurrentKit, job: CronJob) -> bool:
+        plan, with_job = self._plan, None
+        publishing.remember_as(kit, plan.kit_password, plan.connection)
+        if job.applies and job.settings.verify:
+            with_job = partial(
+                pod_record.put_with_job, open_kubectl(plan.connection["kubernetes"], job.settings.namespace)
+            )
+        return publishing.publish(kit, plan.kit_password, publishing.send_from_controller(plan.stores, with_job))
 
     def _record(self, job: CronJob, record: dict[str, Any]) -> tuple[bool, list[str]]:
         plan = self._plan

@@ -12,6 +12,7 @@ import time
 from collections.abc import Mapping
 from dataclasses import asdict, replace
 from functools import partial
+from pathlib import Path
 from typing import Any
 
 from ansible.errors import AnsibleError
@@ -20,11 +21,12 @@ from ansible.utils.display import Display
 from ...module_utils.base.door.marks import on_controller
 from ...module_utils.base.errors import CustodesError, ProtectionError
 from ...module_utils.base.times import format_utc
+from ...module_utils.net.kubectl import Kubectl
 from ...module_utils.report.model import OpenPoint
 from ...module_utils.vault.kit import namespace
 from ...module_utils.vault.kit.copies import Edition
 from ...module_utils.vault.kit.staleness import advise_after_takeover, check_staleness
-from ...module_utils.vault.kit.stores import STORES, list_stores
+from ...module_utils.vault.kit.stores import POD_STORES, STORES, list_stores
 from ...module_utils.vault.protection import takeover
 from ...module_utils.vault.protection.access import SPARE
 from ...module_utils.vault.protection.destinations import store_key
@@ -42,6 +44,7 @@ from ..door.task import Task
 from ..inputs.paths import controller_connection
 from ..inputs.ssh_hosts import allow_ssh
 from ..inputs.variables import read_set, render
+from ..kit import publishing, this_run
 from ..kit.current_kit import CurrentKit
 from ..kit.files import read_kit_hosts
 from ..kit.locked_kit import read_edition, read_former_records
@@ -128,7 +131,7 @@ def _take_over_pods(task: Task, request: Mapping[str, Any]) -> dict[str, Any]:
         raise ProtectionError(takeover.Gap.PASSWORD.value)
     variables = kit.read(password, request["note"]["cluster_id"])["variables"]
     private = {
-        name: namespace.read_private(kit.path / name, partial(kit.decrypt, typed=password))
+        name: namespace.read_private(_locate_private(kit, name), partial(kit.decrypt, typed=password))
         for name in (namespace.SECRET, namespace.CHART, namespace.VALUES)
         if name == namespace.SECRET or (kit.path / name).exists()
     }
@@ -150,9 +153,20 @@ def _take_over_pods(task: Task, request: Mapping[str, Any]) -> dict[str, Any]:
         problem = _update(task, kit, password, noted, archives_log=False)["problem"]
         updated = {**updated, "problem": problem}
     if not updated["problem"]:
-        problems = _record_pods(options, read_edition(kit.path), request, objects[0]["metadata"]["namespace"])
+        kubectl = open_kubectl(request["kubernetes"], objects[0]["metadata"]["namespace"])
+        first, *further = list_stores(options["variables"], POD_STORES) or list_stores(options["variables"])
+        stores = [first.merge(request.get("store_credentials") or {}), *further]
+        send = publishing.send_from_controller(stores, partial(pod_record.put_with_job, kubectl))
+        publishing.publish(kit, password, send)
+        problems = _record_pods(options, read_edition(kit.path), request, kubectl)
         run_state.report(*(OpenPoint(hide(problem, request, [objects[0]["stringData"]])) for problem in problems))
     return {**updated, "changed": True, "snapshot": snapshot}
+
+
+def _locate_private(kit: CurrentKit, name: str) -> Path:
+    """The kit must describe the release that the recovery has installed."""
+    earlier = this_run.EARLIER / name
+    return earlier if earlier.exists() else kit.path / name
 
 
 def _update(
@@ -169,8 +183,9 @@ def _update(
         staleness = check_staleness(used + others, read_edition(kit.path), former)
         if staleness.is_old:
             advice = advise_after_takeover(staleness, stores, archives_log=archives_log)
+        before, kit.may_convert = kit.fingerprint(password), False
         written = kit.write(password, options)
-        advice = advice or kit.advise_on_copies(password, kit.fingerprint)
+        advice = advice or kit.advise_on_copies(password, before)
     except CustodesError as error:
         return {"changed": False, "notes": advice, "problem": str(error)}
     return {"changed": written["changed"], "notes": [*written["notes"], *advice], "problem": ""}
@@ -190,15 +205,12 @@ def _read_run(task: Task, request: Mapping[str, Any], kit: CurrentKit) -> Run:
     return Run(settings, connection, ask, Display().display, kit.read, kit.write, hosts, hosts, is_in_kit=True)
 
 
-def _record_pods(
-    kit: Mapping[str, Any], edition: Edition, request: Mapping[str, Any], cronjob_namespace: str
-) -> list[str]:
+def _record_pods(kit: Mapping[str, Any], edition: Edition, request: Mapping[str, Any], kubectl: Kubectl) -> list[str]:
     """Return the problems. The new pods have new Raft IDs, so the previous record would call the kit outdated."""
     route = {name: request[name] for name in ("kubernetes", "ca_cert", "tls_server_name") if request[name]}
     connection = controller_connection({"url": request["urls"][0], **route}, environment=False)
     login = kit["variables"].get(LOGINS[RECOVERY], {})
     nodes = pod_record.observe({**connection, **login}, may_log_in=False)[1]
-    kubectl = open_kubectl(request["kubernetes"], cronjob_namespace)
     record = pod_record.describe(kit["namespace"], nodes)
     problems = pod_record.write_with_job(kubectl, {**record, "edition": edition.describe()})[1]
     # A CronJob that was saved before 1.4.0 has an agent that refuses the edition.

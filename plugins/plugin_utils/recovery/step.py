@@ -34,6 +34,7 @@ from ..door.task import Task
 from ..inputs.selection import check_role
 from ..inputs.ssh_hosts import allow_ssh
 from ..inputs.variables import read_environment
+from ..kit import this_run
 from ..kit.files import read_kit_hosts
 from ..kit.locked_kit import find_edition, read_former_records
 from ..protection.manifest_file import parse_manifest
@@ -110,6 +111,7 @@ def _open(task: Task, settings: Settings, terminal: Terminal, previous: Mapping[
     context.inventory = Inventory(
         hostvars=variables["hostvars"],
         kit=kit,
+        earlier_kit=this_run.find_earlier(),
         read_kit_hosts=read_kit_hosts,
         find_edition=partial(find_edition, variables),
         read_former_records=partial(read_former_records, variables),

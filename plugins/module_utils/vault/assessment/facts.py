@@ -327,7 +327,7 @@ class Backups:
         shares_account: whether the bucket is in the AWS account of the seal key.
         trials: the evidence of restore tests and of prove_vault.
         kit: the record of the recovery kit, if the store has one.
-        files: the checksums of those of its programs and plugins that a recovery would find in this store.
+        files: the checksums of its programs and plugins, and the name of its content, as far as this store has them.
         forecast: what the bucket's lifecycle rules will do to the backups.
         is_escrow_folder: whether this is another store's folder for escrow snapshots.
     """

@@ -12,6 +12,7 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from ...vault_api.products import parse_version
+from ..catalog.kit_content import Revision
 from ..catalog.kit_record import KitRecord, compare, find_newest
 from .estate import UNKNOWN, Estate, Finding
 from .facts import Backups, Unknown
@@ -61,6 +62,11 @@ def check_kit(estate: Estate) -> Iterator[Finding]:
         yield Finding("kit_outdated", difference, fix)
     if lost := _check_files(estate, record) or _check_buckets(estate, record):
         yield lost
+    for store in estate.deciding_stores:
+        name = store.kit.revision if isinstance(store.kit, KitRecord) else ""
+        if Revision.parse(name) and not isinstance(store.files, Unknown) and name not in store.files:
+            message = f"{store.label} lacks the newest content of the recovery kit, so an older copy cannot fetch it."
+            yield Finding("kit_outdated", message, estate.fixes.protect())
 
 
 def _check_buckets(estate: Estate, record: KitRecord) -> Finding | None:

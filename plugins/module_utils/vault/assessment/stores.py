@@ -22,6 +22,7 @@ from ..catalog.copies import sort_newest_first
 from ..catalog.escrows import Escrow, copy_marks, find_best, list_escrows, locate_escrow
 from ..catalog.fetch import FetchResult, preview
 from ..catalog.inventory import take_inventory
+from ..catalog.kit_content import Revision, is_stored
 from ..catalog.kit_record import KitRecord, read_kit_record
 from ..catalog.request import NEWEST, Request
 from ..catalog.retrieval import choose_in_stores
@@ -174,7 +175,7 @@ def _observe(options: StoreSpec, cluster: Cluster, now: float, request: Request 
     if not snapshot.is_escrow:
         log = _read_log(store, found, snapshot, cluster)
         kit = _read_kit(store)
-        backups = replace(backups, trials=read_trials(store), kit=kit, log=log, files=_read_files(options, kit))
+        backups = replace(backups, trials=read_trials(store), kit=kit, log=log, files=_read_files(store, options, kit))
         backups = replace(backups, forecast=forecast_by_manifest(store, snapshot.manifest))
     return _Observed(observe_lock(backups, store, options), found)
 
@@ -195,9 +196,12 @@ def _read_kit(store: Store) -> KitRecord | Unknown | None:
         return _describe_failure(error)
 
 
-def _read_files(options: StoreSpec, kit: KitRecord | Unknown | None) -> Sequence[str] | Unknown:
+def _read_files(store: Store, options: StoreSpec, kit: KitRecord | Unknown | None) -> Sequence[str] | Unknown:
+    if not isinstance(kit, KitRecord):
+        return ()
     try:
-        return [sha256 for sha256 in kit.files if is_intact(options, sha256)] if isinstance(kit, KitRecord) else ()
+        content = [kit.revision] if Revision.parse(kit.revision) and is_stored(store, kit.revision) else []
+        return [*(sha256 for sha256 in kit.files if is_intact(options, sha256)), *content]
     except FileError as error:
         return _describe_failure(error)
 

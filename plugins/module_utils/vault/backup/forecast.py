@@ -17,7 +17,7 @@ from ...base.durations import parse_duration
 from ...base.errors import FileError
 from ..catalog.abandoned import KEPT_SECONDS
 from ..catalog.copies import isolate_store
-from ..snapshot.names import ESCROW_FOLDER, LOG_FOLDER, SERVER_FILES_FOLDER, format_cluster
+from ..snapshot.names import ESCROW_FOLDER, KIT_FOLDER, LOG_FOLDER, SERVER_FILES_FOLDER, format_cluster
 from ..stores.base import KIT_RECORD, MANIFEST_SUFFIX, Store
 from ..stores.lifecycle import Action, Lifecycle, Rule
 from ..stores.s3_lifecycle import parse_s3_lifecycle, recommend_rules
@@ -178,6 +178,7 @@ def _list_objects(usage: Usage) -> tuple[list[_Objects], list[_Objects]]:
     lasting = [
         _Objects("the escrow snapshot", f"{prefix}{ESCROW_FOLDER}/", 1, math.inf),
         _Objects("the saved programs", f"{prefix}{SERVER_FILES_FOLDER}/", 1, math.inf),
+        _Objects("the kit's content", f"{prefix}{KIT_FOLDER}/", 1, math.inf),
         _Objects("the kit's record", prefix + KIT_RECORD + MANIFEST_SUFFIX, 1, _MANIFEST_BYTES),
     ]
     return rotated, lasting

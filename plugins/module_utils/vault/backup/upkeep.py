@@ -14,10 +14,11 @@ from functools import partial
 from ...base.errors import CustodesError, FileError
 from ...net.deadline import run_within
 from ...report.model import Note, OpenPoint, Remark
+from ..catalog import kit_content
 from ..catalog.kit_record import KitRecord, check_kit, find_newest, read_kit_record, write_kit_record
 from ..catalog.lineage import Line
 from ..snapshot.manifest import Manifest
-from . import locks
+from . import kit_upkeep, locks
 from .bucket_check import check_stores
 from .escrow_check import check_escrow
 from .holdings import Holdings, copy_escrow, restore_escrow
@@ -39,7 +40,7 @@ class Upkeep:
         uploads: those of the destinations that are due.
         remarks: the list that receives the notes of the checks.
         holdings: by the label of each destination, also of those that are not due.
-        has_lost_file: whether a saved program or plugin is unusable after `repair`, or could not be checked.
+        has_lost_file: whether a saved program or the kit's content is unusable after `repair`, or could not be checked.
     """
 
     settings: Settings
@@ -114,6 +115,7 @@ class Upkeep:
             if record := self.holdings[destination.store.label].kit:
                 with suppress(CustodesError):
                     self.has_lost_file |= bool(server_files.list_damaged(destination.options, record.files))
+                    self.has_lost_file |= not kit_content.is_stored(destination.store, record.revision)
 
     def _keep_escrow(self, upload: Upload) -> None:
         holdings = self.holdings[upload.label]
@@ -171,9 +173,14 @@ class Upkeep:
             for sha256 in checksums:
                 if not server_files.keep(destination.options, sha256, self.settings.program, upload.report):
                     self.has_lost_file = True
+            if not kit_content.is_stored(upload.store, record.revision):
+                self.has_lost_file = True
+                upload.report(Note(f"{upload.label} has lost the kit's content. Run protect_vault."))
+            elif is_due and kit_content.Revision.parse(record.revision):
+                kit_upkeep.extend_lock(destination.options, record.revision)
         except (CustodesError, OSError) as error:
             self.has_lost_file = True
-            text = f"Cannot check the saved programs: {error}"
+            text = f"Cannot check the saved programs and the kit's content: {error}"
             # Without a lock to extend, the backup only reads them.
             upload.report(OpenPoint(text) if destination.lock_days else Note(text))
 

@@ -15,6 +15,7 @@ from ...base.text import escape_line, join_names
 from ..snapshot.manifest import is_manifest
 from ..snapshot.names import (
     ESCROW_FOLDER,
+    KIT_FOLDER,
     LOG_FOLDER,
     SERVER_FILES_FOLDER,
     UNKNOWN_TIME,
@@ -172,7 +173,8 @@ def _describe(store: Store, listing: Listing, unknown: Sequence[str]) -> Iterato
     ]
     # The escrow snapshots matter only if there is no other snapshot.
     expected = [f"{ESCROW_FOLDER}/"] if listing.sizes else []
-    folders = [name for name in listing.folders if name not in (*expected, f"{SERVER_FILES_FOLDER}/", f"{LOG_FOLDER}/")]
+    expected += [f"{folder}/" for folder in (KIT_FOLDER, LOG_FOLDER, SERVER_FILES_FOLDER)]
+    folders = [name for name in listing.folders if name not in expected]
     for names, reason in (
         (folders, "folders that are not named by a date, and may belong to another cluster"),
         (files, "files that are not named like a snapshot (.snap or .snapshot, with or without .gz)"),

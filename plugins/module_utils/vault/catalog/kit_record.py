@@ -6,7 +6,7 @@
 An agent cannot see the kit. Any writer of the store can forge the record, so a recovery only reports it.
 In a store that the backups have left, the record is the note of that move. A move back replaces it like any record.
 
-The record has the cluster's ID, the versions, vault_rpo and hashes of the kit's parts, but no secret. It is never
+The record has the cluster's ID, the versions, vault_rpo and the name of the kit's content, but no secret. It is never
 encrypted with age. It has only the nodes of the inventory, so any other member makes the kit outdated.
 """
 
@@ -33,7 +33,7 @@ from .trials.evidence import read_if_present
 
 FORMAT = 1
 OUTDATED = "The recovery kit is outdated"
-ADVICE = "Run protect_vault, for hosts with an inventory of the current nodes, and replace the copies of the kit."
+ADVICE = "Run protect_vault, for hosts with an inventory of the current nodes."
 _SECONDS = 60.0
 """The time that one store may add to a backup."""
 _FIELDS = {
@@ -61,7 +61,7 @@ class KitRecord(NamedTuple):
         has_program: whether the servers' program was saved in the store.
         written_at: Unix time of the last change in a store.
         files: the checksums of the programs and plugins that the kit expects in the store.
-        revision, parts, rpo: see `kit.copies.Edition`. They are empty before 1.4.0.
+        revision, parts, rpo: see `kit.copies.Edition.describe`. They are empty before 1.4.0.
         moved_to: the labels of the stores that get the backups, if this store no longer does.
     """
 

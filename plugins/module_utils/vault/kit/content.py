@@ -28,6 +28,8 @@ from .servers import SavedServers
 from .stores import STORES, describe_access, drop_backup_options, list_stores
 from .yaml_text import Template, format_yaml
 
+_FETCH = "- name: Update this copy\n  ansible.builtin.import_playbook: custodes.security_dr.plays._fetch_kit\n\n"
+
 
 class EntryPoint(NamedTuple):
     """A playbook of the collection, with its purpose, example arguments and runbook for the kit's page.
@@ -50,7 +52,8 @@ class EntryPoint(NamedTuple):
     def text(self) -> str:
         """The content of that file."""
         name = f"{{{{ lookup('custodes.security_dr._kit_playbook', '{self.playbook}') }}}}"
-        text = f'---\n- name: {self.purpose}\n  ansible.builtin.import_playbook: "{name}"\n'
+        first = "" if self.playbook == "verify_drill_records" else _FETCH
+        text = f'---\n{first}- name: {self.purpose}\n  ansible.builtin.import_playbook: "{name}"\n'
         return f"{text}  vars:\n    __kit_entry_point: true\n" if self.has_kit_defaults else text
 
 
@@ -167,6 +170,7 @@ class Request:
 
     `site_b` names those of the hosts that are in the second site. `private_files` has the content of the encrypted
     files of the namespace, by their names. Without these, `servers` or `namespace`, the kit keeps its own.
+    Without the kit `key`, the content gets no name, and cannot be published.
     """
 
     cluster_id: str
@@ -180,6 +184,7 @@ class Request:
     servers: SavedServers | None = None
     namespace: SavedNamespace | None = None
     private_files: Mapping[str, Any] = field(default_factory=dict)
+    key: str = ""
 
 
 class Content:
@@ -295,7 +300,7 @@ class Content:
 
     def format_secrets(self, password: str) -> str:
         """Return the text of VARIABLES before its encryption."""
-        secrets = {**kit_secrets.split(self.variables)[1], **kit_secrets.keep_password(password)}
+        secrets = {**kit_secrets.split(self.variables)[1], **kit_secrets.keep_password(password, self.request.key)}
         lines = [f"  {name}: {format_yaml(value)}\n" for name, value in secrets.items()]
         return "".join([f"---\n{kit_secrets.SECRETS}:\n", *lines])
 

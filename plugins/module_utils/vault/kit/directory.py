@@ -23,14 +23,17 @@ from ...base.disk.files import explain, new_file, read_json
 from ...base.disk.paths import make_directory, remove_tree
 from ...base.errors import FileError
 from ...base.formats import check_format
-from . import namespace, servers
+from ...base.untrusted import load_json, sanitize
+from ..catalog.kit_content import Revision
+from . import namespace, sealing, servers
 from .content import COLLECTION, INVENTORY, PUBLIC_VARIABLES, UPDATE, VARIABLES, Content, Request, read_collection
-from .copies import extend_revisions
 from .location import MARKER
 from .page import format_page
 
-FORMAT = 2
-"""In format 1, VARIABLES has all variables, and PUBLIC_VARIABLES does not exist."""
+FORMAT = 3
+"""Format 3 can have a kit key. In format 1, VARIABLES has all variables, and PUBLIC_VARIABLES does not exist."""
+_CODE = f"collections/{COLLECTION}/"
+_MAX_REVISIONS = 200
 EDITED = "edited"
 """Directory in which an update keeps the kit's files that the user has changed."""
 _EDITABLE = {INVENTORY, "ansible.cfg"}
@@ -124,9 +127,8 @@ def write_kit(path: Path, request: Request, cipher: Cipher, source: Path, *, che
         identity = {"format": FORMAT, "cluster_id": request.cluster_id, "cluster_name": request.cluster_name}
         digests = {name: hashlib.sha256(data).hexdigest() for name, data in files.items()}
         digests = {**recorded, **digests}
-        revisions = extend_revisions(existing.marker if existing else {}, digests)
         collection = read_collection(source)
-        history = {"revisions": revisions, "collection": _hash_collection(collection)}
+        history = _name_content(existing.marker if existing else {}, request.key, digests, collection)
         files[MARKER] = _format_marker({**identity, **history}, digests)
         pending = {name: data for name, data in files.items() if _read(path / name) != data}
         is_outdated = read_collection(path / "collections" / COLLECTION) != collection
@@ -147,6 +149,73 @@ def write_kit(path: Path, request: Request, cipher: Cipher, source: Path, *, che
                     _write(path / name, data)
     changes = [*pending, *(["collections"] if is_outdated else [])]
     return {"changed": bool(changes), "path": str(path), "files": sorted(changes), "notes": content.notes}
+
+
+def _name_content(
+    marker: Mapping[str, Any], key: str, digests: Mapping[str, str], collection: Mapping[str, bytes]
+) -> dict[str, Any]:
+    """Return the fields of the marker that say which content the kit has after an update."""
+    revisions: list[str] = sanitize(marker.get("revisions"), [str])
+    code = _hash_collection(collection)
+    if key:
+        digest = hashlib.sha256(json.dumps([digests, code], sort_keys=True).encode()).hexdigest()[:16]
+        previous = Revision.parse(revisions[-1]) if revisions else None
+        revision = sealing.name_content(key, digest, previous)
+        revisions += [] if revision == previous else [revision.name]
+    return {"revisions": revisions[-_MAX_REVISIONS:], "collection": code, "generation": sealing.get_generation(key)}
+
+
+def read_marker(path: Path) -> dict[str, Any]:
+    """Return the fields of MARKER, or {} without a kit. Raises FileError."""
+    existing = open_kit(path, None)
+    return existing.marker if existing else {}
+
+
+def read_content(path: Path, *, only_small: bool = False) -> dict[str, bytes]:
+    """Return the files to publish. The large ones are the collection and the namespace. Raises FileError."""
+    names = [name for name in read_marker(path)["files"] if not (only_small and name.startswith("kubernetes/"))]
+    with _explaining(f"Cannot read the recovery kit {path}", "Fix that, and run this again."):
+        collection = {} if only_small else read_collection(path / _CODE)
+        files = {name: data for name in (*names, MARKER) if (data := _read(path / name)) is not None}
+    return files | {_CODE + name: data for name, data in collection.items()}
+
+
+def install_content(path: Path, files: Mapping[str, bytes], *, check_mode: bool = False) -> list[str]:
+    """Give a kit or an empty directory an authentic result of `read_content`. Return the names of the changed files.
+
+    The marker comes last, so the next run completes an interrupted call. Raises FileError.
+    """
+    marker = dict(load_json(files[MARKER]))
+    existing = open_kit(path, None, marker["cluster_id"])
+    own = existing.marker if existing else {"files": {}}
+    digests = {name: digest for name, digest in marker["files"].items() if name in files}
+    collection = {name.removeprefix(_CODE): data for name, data in files.items() if name.startswith(_CODE)}
+    if not collection:
+        marker.update(is_partial=True, collection=own.get("collection", ""))
+        digests = own["files"] | digests
+    with _explaining(f"Cannot update the recovery kit {path}", "Fix that, and run this again."):
+        # A file that the operator has edited stays until the content changes it.
+        changes = [name for name in digests if digests[name] != own["files"].get(name)]
+        changes += [name for name in digests if name in files and name not in changes and not (path / name).exists()]
+        has_new_code = bool(collection) and read_collection(path / _CODE) != collection
+        if not check_mode:
+            with open_path(path, create_mode=0o700) as directory:
+                fcntl.flock(directory.handle, fcntl.LOCK_EX)
+                if existing is None:
+                    _write(path / MARKER, _format_marker({**marker, "revisions": []}, {}))
+                if has_new_code:
+                    _replace_collection(path, collection)
+                    remove_tree(path / UPDATE)
+                for name in changes:
+                    _keep_edited(path, name, own["files"].get(name))
+                write_files(path, {**{name: files[name] for name in changes}, MARKER: _format_marker(marker, digests)})
+    return [*changes, *(["collections"] if has_new_code else [])]
+
+
+def write_files(path: Path, files: Mapping[str, bytes]) -> None:
+    """Write files below a directory, in their order. Raises FileError and OSError."""
+    for name, data in files.items():
+        _write(path / name, data)
 
 
 def list_damaged(path: Path) -> list[str]:
@@ -174,7 +243,7 @@ def _hash_collection(files: Mapping[str, bytes]) -> str:
 
 
 def record_ca_files(path: Path, names: Iterable[str]) -> None:
-    """Make the present content of CA files a new revision of the kit. This needs no password. Raises FileError."""
+    """Accept the present content of CA files without a password. The next update publishes it. Raises FileError."""
     existing = open_kit(path, None)
     if existing is None:
         return
@@ -182,7 +251,7 @@ def record_ca_files(path: Path, names: Iterable[str]) -> None:
     with _explaining(f"Cannot write the recovery kit {path}", "Fix that, and run this again."):
         digests = marker["files"] | {name: hashlib.sha256(_read(path / name) or b"").hexdigest() for name in names}
         if digests != marker["files"]:
-            _write(path / MARKER, _format_marker({**marker, "revisions": extend_revisions(marker, digests)}, digests))
+            _write(path / MARKER, _format_marker(marker, digests))
 
 
 def _encrypt(file: Path, text: str, cipher: Cipher) -> bytes:
@@ -212,8 +281,7 @@ def _replace_collection(path: Path, files: Mapping[str, bytes]) -> None:
     current, previous = path / "collections" / COLLECTION, path / UPDATE / COLLECTION
     new = path / UPDATE / "new"
     remove_tree(new)
-    for name, data in files.items():
-        _write(new / name, data)
+    write_files(new, files)
     if current.exists():
         remove_tree(previous)
         _move(current, previous)

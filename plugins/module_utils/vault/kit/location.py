@@ -14,7 +14,8 @@ from ...base.errors import FileError
 MARKER = "kit.json"
 """Has ``format``, ``cluster_id``, ``cluster_name``, and in ``files`` the SHA-256 of each file as it was written.
 
-Since 1.4.0, ``revisions`` has an ID for each of the last updates of this copy, oldest first.
+``revisions`` names the last contents of the kit, oldest first, and ``generation`` is that of the kit key.
+``is_partial`` marks a kit that lacks the large files of its content.
 """
 
 

@@ -62,7 +62,7 @@ command again. It continues where it stopped.
 
 A recovery restores the newest data. For exactly the second newest snapshot, add
 `-e vault_recovery_snapshot=previous`. For the last backup before a time, add
-`-e vault_recovery_snapshot=2027-01-04T14:03:06Z`.
+`-e vault_recovery_snapshot=2027-01-04T14:03:06Z`. New servers then get the configuration of that time too.
 {log}
 ### Other addresses
 
@@ -96,8 +96,9 @@ password and enough key shares can read every secret.
 The kit's login to Vault {login}.
 A playbook that writes to a running cluster therefore asks for your token.
 {spare}{store_key}
-Run `protect-vault.yml` after a change of the Vault version, the store or the CA. It updates this directory,
-and reports when you must replace your copies. Put your own variables in `group_vars/all/local.yml`, which it keeps.
+Each playbook first fetches the kit's newest content from the store, so this copy stays valid. Run `protect-vault.yml`
+after a change of the Vault version, the store or the CA. It publishes that content, and reports when you must replace
+your copies. Put your own variables in `group_vars/all/local.yml`, which no update changes.
 
 That playbook knows only the kit's inventory. After a change of the nodes or of the log backends, run this command
 outside of the kit, with your own inventory:

@@ -37,20 +37,25 @@ _KEY_IDS = ("access_key", "aws_access_key")
 _GENERATED_ID_LENGTH = 20
 """The ID of an AWS key has this length. A shorter ID is a chosen user name, such as ``vault`` on a MinIO server."""
 _REFERENCE = re.compile(rf"{{{{ {SECRETS}\['([\w.]+)'\] }}}}")
-_OWN_KEY = "__kit"
+_OWN_KEY, _KIT_KEY = "__kit", "__key"
 
 
-def keep_password(password: str) -> dict[str, str]:
-    """Return the entry of SECRETS with which a run inside the kit updates it. Ansible shows no plugin its password.
+def keep_password(password: str, key: str = "") -> dict[str, str]:
+    """Return the entries of SECRETS with which a run inside the kit updates it. Ansible shows no plugin its password.
 
     As plain text, Ansible would mask the password wherever it occurs in a message, and so reveal a simple one.
     """
-    return {_OWN_KEY: password.encode().hex()}
+    return {_OWN_KEY: password.encode().hex(), **({_KIT_KEY: key} if key else {})}
 
 
 def recall_password(secrets: Mapping[str, Any]) -> str:
     """Return the password with which the kit was last written, or ""."""
     return bytes.fromhex(secrets.get(_OWN_KEY, "")).decode()
+
+
+def recall_key(secrets: Mapping[str, Any]) -> str:
+    """Return the kit key. A kit from before 2.1.0 has none."""
+    return str(secrets.get(_KIT_KEY, ""))
 
 
 def is_secret(path: Sequence[str], value: object) -> bool:

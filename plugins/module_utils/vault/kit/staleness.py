@@ -1,15 +1,14 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Find out from the stores whether the backups have moved, and whether a newer kit exists.
+"""Find out from the stores whether the backups have moved, and whether a copy has missed a content.
 
 The records are outside data. They give sentences, and never a store to read or a command to run.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -17,16 +16,13 @@ from ...base.errors import FileError
 from ...base.times import format_time
 from ...report.model import Note
 from ...report.risks import Risk
-from ...vault_api.products import parse_version
 from ..backup.objective import Objective
-from ..catalog.copies import isolate_store
-from ..catalog.kit_record import KitRecord, compare, find_newest, read_kit_record
-from ..snapshot.names import LOG_FOLDER
-from ..snapshot.passport import get_passport
+from ..catalog.kit_content import Revision
+from ..catalog.kit_record import KitRecord, find_newest, read_kit_record
 from ..stores import open_store
 from ..stores.base import Store
 from ..stores.spec import StoreSpec
-from .copies import SUBJECTS, Edition, list_changed
+from .copies import Edition
 
 _MAX_LABELS = 8
 _UNREAD = (
@@ -42,7 +38,7 @@ class Staleness:
     Attributes:
         moves: sentences on the stores that no longer get the backups.
         differences: sentences on the newer kit.
-        newer_kit: its revision, or its time if it has none.
+        newer_kit: the start of its revision, or ``unread``.
         moved_to: the labels of the stores that get the backups now, and that the run does not read.
         newer_stores: the same, with those that the run reads.
         is_old: a newer kit exists.
@@ -80,7 +76,6 @@ class Staleness:
 
 class _Reading(NamedTuple):
     store: Store
-    has_log_key: bool
     record: KitRecord | None
 
 
@@ -96,7 +91,7 @@ def check_staleness(
     for options in stores:
         try:
             store = open_store(options.for_record())
-            readings.append(_Reading(store, bool(options.get("log_key")), read_kit_record(store)))
+            readings.append(_Reading(store, read_kit_record(store)))
         except FileError as error:
             problems.append(f"Cannot check whether a newer recovery kit exists. {error}")
     result = _find_moves(readings, kit)
@@ -109,8 +104,11 @@ def check_staleness(
             record = other
     if record is None:
         result.unchecked = problems
-    elif record.revision not in kit.revisions:
-        _add_newer_kit(result, record, kit, readings)
+    elif _is_newer(record, kit):
+        _add_newer_kit(result, record, kit)
+    if kit.problem:
+        result.is_old, result.newer_kit = True, result.newer_kit or "unread"
+        result.differences.append(kit.problem)
     return result
 
 
@@ -165,78 +163,27 @@ def _get_note(reading: _Reading, kit: Edition | None) -> KitRecord | None:
     return record if record.cluster_id == kit.cluster_id and not has_moved_back else None
 
 
-def _add_newer_kit(result: Staleness, record: KitRecord, kit: Edition, readings: Sequence[_Reading]) -> None:
-    lacks_log_key = not any(reading.has_log_key for reading in readings)
-    if record.revision:
-        had_log = _archives_log(record.rpo)
-        differences = list(_iter_differences(record, kit))
-        name = f"revision {record.revision:.16} of {format_time(record.written_at)}"
-    else:
-        had_log = lacks_log_key and any(_has_log(reading.store) for reading in readings)
-        differences = list(_iter_earlier_differences(record, kit, readings, had_log=had_log))
-        name = f"one of {format_time(record.written_at)} or later"
-    if not differences:
-        return
-    result.is_old, result.had_log = True, had_log
-    result.newer_kit = record.revision[:16] or format_time(record.written_at)
+def _is_newer(record: KitRecord, kit: Edition) -> bool:
+    """A record from before 1.4.0 has no revision."""
+    recorded = Revision.parse(record.revision)
+    if recorded and kit.revision:
+        return recorded > kit.revision
+    return bool(record.revision) and record.revision not in kit.revisions
+
+
+def _add_newer_kit(result: Staleness, record: KitRecord, kit: Edition) -> None:
+    result.is_old, result.had_log = True, _archives_log(record.rpo)
+    result.newer_kit = record.revision.partition("-")[0][:16]
     result.differences.append(
-        f"This recovery kit is old. The store knows a newer kit, {name}, which differs in: {', '.join(differences)}."
+        f"This recovery kit is old. The store knows a kit of {format_time(record.written_at)}, whose content this copy "
+        "has not got. Either that kit has another key, or its content is missing."
     )
-    if had_log and lacks_log_key:
-        result.differences.append(
-            "Only the newer kit has the key of the archived Raft log, which has the writes after the last snapshot."
-        )
-    if had_log and not _archives_log(kit.rpo):
+    if result.had_log and not _archives_log(kit.rpo):
         result.differences.append("On new hosts, a takeover with this kit's vault_rpo turns the log archive off.")
 
 
 def _archives_log(rpo: int) -> bool:
     return bool(Objective.from_seconds(rpo).log)
-
-
-def _iter_differences(record: KitRecord, kit: Edition) -> Iterator[str]:
-    changed = list_changed(kit.parts, record.parts)
-    if kit.versions and record.versions and kit.versions != record.versions:
-        yield _describe_versions(record, kit)
-    for name in changed:
-        yield f"vault_rpo ({record.rpo}s, here {kit.rpo}s)" if name == "rpo" else SUBJECTS[name]
-
-
-def _iter_earlier_differences(
-    record: KitRecord, kit: Edition, readings: Sequence[_Reading], *, had_log: bool
-) -> Iterator[str]:
-    """A record from before 1.4.0 has no revision, and may be older than the kit. Yield only what shows it is newer."""
-    recorded = max(map(parse_version, record.versions), default=())
-    if kit.versions and recorded > max(map(parse_version, kit.versions)):
-        yield _describe_versions(record, kit)
-    if had_log:
-        yield "the log archive"
-    if kit.node_ids and any(_has_replaced_nodes(reading.store, record, kit) for reading in readings):
-        yield SUBJECTS["nodes"]
-
-
-def _describe_versions(record: KitRecord, kit: Edition) -> str:
-    return f"the version ({' and '.join(record.versions):.100}, here {' and '.join(kit.versions)})"
-
-
-def _has_log(store: Store) -> bool:
-    with suppress(FileError), isolate_store(store):
-        return bool(store.list_folder(f"{LOG_FOLDER}/"))
-    return False
-
-
-def _has_replaced_nodes(store: Store, record: KitRecord, kit: Edition) -> bool:
-    """The record has only hashes. If they fit the newest snapshot, its manifest has the IDs of the nodes."""
-    nodes: Sequence[str] = []
-    with suppress(FileError), isolate_store(store):
-        newest = next((one for one in store.list_snapshots() if one.has_manifest), None)
-        manifest = store.read_manifest(newest.name) if newest else None
-        nodes = get_passport(manifest)["nodes"] if manifest else []
-    if not record.nodes or compare(record, None, nodes):
-        return False
-    recorded, own = {node.rpartition(" ")[0] for node in nodes}, set(kit.node_ids)
-    # A current kit can have fewer nodes, from a partial inventory, or more, with a stopped second site.
-    return bool(recorded - own and own - recorded)
 
 
 def advise_after_takeover(staleness: Staleness, stores: Sequence[StoreSpec], *, archives_log: bool) -> list[str]:

@@ -129,7 +129,7 @@ class Rehearsal:
             reader = VaultClient(replace(client.connection, namespace=recovery.canary_namespace or None), session.token)
             problems = [check_secret(reader, path).problem for path in recovery.canaries]
         except VaultError as error:
-            return Check(FAILED, f"{error} Run protect_vault, and replace your copies of the kit.", _PROTECT)
+            return Check(FAILED, f"{error} Run protect_vault.", _PROTECT)
         # A token of a namespace cannot test the mounts of the root namespace.
         client.token = None if recovery.login_namespace else session.token
         if any(problems):

@@ -23,7 +23,9 @@ from ...vault_api.nodes.operator import find_missing_permissions
 from ...vault_api.own_objects import (
     AUTH_MOUNT,
     CANARY,
+    KIT,
     KV_MOUNT,
+    KV_SECRETS,
     MARK,
     RECOVERY,
     RESTORE_TEST,
@@ -58,8 +60,9 @@ ADMINISTRATOR: Rules = {
     **{f"{role_path(role)}/secret-id{end}": "update" for role in ROLES for end in ("", "/lookup")},
 }
 _WRITE_CANARY: Rules = {_CANARY_PATH: "create read update"}
+KEEP_KIT: Rules = {KIT.replace("/", "/data/", 1): "create read update"}
 SETUP = "setup"
-"""A login that exists only while it writes the canary, for an administrator who may not do that."""
+"""A login that exists only while it uses our KV mount, for an administrator who may not do that."""
 _MANAGE_SETUP: Rules = {
     **dict.fromkeys((f"sys/policies/acl/{get_policy_name(SETUP)}", role_path(SETUP)), "create update delete"),
     f"{role_path(SETUP)}/role-id": "read",
@@ -123,7 +126,7 @@ WRITE_CANARY = Change(f"Write the canary {CANARY}", _CANARY_PATH, {"data": _CANA
 def check_permissions(client: VaultClient) -> None:
     """Raise ProtectionError with the policy that the token lacks, or VaultError."""
     needs_canary = find_missing_permissions(client, _MANAGE_SETUP)
-    require_permissions(client, {**ADMINISTRATOR, **_WRITE_CANARY} if needs_canary else ADMINISTRATOR)
+    require_permissions(client, {**ADMINISTRATOR, **_WRITE_CANARY, **KEEP_KIT} if needs_canary else ADMINISTRATOR)
 
 
 def require_permissions(client: VaultClient, needed: Rules) -> None:
@@ -246,8 +249,9 @@ def _plan_mount(client: VaultClient, mount: Optional[Mapping[str, Any]]) -> Iter
     elif _get_kind(mount) != "kv2":
         yield name
     elif mount.get("description") != MARK:
-        has_only_canary = list_if_allowed(client, f"{KV_MOUNT}/metadata") in (set(), {"canary"})
-        is_same = has_only_canary and read_canary(client) in (None, _CANARY_DATA)
+        secrets = list_if_allowed(client, f"{KV_MOUNT}/metadata")
+        has_only_ours = secrets is not None and secrets <= KV_SECRETS
+        is_same = has_only_ours and read_canary(client) in (None, _CANARY_DATA)
         yield Change(f"Adopt {name}", f"{path}/tune", {"description": MARK}) if is_same else name
 
 
@@ -296,17 +300,18 @@ def _plan_roles(client: VaultClient, mount: Optional[Mapping[str, Any]]) -> Iter
 
 def apply(client: VaultClient, change: Change) -> None:
     """Send the request of a change. Raises VaultError."""
-    if change is WRITE_CANARY and find_missing_permissions(client, _WRITE_CANARY):
-        with _log_in_for_setup(client) as writer:
-            _send(writer, change)
-    else:
-        _send(client, change)
+    with reaching(client, _WRITE_CANARY if change is WRITE_CANARY else {}) as writer:
+        _send(writer, change)
 
 
 @contextmanager
-def _log_in_for_setup(client: VaultClient) -> Iterator[VaultClient]:
+def reaching(client: VaultClient, rules: Rules) -> Iterator[VaultClient]:
+    """Yield the administrator's client if it has these permissions, or else one of SETUP. Raises VaultError."""
+    if not (rules and find_missing_permissions(client, rules)):
+        yield client
+        return
     policy_name = get_policy_name(SETUP)
-    policy = format_rules({**_WRITE_CANARY, "auth/token/revoke-self": "update"})
+    policy = format_rules({**rules, "auth/token/revoke-self": "update"})
     try:
         client.request("POST", f"sys/policies/acl/{policy_name}", json={"policy": f"# {MARK}\n{policy}"})
         client.request("POST", role_path(SETUP), json=approle.snapshot_role(policy_name, [], 0))

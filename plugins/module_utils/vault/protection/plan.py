@@ -50,6 +50,7 @@ class Answers:
         target: the place of the CronJob.
         heartbeat_ca: the certificates that verify `heartbeat_url`, or "" for those of the system.
         skips_shares: the user has answered the question for the key shares with nothing.
+        skips_heartbeat: the same for the heartbeat. The kit remembers that.
         exposures: the risks of exposure.py. A takeover has None, because it tests nothing.
         starts_locking: a store can lock, but its snapshots so far are not locked.
         node_checks_lock: only the nodes have access to a bucket, so one of them tests it once it has its agent.
@@ -65,6 +66,7 @@ class Answers:
     heartbeat_ca: str = ""
     key_shares: Sequence[str] = ()
     skips_shares: bool = False
+    skips_heartbeat: bool = False
     exposures: Sequence[Risk] | None = None
     starts_locking: bool = False
     node_checks_lock: bool = False

@@ -8,7 +8,7 @@ from __future__ import annotations
 import os
 import platform
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -38,7 +38,7 @@ from .destinations.outlook import look_ahead
 from .destinations.store_choice import StoreChoice
 from .destinations.weakening import list_weakenings
 from .for_kit.kit_options import PREVIOUS, describe_kit
-from .for_kit.saved_agent import KIT_KEY
+from .for_kit.saved_agent import KIT_KEY, NO_HEARTBEAT
 from .former_hosts import plan_cleanup
 from .hosts.plans import HostPlanner, ask_test_node, describe_pod_proof
 from .observation import (
@@ -61,6 +61,8 @@ from .questions import Interview
 from .run import Run
 from .work import ControllerPlan, HostPlan, Work
 
+RecallKit = Callable[[Run, VaultClient, str], Run]
+"""Gets the ID of the cluster, and returns the run once its directory has the cluster's newest kit."""
 _PLACEHOLDER = {"auth_method": "approle", "role_id": "new", "secret_id": "new"}
 _NO_SNAPSHOT = "vault_snapshot_verify is false, so this run takes no snapshot. Run it again after the first one"
 _NO_KIT_KEY = "Only the nodes have access to the bucket. A recovery needs a login to it that works without Vault."
@@ -79,7 +81,8 @@ class Preparation:
         done: the changes so far.
     """
 
-    def __init__(self, run: Run, client: VaultClient) -> None:
+    def __init__(self, run: Run, client: VaultClient, recall_kit: RecallKit = lambda run, *_cluster: run) -> None:
+        self._recall_kit = recall_kit
         self.interview = Interview(run)
         self.done: list[str] = []
         self._run, self._reader = run, Reader(client, may_log_in=not run.check_mode)
@@ -111,6 +114,8 @@ class Preparation:
         cluster = observe_cluster(run, reader)
         own_connection.check_client_certificates(reader.admin.connection, run.agents)
         changes = self._plan_objects()
+        run = self._recall_kit(run, reader.admin, str(cluster.health.cluster_id))
+        self.interview = Interview(run)
         password, kit = self.interview.open_kit(str(cluster.health.cluster_id))
         run = self._run = replace(run, kit=kit)
         log_archive.check(run, cluster)
@@ -246,9 +251,9 @@ class Preparation:
             return plan
         agents = run.merge_agents()
         has_decided = any("vault_snapshot_heartbeat" in variables for variables in (run.variables, *agents))
-        if agents and not plan.is_watched and not has_decided:
+        if agents and not (plan.is_watched or has_decided or run.kit.get(NO_HEARTBEAT)):
             url, certificates = self.interview.ask_heartbeat(answers.stores)
-            answers = replace(answers, heartbeat_url=url, heartbeat_ca=certificates)
+            answers = replace(answers, heartbeat_url=url or "", heartbeat_ca=certificates, skips_heartbeat=url == "")
         if question := _SHARE_QUESTIONS.get(plan.share_use):
             if plan.sandbox.host:
                 question += f" on {plan.sandbox.host.name}"

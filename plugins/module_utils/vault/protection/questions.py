@@ -131,8 +131,8 @@ class Interview:
                 return ca_file, ""
         return "", problem
 
-    def ask_heartbeat(self, stores: Sequence[StoreSpec]) -> tuple[str, str]:
-        """Return a URL that has accepted a ping, and the certificates of its CA if it needs them. Each may be ""."""
+    def ask_heartbeat(self, stores: Sequence[StoreSpec]) -> tuple[str | None, str]:
+        """Return a URL that has accepted a ping, "" or None as `ask` does, and the certificates that it needs."""
 
         def ping(ca_file: str) -> str:
             problem = heartbeat.ping({"url": url, "ca_cert": ca_file} | proxy, success=True) or ""
@@ -146,4 +146,4 @@ class Interview:
                 return url, read_certificates(Path(ca_file)).decode() if ca_file else ""
             route = "the store's proxy" if proxy else "no proxy"
             self._run.say(f"{problem} The test used {route}. To choose one, set vault_snapshot_heartbeat with proxy.")
-        return "", ""
+        return url, ""

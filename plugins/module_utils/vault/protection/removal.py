@@ -15,7 +15,7 @@ from ...settings.parsers import to_bool
 from ...vault_api.client import VaultClient
 from ...vault_api.login import approle
 from ...vault_api.nodes.health import read_health
-from ...vault_api.own_objects import AUTH_MOUNT, KV_MOUNT, MARK, ROLES, get_policy_name, get_role_path
+from ...vault_api.own_objects import AUTH_MOUNT, KV_MOUNT, KV_SECRETS, MARK, ROLES, get_policy_name, get_role_path
 from ..node.agent.jobs import ADDED_STORES
 from . import access
 from .nodes import Host
@@ -122,10 +122,10 @@ def _add_canary(removal: Removal, client: VaultClient) -> None:
     if not _is_marked(client, "sys/mounts", KV_MOUNT):
         return
     secrets = access.list_if_allowed(client, f"{KV_MOUNT}/metadata")
-    if secrets and secrets != {"canary"}:
+    if secrets and not secrets <= KV_SECRETS:
         removal.remarks.append(Note(f"The mount {KV_MOUNT}/ stays, because it has other secrets than the canary."))
         return
-    content = "ALL its secrets, which this token cannot list" if secrets is None else "the canary"
+    content = "ALL its secrets, which this token cannot list" if secrets is None else "the canary and the kit's key"
     removal.objects[f"sys/mounts/{KV_MOUNT}"] = f"the mount {KV_MOUNT}/, with {content}"
 
 

@@ -54,7 +54,6 @@ class Gap(Enum):
     WRITING_KEY = (
         "The kit has only its own key for the store, not the key with which the agents write (vault_store_credentials)."
     )
-    LASTING_PLACE = "The kit's directory may be deleted with the job of ansible-runner."
     WRITE_ACCESS = "The kit's directory is not writable."
 
 

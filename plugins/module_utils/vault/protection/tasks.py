@@ -70,16 +70,26 @@ def write_kit_record(task: HostTask, record: dict[str, Any], name: str = "") -> 
     """
     if task.check_mode:
         return {"problems": []}
-    command = [AGENT, "kit-record"]
-    if name:
-        command.append(f"--config=/etc/custodes/snapshot-{name}/snapshot.json")
-    status, out, error = task.run_program(command, stdin=json.dumps(record))
-    try:
-        result = dict(load_json(out))
-    except DataError:
-        result = {"problems": [f"{AGENT} has ended with status {status}: {error.strip()}"]}
+    result = _ask_agent(task, name, record)
     for problem in result["problems"]:
         text = f"Cannot record the kit, so its copies may be misjudged until protect_vault succeeds. {problem}"
         task.report(OpenPoint(text))
     task.report(*map(load_remark, result.pop(REMARKS, ())))
     return result
+
+
+@on_host
+def put_kit_content(task: HostTask, content: dict[str, Any], name: str = "") -> dict[str, Any]:
+    """Let the agent `name` call `kit_upkeep.put_everywhere`. Return ``changed`` if a store has lacked the content."""
+    return _ask_agent(task, name, {"content": content})
+
+
+def _ask_agent(task: HostTask, name: str, request: dict[str, Any]) -> dict[str, Any]:
+    command = [AGENT, "kit-record"]
+    if name:
+        command.append(f"--config=/etc/custodes/snapshot-{name}/snapshot.json")
+    status, out, error = task.run_program(command, stdin=json.dumps(request))
+    try:
+        return dict(load_json(out))
+    except DataError:
+        return {"problems": [f"{AGENT} has ended with status {status}: {error.strip()}"]}

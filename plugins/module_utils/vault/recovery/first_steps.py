@@ -75,7 +75,7 @@ def _read_servers(context: Context) -> RebuildRun:
         )
     if kit is None:
         return RebuildRun()
-    saved = read_servers(kit)
+    saved = read_servers(context.inventory.earlier_kit or kit)
     return RebuildRun(saved.servers, saved.stored, saved.own_pki)
 
 

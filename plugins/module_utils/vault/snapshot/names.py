@@ -16,6 +16,7 @@ ESCROW_FOLDER = "escrow"
 LOG_FOLDER = "log"
 """Folder of a store with the archive of the Raft log."""
 SERVER_FILES_FOLDER = "server-files"
+KIT_FOLDER = "kit"
 
 UNKNOWN_TIME = datetime.fromtimestamp(0, timezone.utc)
 """The time of a snapshot whose age is unknown. It sorts before every real time, and `format_taken_at` hides it."""

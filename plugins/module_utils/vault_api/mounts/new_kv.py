@@ -15,12 +15,11 @@ from ..client import VaultClient
 _UPGRADE_SECONDS = 30
 
 
-def write_when_ready(client: VaultClient, path: str, body: Mapping[str, Any]) -> None:
-    """Send a POST request. A new KV mount refuses requests until it has prepared its storage. Raises VaultError."""
+def write_when_ready(client: VaultClient, path: str, body: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the response to a POST request, which a new KV mount refuses for a while. Raises VaultError."""
     for _attempt in attempts(_UPGRADE_SECONDS, 0.1):
         try:
-            client.request("POST", path, json=dict(body))
-            return
+            return client.request("POST", path, json=dict(body))
         except VaultApiError as error:
             if error.status != 400:
                 raise

@@ -10,6 +10,7 @@ import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import VARIABLES
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.sealing import get_generation
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.servers import SavedServers
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import discovery
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.questions import ask_for_token
@@ -109,19 +110,39 @@ def test_the_token_for_a_dead_vault_addr_goes_only_to_the_same_cluster(read_run,
 @pytest.mark.parametrize(
     ("changes", "is_outdated"),
     [
-        ({"variables": {**REQUEST.variables, "vault_recovery_rpo": 60}}, True),
-        ({"audit_logs": ["/var/log/audit.log"]}, False),
+        ({"variables": {**REQUEST.variables, "vault_recovery_rpo": 60}}, False),
+        ({"variables": {"vault_recovery_store": {**STORE, "log_key": "0" * 64}}}, False),
+        ({"variables": {"vault_recovery_store": {**STORE, "bucket": "other"}}}, True),
+        ({"variables": {"vault_recovery_store": {**STORE, "ca_cert": CERTIFICATE}}}, True),
         ({"variables": {"vault_recovery_store": {**STORE, "secret_key": "rotated"}}}, True),
-        ({"variables": {**REQUEST.variables, "vault_recovery_ca_cert": CERTIFICATE}}, True),
-        ({"hosts": {"vault-1": {"vault_api_addr": "https://new:8200"}}}, True),
-        ({"servers": SavedServers()}, True),
+        ({"variables": {**REQUEST.variables, "vault_recovery_ca_cert": CERTIFICATE}}, False),
+        ({"hosts": {"vault-1": {"vault_api_addr": "https://new:8200"}}}, False),
+        ({"servers": SavedServers()}, False),
     ],
 )
-def test_copies_are_outdated_only_by_what_a_recovery_needs(kit, changes, is_outdated):
-    kit.read("password")
+def test_copies_need_replacing_only_if_they_cannot_fetch(kit, changes, is_outdated):
+    kit.write("password", asdict(REQUEST))
+    before = kit.fingerprint("password")
     plant(current_kit.ROOT, {"plugins/modules/newer.py": ""})
     assert kit.write("password", {**asdict(REQUEST), **changes})["changed"]
-    assert bool(kit.advise_on_copies("password", kit.fingerprint)) == is_outdated
+    assert bool(kit.advise_on_copies("password", before)) == is_outdated
+
+
+def test_the_conversion_and_a_new_password_give_the_kit_a_new_key(kit):
+    released = kit.fingerprint("password")
+    kit.may_convert = False
+    kit.write("password", asdict(REQUEST))
+    assert kit.read_key("password") == ""
+    kit.may_convert = True
+    kit.write("password", asdict(REQUEST))
+    assert kit.advise_on_copies("password", released)
+    key, converted = kit.read_key("password"), kit.fingerprint("password")
+    assert not kit.write("password", asdict(REQUEST))["changed"]
+    file = kit.path / VARIABLES
+    file.write_text(Cipher("new").encrypt(Cipher().decrypt(file.read_text())))
+    kit.write("new", asdict(REQUEST))
+    assert get_generation(kit.read_key("new")) > get_generation(key) > 0
+    assert kit.advise_on_copies("new", converted)
 
 
 @pytest.mark.parametrize(
@@ -133,12 +154,10 @@ def test_protect_asks_for_a_token_only_if_it_has_no_login(admin, token, tmp_path
     assert ask_for_token(site).admin.get("token") == token
 
 
-def test_a_takeover_reports_that_it_cannot_update_a_kit_in_the_directory_of_a_job(kit, variables, monkeypatch):
-    kit.write("password", asdict(REQUEST))
+def test_a_job_may_update_a_kit_that_it_will_lose_but_may_not_create_one(kit, variables, monkeypatch):
     (kit.path.parent / "project").mkdir()
     monkeypatch.setenv("AWX_ISOLATED_DATA_DIR", f"{kit.path.parent}/artifacts/7")
     in_job = current_kit.CurrentKit(None, variables)
-    assert Gap.LASTING_PLACE in in_job.list_takeover_gaps()
-    assert not in_job.write("password", asdict(REQUEST))["changed"]
+    assert in_job.write("password", {**asdict(REQUEST), "cluster_name": "other"})["changed"]
     with pytest.raises(current_kit.ConfigError, match="vault_kit_directory"):
-        in_job.write("password", {**asdict(REQUEST), "cluster_name": "other"})
+        in_job.require_lasting_place()

@@ -127,14 +127,13 @@ def test_check_mode_and_a_second_run_change_nothing(write, path):
     assert load_hosts(path) == HOSTS
 
 
-def test_a_ca_file_that_a_rotation_has_changed_makes_a_new_revision(write, path):
+def test_a_ca_file_that_a_rotation_has_changed_is_no_damage(write, path):
     write()
     before = json.loads((path / "kit.json").read_text())
     (path / "vault-ca.pem").write_text("both roots")
-    for _run in range(2):
-        kit.record_ca_files(path, ["vault-ca.pem"])
+    kit.record_ca_files(path, ["vault-ca.pem"])
     after = json.loads((path / "kit.json").read_text())
-    assert after["revisions"][:-1] == before["revisions"]
+    assert kit.list_damaged(path) == []
     assert after["files"] == {**before["files"], "vault-ca.pem": hashlib.sha256(b"both roots").hexdigest()}
 
 

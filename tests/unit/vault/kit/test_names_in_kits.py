@@ -15,13 +15,14 @@ from unit.vault.kit.test_kit import Cipher, path, read_all, source, write  # noq
 from unit.vault.kit.test_released_kit import RELEASED, get_password, plant_sample
 
 COMMITS = sorted(kit.parent.name for kit in RELEASED.glob("*/kit"))
-NAME = r"custodes\.security_dr\.(\w+)"
+NAME = r"custodes\.security_dr\.(?:plays\.)?(\w+)"
 PLACES = {
     rf"\| {NAME}": "plugins/filter/{}.py",
     rf"lookup\('{NAME}": "plugins/lookup/{}.py",
     rf"stdout_callback = {NAME}": "plugins/callback/{}.py",
     rf"vars_plugins_enabled = .*{NAME}": "plugins/vars/{}.py",
-    rf"import_playbook: {NAME}": "playbooks/{}.yml",
+    r"import_playbook: custodes\.security_dr\.(\w+)\s": "playbooks/{}.yml",
+    r"import_playbook: custodes\.security_dr\.plays\.(\w+)": "playbooks/plays/{}.yml",
     rf"ansible-playbook .*{NAME}": "playbooks/{}.yml",
     r"_kit_playbook', '(\w+)": "playbooks/{}.yml",
 }

@@ -356,7 +356,7 @@ def test_the_open_points_of_the_job_reach_the_controller(monkeypatch, phase, rem
     kubectl.run.return_value = json.dumps({"changed": False, "problems": [], "remarks": remarks})
     pod = {"metadata": {"name": "task"}, "status": {"phase": phase}}
 
-    def run_agent(_kubectl, _arguments, result, failure):
+    def run_agent(_kubectl, _arguments, result, failure, _text):
         return record.job._read_result(kubectl, pod, result, failure)
 
     monkeypatch.setattr(record.job, "run_agent", run_agent)

@@ -3,22 +3,27 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Real playbooks in a real kit, with directory stores and without a cluster."""
 
+import json
 import os
+import shutil
 import subprocess
 import sys
 import time
 
 import pytest
+import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.kit_record import (
     describe_kit,
     write_kit_record,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.directory import write_kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.sealing import new_key
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.files import ROOT
 from lab.stores import open_store
 from unit.closed_port import CLOSED
 from unit.vault.kit.test_kit import Cipher
+from unit.vault.kit.test_published import publish
 
 pytestmark = pytest.mark.slow
 
@@ -64,6 +69,31 @@ def run(kit, *arguments):
 @pytest.mark.parametrize("playbook", ["recover-vault.yml", "protect-vault.yml"])
 def test_the_playbook_reports_that_the_backups_have_moved_back(kit, playbook):
     assert "The backups have moved back" in run(kit, playbook)
+
+
+def test_a_copy_runs_with_the_variables_and_the_nodes_of_the_newest_content(tmp_path):
+    store = {"type": "filesystem", "path": str(tmp_path)}
+    key, copy = new_key(), tmp_path / "copy"
+
+    def write(host, **variables):
+        hosts = {host: {"vault_api_addr": f"https://{CLOSED}", "ansible_connection": "local"}}
+        request = Request("id", "prod", {"vault_recovery_store": store, **variables}, hosts, key=key)
+        write_kit(tmp_path / "kit", request, Cipher(), ROOT, check_mode=False)
+
+    write("lost", vault_recovery_auth={"secret_id": "first"}, vault_protect_spare_auth={"secret_id": "dropped"})
+    shutil.copytree(tmp_path / "kit", copy)
+    write("added", vault_recovery_auth={"secret_id": "second"}, vault_recovery_rpo=60)
+    publish(tmp_path / "kit", key, store)
+    (tmp_path / "password").write_text("password")
+    (copy / "group_vars/all/local.yml").write_text("vault_recovery_rpo: 5")
+    has_login = "hostvars.added.vault_recovery_auth.secret_id == 'second'"
+    facts = f"[groups.vault, {has_login}, vault_protect_spare_auth, vault_recovery_rpo]"
+    play = {"hosts": "localhost", "gather_facts": False, "tasks": [{"fail": {"msg": f"{{{{ {facts} | to_json }}}}"}}]}
+    fetch = yaml.safe_load((copy / "recover-vault.yml").read_text())[0]
+    (copy / "show.yml").write_text(json.dumps([fetch, play]))
+    output = run(copy, "show.yml")
+    assert '[["added"], true, {}, 5]' in output
+    assert "It changes the nodes, logins or keys, settings." in output
 
 
 def test_an_inventory_without_addresses_gets_advice(kit):

@@ -140,7 +140,7 @@ def test_a_kit_from_before_the_log_archive_is_old_and_the_record_has_no_secret(s
     site.back_up_to("a", vault_rpo="10s")
     found = site.check("a", old)
     assert (found.is_old, found.had_log, found.moved_to) == (True, True, [])
-    assert "10s" in found.findings[0]
+    assert "turns the log archive off" in found.findings[1]
     for secret in (site.kit["vault_recovery_store"]["log_key"], site.kit["vault_recovery_auth"]["secret_id"]):
         assert secret not in (tmp_path / "a" / RECORD).read_text()
 
@@ -153,41 +153,10 @@ def test_a_kit_stays_current_after_a_rerun_and_after_an_update_that_the_store_ha
         assert site.check("a", kit).findings == []
 
 
-@pytest.mark.parametrize(
-    ("changes", "subject"),
-    [
-        ({"variables": {"vault_recovery_ca_cert": CERTIFICATE}}, "the CA"),
-        ({"variables": {"vault_recovery_auth": {"secret_id": "new"}}}, "logins"),
-        ({"hosts": {"new": {"vault_api_addr": "https://new:8200"}}}, "the nodes"),
-        ({"audit_logs": ["/only/on/the/page"]}, None),
-    ],
-)
-def test_the_warning_names_the_newer_kit_and_the_difference(write, path, tmp_path, changes, subject):  # noqa: F811
-    write()
-    old = read_edition(shutil.copytree(path, tmp_path / "copy"))
-    write(**changes)
-    new, stores = read_edition(path), [as_store(tmp_path)]
-    moves.write_from_controller([], specs(stores), describe_record(new))
-    findings = check_staleness(specs(stores), old).findings
-    assert [subject in one and new.revisions[-1] in one for one in findings] == ([True] if subject else [])
-
-
-@pytest.mark.parametrize(
-    ("changes", "has_key", "is_old"),
-    [
-        ({}, True, False),
-        ({}, False, True),
-        ({"versions": ["2.6.0"]}, True, True),
-        ({"versions": ["2.8.0"]}, True, False),
-        ({"node_ids": ["replaced"]}, True, True),
-        ({"node_ids": ["old-1.vault.test", "stopped-site"]}, True, False),
-    ],
-)
-@pytest.mark.parametrize("commit", ["2a401dbb", "32a75d5d"])
-def test_a_released_kit_and_record_show_what_they_can(path, tmp_path, commit, changes, has_key, is_old):  # noqa: F811
-    plant_sample(path, commit)
-    store = {**as_store(copy(commit, "snapshot_store", tmp_path)), "log_key": "0" * 64 if has_key else None}
-    assert check_staleness([spec(store)], read_edition(path)._replace(**changes)).is_old == is_old
+def test_a_released_copy_finds_a_part_that_differs_in_the_record_of_a_converted_kit(site, tmp_path):
+    """Its own code calls it old only for that reason."""
+    site.back_up_to("a")
+    assert json.loads((tmp_path / "a" / RECORD).read_text())["parts"]["secrets"]
 
 
 @pytest.mark.parametrize(("changes", "is_old"), [({}, False), ({"revisions": ["0123456789abcdef"]}, True)])

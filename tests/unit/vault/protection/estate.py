@@ -21,6 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.history import EMPTY
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.directory import write_kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.sealing import new_key
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent.jobs import ADDED_STORES, SECRET_ID
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import (
     access,
@@ -60,6 +61,7 @@ from tools.checkout import ROOT
 
 CA = ROOT / "tests/released/e9f57ceb/kit/vault-ca.pem.txt"
 ADDRESSES = {"a": "192.0.2.11", "b": "192.0.2.12", "tester": "192.0.2.20"}
+KEY = new_key()
 PODS = {"namespace": "vault", "statefulset": "vault"}
 SEAL = {"seals": {"awskms": {"kms_key_id": "seal"}}}
 
@@ -159,7 +161,9 @@ class Estate:
         return next(found, None)
 
     def _write_kit(self, _password, options):
-        write_kit(self.kit_path, Request(**options), PlainCipher(), self.directory / "source", check_mode=False)
+        write_kit(
+            self.kit_path, Request(**options, key=KEY), PlainCipher(), self.directory / "source", check_mode=False
+        )
 
     def _list_hosts(self, names, variables):
         return [Host(name, variables, self.facts[name]) for name in names]

@@ -23,8 +23,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 from lab.recovery_settings import make_terminal
 from lab.stores import spec
 
-OLD = Edition("id", ["first"], {"stores": "a"}, 1800, [], [], [])
-NEW = OLD._replace(revisions=["first", "second"], parts={"stores": "b"})
+OLD = Edition("id", ["first"], 1800, [])
+NEW = OLD._replace(revisions=["first", "second"])
 
 
 @pytest.fixture

@@ -150,8 +150,8 @@ def iter_exposures(options: StoreSpec, current: Collection[str]) -> Iterator[str
         if not is_program:
             yield (
                 f"An earlier run has uploaded {folder.label}/{copy.name}, which may be a script or a key from the "
-                "plugin directory. Its name begins with the file's SHA-256. Change any secret in that file, replace "
-                "the copies of the kit, and delete the object with all its versions."
+                "plugin directory. Its name begins with the file's SHA-256. Change any secret in that file, "
+                "and delete the object with all its versions."
             )
 
 

@@ -12,7 +12,7 @@ from typing import Any, cast
 from ....base.errors import ProtectionError, S3Error, StoreError
 from ....base.hiding.secret_values import clean_secrets
 from ....settings.declaration import Options
-from ...snapshot.names import ESCROW_FOLDER, SERVER_FILES_FOLDER
+from ...snapshot.names import ESCROW_FOLDER, KIT_FOLDER, SERVER_FILES_FOLDER
 from ...stores import open_store
 from ...stores.base import KIT_RECORD, MANIFEST_SUFFIX
 from ...stores.credentials import QUESTIONS, is_refusal
@@ -83,7 +83,7 @@ def iter_read_problems(stores: Sequence[StoreSpec]) -> Iterator[str]:
 
 def _read_like_a_recovery(options: StoreSpec) -> None:
     """Each kind of object may have its own KMS key. Before the first snapshot, the probe of the lock replaces it."""
-    for place in (options, options.in_folder(ESCROW_FOLDER), options.in_folder(SERVER_FILES_FOLDER)):
+    for place in (options, *map(options.in_folder, (ESCROW_FOLDER, KIT_FOLDER, SERVER_FILES_FOLDER))):
         # The wrappers of a store pass these members on.
         store: VersionedStore = cast(Any, open_store(place))
         names = [PROBE, KIT_RECORD + MANIFEST_SUFFIX] if place is options else []

@@ -16,7 +16,7 @@ from ....report.risks import Risk
 from ....vault_api.client import VaultClient
 from ...backup.download import SNAPSHOT_API
 from ...backup.forecast import Usage, forecast_recommended, forecast_store
-from ...snapshot.names import ESCROW_FOLDER, SERVER_FILES_FOLDER
+from ...snapshot.names import ESCROW_FOLDER, KIT_FOLDER, SERVER_FILES_FOLDER
 from ...stores import open_store
 from ...stores.s3_encryption import open_for_tests
 from ...stores.s3_lock import BucketRule, read_lock_settings
@@ -70,11 +70,13 @@ def look_ahead(plan: Plan, agents: Sequence[HostSettings | PodSettings], reader:
 
 
 def _count_lasting(plan: Plan, store: StoreSpec, programs: Collection[int]) -> int:
-    """Return the bytes of all programs and escrow snapshots after this run. The forecast adds the current escrow."""
+    """Return the bytes of the programs, the kit and the escrow snapshots. The forecast adds the current escrow."""
     saved, escrows = (_list_sizes(store, folder) for folder in (SERVER_FILES_FOLDER, ESCROW_FOLDER))
     # age adds a little to the size.
     new = [size for size in programs if not any(math.isclose(size, one, rel_tol=0.001) for one in saved)]
-    return sum(saved) + sum(new) + sum(escrows if plan.needs_escrow else escrows[1:])
+    return (
+        sum(saved) + sum(new) + sum(_list_sizes(store, KIT_FOLDER)) + sum(escrows if plan.needs_escrow else escrows[1:])
+    )
 
 
 def _list_sizes(store: StoreSpec, folder: str) -> list[int]:

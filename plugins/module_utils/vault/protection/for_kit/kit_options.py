@@ -31,6 +31,7 @@ from .saved_agent import (
     HEARTBEAT,
     HEARTBEAT_CA,
     KIT_KEY,
+    NO_HEARTBEAT,
     POD_HEARTBEAT,
     SavedAgent,
     lacks_writing_key,
@@ -83,6 +84,7 @@ def _list_stores(plan: Plan, since: str) -> Options:
         KIT_KEY: answers.kit_keys[0],
         FURTHER_KEYS: {store.label: _needs_writing_key(plan, store) for store, key in further if key},
         HEARTBEAT_CA: plan.heartbeat_ca,
+        NO_HEARTBEAT: answers.skips_heartbeat or run.kit.get(NO_HEARTBEAT),
         ACCEPTED: plan.accepted_risks,
         HISTORY: describe_history(answers.history),
     }

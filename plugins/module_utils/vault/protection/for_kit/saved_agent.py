@@ -30,6 +30,8 @@ FURTHER_CREDENTIALS = "further_store_credentials"
 """The field of a takeover's request with the agents' keys for those stores, by label."""
 HEARTBEAT_CA = "vault_protect_heartbeat_ca"
 """The certificates that verify a heartbeat URL from the prompt."""
+NO_HEARTBEAT = "vault_protect_skips_heartbeat"
+"""True if the operator has left the question for a heartbeat empty, so that no run asks it again."""
 _APART = {
     "vault_rpo": "vault_recovery_rpo",
     "vault_escrow_stores": "vault_escrow_stores",

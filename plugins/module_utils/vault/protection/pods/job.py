@@ -17,7 +17,7 @@ from ....base.text import escape_line
 from ....net.kubectl import Kubectl
 from ....net.kubectl_objects import apply_objects, list_objects, send_objects
 from ....net.kubernetes_objects import CANNOT_START, describe_state, get_container_state
-from .manifest import LABELS, NAME, Object, build_command, get_pod, get_volumes
+from .manifest import LABELS, NAME, Object, build_command, get_pod, get_volumes, name_revision
 
 _SELECTOR = f"--selector=app.kubernetes.io/name={NAME}"
 _TESTED = "custodes/tested-with"
@@ -26,6 +26,8 @@ _WARNING_SECONDS = 20
 """Kubernetes also warns about conditions that pass, such as a Secret that the kubelet does not know yet."""
 _START_SECONDS = 600
 _COMMAND_SECONDS = 300
+_PART_BYTES = 900_000
+"""A ConfigMap holds 1 MiB."""
 _NEW_NODE = ("TriggeredScaleUp", "Nominated")
 """The events of the Cluster Autoscaler and of Karpenter."""
 
@@ -76,18 +78,36 @@ def run_job(kubectl: Kubectl) -> str:
     return snapshot
 
 
-def run_agent(kubectl: Kubectl, arguments: Sequence[str], result: str, failure: str) -> str:
+def run_agent(kubectl: Kubectl, arguments: Sequence[str], result: str, failure: str, text: str = "") -> str:
     """Run another command of the agent, with the CronJob's identity and configuration.
 
     Args:
         result: a pattern for the start of a line in the log. The function returns its first group.
         failure: the outcome for the error, after "its Job".
+        text: ASCII that is too long for an argument. The option --parts names a directory with its parts.
     """
     job = read_cronjob(kubectl)["spec"]["jobTemplate"]
     agent = next(one for one in get_pod(job)["containers"] if one["name"] == "custodes")
-    agent["command"] = build_command(*arguments)
+    parts = [_describe_part(start, text) for start in range(0, len(text), _PART_BYTES)]
+    names = [one["metadata"]["name"] for one in send_objects(kubectl, parts, "create")]
+    agent["command"] = build_command(*arguments, *(["--parts=/opt/parts"] if names else []))
+    if names:
+        agent["volumeMounts"].append({"name": "parts", "mountPath": "/opt/parts", "readOnly": True})
+        sources = [{"configMap": {"name": name}} for name in names]
+        get_pod(job)["volumes"].append({"name": "parts", "projected": {"sources": sources}})
     spec = {**job["spec"], "activeDeadlineSeconds": _COMMAND_SECONDS}
-    return _run(kubectl, "task", spec, result, failure)
+    try:
+        return _run(kubectl, "task", spec, result, failure)
+    finally:
+        # `prune` also deletes those of an interrupted run.
+        with suppress(KubectlError):
+            delete(kubectl, [f"configmap/{name}" for name in names])
+
+
+def _describe_part(start: int, text: str) -> Object:
+    part = text[start : start + _PART_BYTES]
+    metadata = {"name": name_revision(part), "labels": LABELS}
+    return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {f"part-{start:010d}": part}}
 
 
 def _run(kubectl: Kubectl, purpose: str, template: Object, result: str, failure: str) -> str:

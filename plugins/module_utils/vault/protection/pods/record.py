@@ -10,6 +10,8 @@ other Helm values do not.
 from __future__ import annotations
 
 import json
+from collections.abc import Mapping
+from typing import Any
 
 from ....base.errors import CustodesError
 from ....base.untrusted import DataError, load_json, sanitize
@@ -36,13 +38,19 @@ def describe(saved: SavedNamespace, nodes: dict[str, str]) -> Options:
     return {**record, "obstacle": obstacle, "has_program": True}
 
 
-def write_with_job(kubectl: Kubectl, record: Options) -> tuple[bool, list[str]]:
+def put_with_job(kubectl: Kubectl, content: Mapping[str, Any]) -> tuple[bool, list[str]]:
+    """Let a Job call `kit_upkeep.put_everywhere`, and return the result."""
+    request = {name: value for name, value in content.items() if name != "token"}
+    return write_with_job(kubectl, {"content": request}, content.get("token", ""))
+
+
+def write_with_job(kubectl: Kubectl, record: Options, token: str = "") -> tuple[bool, list[str]]:
     """Return whether a store has changed, and problems. With a cloud identity, only a pod can write to the stores."""
     arguments = ["kit-record", f"--record={json.dumps(record)}"]
     # The Job also fails with an open point, and the error then quotes its log.
-    failure = "has not written the record or the note of a move"
+    failure = "has not written the kit's content, its record or the note of a move"
     try:
-        line = job.run_agent(kubectl, arguments, r'(\{"changed": .*)', failure)
+        line = job.run_agent(kubectl, arguments, r'(\{"changed": .*)', failure, token)
         answer = sanitize(load_json(line), {"changed": int})
     except (CustodesError, DataError) as error:
         return False, [f"{NO_RECORD} {error}"]

@@ -23,6 +23,7 @@ class Inventory:
 
     Attributes:
         kit: the directory of the kit that the run is inside of.
+        earlier_kit: a directory with the saved servers or the Helm release of the time that the run recovers.
         read_kit_hosts: returns the variables of each host in a group of a kit's own inventory.
         read_former_records: gets the stores of this run, and returns the record in each former store of the kit.
         ask_takeover_keys: returns the secrets that a takeover needs, from the kit or from the operator. Its argument
@@ -31,6 +32,7 @@ class Inventory:
 
     hostvars: Mapping[str, Any] = field(default_factory=dict)
     kit: Path | None = None
+    earlier_kit: Path | None = None
     read_kit_hosts: Callable[[Path, str], Mapping[str, Any]] = lambda _kit, _group: {}
     find_edition: Callable[[], Edition | None] = lambda: None
     read_former_records: Callable[[list[StoreSpec]], Mapping[str, KitRecord]] = lambda _stores: {}

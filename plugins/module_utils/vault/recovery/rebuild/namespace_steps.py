@@ -109,7 +109,7 @@ def plan(context: Context) -> None:
 
 
 def _read_release(context: Context) -> tuple[dict[str, Any], dict[str, Any]]:
-    kit, decrypt = Path(context.journal.get(NamespaceRun).kit), context.decrypt
+    kit, decrypt = context.inventory.earlier_kit or Path(context.journal.get(NamespaceRun).kit), context.decrypt
     chart, values = read_private(kit / CHART, decrypt), read_private(kit / VALUES, decrypt)
     # In the charts of both products, this value overrides the namespace of the release.
     if get_field(values, "global", "namespace"):

@@ -1,0 +1,141 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Let protect_vault begin with the cluster's newest kit, in whatever directory it runs."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from contextlib import suppress
+from dataclasses import replace
+from typing import Any
+
+from ...module_utils.base.errors import ConfigError, FileError, ProtectionError, StoreError
+from ...module_utils.report.model import Note
+from ...module_utils.report.risks import Risk
+from ...module_utils.vault.catalog.kit_content import Revision
+from ...module_utils.vault.kit import directory, sealing
+from ...module_utils.vault.kit.published import Published
+from ...module_utils.vault.kit.stores import list_stores
+from ...module_utils.vault.protection.for_kit import in_vault
+from ...module_utils.vault.protection.for_kit.saved_agent import SavedAgent
+from ...module_utils.vault.protection.questions import Interview
+from ...module_utils.vault.protection.run import Run
+from ...module_utils.vault_api.client import VaultClient
+from . import publishing, this_run
+from .current_kit import CurrentKit
+from .fetching import add_given_key, read_newer
+from .files import read_kit_hosts, read_kit_without_secrets
+from .locked_kit import read_agent_settings, read_edition
+
+_NAME = "vault_snapshot_name"
+
+
+def recall_kit(kit: CurrentKit, run: Run, admin: VaultClient, cluster_id: str) -> Run:
+    """Update the directory of the kit, and return the run with its password. Raises CustodesError."""
+
+    def write_kit(password: str, options: Mapping[str, Any], **keywords: Any) -> None:
+        kit.write(password, options, **keywords)
+        publishing.remember(kit, password, admin)
+
+    exists = kit.read(None, cluster_id)["exists"]
+    entry = in_vault.read(admin, may_log_in=not run.check_mode)
+    this_run.keep("version", entry.version if entry else 0)
+    run = replace(run, write_kit=write_kit)
+    if not (exists or entry):
+        if in_vault.has_kit_login(admin):
+            _require_new_kit(run, "unpublished", f"It is not in {kit.path}, and this run finds no key for it in Vault.")
+        kit.require_lasting_place()
+        return run
+    password = Interview(run).require("vault_kit_password", "Password of the recovery kit", is_secret=True)
+    if password is None:
+        raise ProtectionError("There is no terminal for the password of the recovery kit. Set vault_kit_password.")
+    recalled = _recall(kit, replace(run, variables={**run.variables, "vault_kit_password": password}), entry, exists)
+    if recalled is None:
+        kit.require_lasting_place()
+    return recalled or run
+
+
+def _recall(kit: CurrentKit, run: Run, entry: in_vault.Entry | None, exists: bool) -> Run | None:
+    """Return None if the operator has chosen a new kit."""
+    password, key, files = run.settings.kit_password, "", None
+    generation = directory.read_marker(kit.path).get("generation", 0)
+    # After a recovery to an earlier time, the key in Vault may be the older one.
+    if entry is None or generation > entry.generation:
+        key = kit.read_key(password)
+    else:
+        is_same_key = generation == entry.generation
+        key = kit.read_key(password) if is_same_key else kit.open_cipher(password).decrypt(entry.wrapped_key) or ""
+        if not key and exists:
+            raise ProtectionError("This is not the password of the cluster's current recovery kit.")
+        if not key:
+            _require_new_kit(run, str(entry.generation), "This password does not open it.")
+            return None
+        own, in_entry = read_edition(kit.path).revision if exists else None, Revision.parse(entry.revision)
+        if not is_same_key or own is None or (in_entry and in_entry > own):
+            files = sealing.extract(sealing.unseal(key, entry.token.encode(), entry.revision))
+    if entry and files and not exists and _may_be_copy(run, files):
+        reason = (
+            "These nodes may be a copy of it, because they have no agent, and get none of its stores. To move the "
+            "backups instead, first run this without vault_store."
+        )
+        _require_new_kit(run, str(entry.generation), reason)
+        return None
+    if files:
+        _install(kit, run, files)
+    if key and not kit.is_inside:
+        _fetch(kit, run, key)
+    kit.before = kit.fingerprint(password)
+    return _read_again(kit, run)
+
+
+def _require_new_kit(run: Run, subject: str, reason: str) -> None:
+    text = f"This cluster already has a recovery kit. {reason} The copies of that kit would get no further update."
+    run.require(Risk(f"new_kit:{subject}", text))
+
+
+def _may_be_copy(run: Run, files: sealing.Files) -> bool:
+    """A rehearsal has the secret too, and must not tell the original's store that the backups have moved."""
+    place = this_run.DIRECTORY / "recalled"
+    directory.install_content(place, files)
+    stores = list_stores(read_kit_without_secrets(place))
+    has_other_stores = bool(run.settings.stores) and not any(store.find_in(stores) for store in run.settings.stores)
+    return has_other_stores and not run.installed_agents
+
+
+def _install(kit: CurrentKit, run: Run, files: sealing.Files) -> None:
+    if run.check_mode and not (kit.is_inside or kit.path.is_relative_to(this_run.DIRECTORY)):
+        kit.path = this_run.DIRECTORY / "planned"
+    # This run replaces the collection with its own.
+    directory.install_content(kit.path, {name: files[name] for name in files if not name.startswith("collections/")})
+    if kit.is_inside:
+        raise ProtectionError("This copy of the kit has got a newer content from Vault. Run the same command again.")
+
+
+def _fetch(kit: CurrentKit, run: Run, key: str) -> None:
+    """A takeover has no token, so only the stores have its content."""
+    stores = list_stores(kit.read(run.settings.kit_password)["variables"])
+    published = Published(stores, key)
+    if not published.is_read:
+        with suppress(ConfigError, StoreError):
+            published = Published(add_given_key(stores, run.settings.stores, run.variables), key)
+    problems = list(published.flooded)
+    try:
+        if files := read_newer(kit.path, published):
+            _install(kit, run, files)
+    except FileError as error:
+        problems.append(str(error))
+    if problems:
+        text = f"{' '.join(problems)} This run would replace the changes of that content."
+        run.require(Risk("old_kit:unread", text))
+    elif published.unread:
+        run.report(Note(f"Cannot check whether a recovery has changed the kit. {published.unread[0]}"))
+
+
+def _read_again(kit: CurrentKit, run: Run) -> Run:
+    settings, hosts = read_agent_settings(kit.path), read_kit_hosts(kit.path)
+    inspected, remembered = (SavedAgent.from_kit(one).variables.get(_NAME, "") for one in (run.kit, settings))
+    if inspected != remembered and not all(_NAME in host.variables for host in run.agents):
+        raise ProtectionError(f"The kit has another name for the agents. Add -e {_NAME}={remembered}.")
+    second = replace(run.second, in_kit=hosts) if run.second else None
+    return replace(run, kit=settings, kit_hosts=list(hosts), second=second)
