@@ -5,7 +5,8 @@
 
 `kit.write_kit` of each commit wrote its sample, with invented credentials and the password "password". That of e9f57ceb
 is from protect_vault on a cluster of the lab. A sample lacks the copy of the collection. Each file has the added suffix
-.txt, which hides it from the linters. That of 7d3df535 is for Kubernetes.
+.txt, which hides it from the linters. That of 7d3df535 is for Kubernetes. A sample with the directory kit_store has a
+kit key, and that store has its next content.
 """
 
 from pathlib import Path
@@ -13,10 +14,15 @@ from pathlib import Path
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit import directory as kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import COLLECTION, Request
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.published import Published
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.secrets import recall_key
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.fetching import read_newer
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.files import (
     read_kit,
     read_kit_hosts,
+    read_secrets,
 )
+from lab.stores import spec
 from unit.vault.kit.test_kit import CERTIFICATE, Cipher, path, plant, read_all, source  # noqa: F401
 
 RELEASED = Path(__file__).parents[3] / "released"
@@ -75,3 +81,11 @@ def test_kit_of_a_real_cluster_opens_whole_and_is_updated(path, source):  # noqa
     assert (read_kit(path, cipher)["variables"], read_kit_hosts(path)) == (variables, hosts)
     assert (path / "dr-drill.yml").exists()
     assert not (path / kit.EDITED).exists()
+
+
+@pytest.mark.parametrize("store", sorted(RELEASED.glob("*/kit_store")), ids=lambda store: store.parent.name)
+def test_a_copy_fetches_the_content_that_a_release_has_published(path, store):  # noqa: F811
+    plant_sample(path, store.parent.name)
+    key = recall_key(read_secrets(path, Cipher(REAL_PASSWORD)))
+    kit.install_content(path, read_newer(path, Published([spec({"type": "filesystem", "path": str(store)})], key)))
+    assert (list(read_kit_hosts(path)), kit.list_damaged(path)) == (["a2"], [])
