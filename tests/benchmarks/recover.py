@@ -37,14 +37,20 @@ from benchmarks._controller import find_controller
 from benchmarks._filler import with_large_snapshot
 from benchmarks._measure import BenchmarkError, Cost, Row, failure, main, note, run
 from benchmarks._observer import Moments, observe
-from compat.__main__ import SERVERS
 from lab import Lab
-from lab.binaries import binary
+from lab.binaries import OPENBAO, OPENBAO_2_7, VAULT, VAULT_1_19, VAULT_2_0, binary
 from lab.pki import write_private
 from lab.playbook import ROOT, Origin, Run, make_origin
 from lab.processes import spawn
 from lab.vault import VaultCluster
 
+SERVERS = {
+    "vault-1.19": VAULT_1_19,
+    "vault-1.21": VAULT,
+    "vault-2.0": VAULT_2_0,
+    "openbao-2.6": OPENBAO,
+    "openbao-2.7": OPENBAO_2_7,
+}
 SMALL_GOALS = {"first_secret": 0.5, "all_nodes": 0.6}
 LARGE_GOALS = {"voters": 0.6}
 RSS_GOAL = 150.0
