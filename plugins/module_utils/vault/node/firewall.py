@@ -23,7 +23,7 @@ from ...base.errors import RecoveryError
 from ...base.host.commands import Runner, require
 from ...base.host.systemd import Systemd
 
-FENCE, CLIENTS = "custodes_fence", "custodes_clients"
+CLIENTS = "custodes_clients"
 _UNIT_TEXT = """\
 # Managed by custodes.security_dr. {purpose}
 [Unit]
@@ -88,6 +88,11 @@ class LastingTable(NamedTuple):
     is_required: bool = False
 
     @property
+    def table(self) -> str:
+        """The name of the table."""
+        return f"custodes_{self.name}"
+
+    @property
     def unit(self) -> str:
         """The name of the unit."""
         return f"custodes-{self.name}.service"
@@ -99,8 +104,8 @@ class LastingTable(NamedTuple):
 
     def load(self, run: Runner, chains: Mapping[str, Sequence[str]], service: str) -> str:
         """Replace the rules, and return them as the kernel has them."""
-        table, systemd = f"custodes_{self.name}", Systemd(run, RecoveryError)
-        service_paths.put(self.rules_file, Content(_format_table(table, chains).encode(), 0o644))
+        systemd = Systemd(run, RecoveryError)
+        service_paths.put(self.rules_file, Content(_format_table(self.table, chains).encode(), 0o644))
         text = _UNIT_TEXT.format(**self._asdict(), service=service, nft=find_nft(), rules=self.rules_file)
         if self.is_required:
             text += f"RequiredBy={service}.service\n"
@@ -108,15 +113,15 @@ class LastingTable(NamedTuple):
         systemd.require("enable", self.unit)
         # The rules come from the unit, which shows that they also come at the next boot.
         systemd.require("reload-or-restart", self.unit)
-        return require(run, ["nft", "list", "table", "inet", table], RecoveryError)
+        return require(run, ["nft", "list", "table", "inet", self.table], RecoveryError)
 
     def remove(self, run: Runner) -> None:
         """Delete the table and its files."""
-        table, unit_file = f"custodes_{self.name}", f"/etc/systemd/system/{self.unit}"
+        unit_file = f"/etc/systemd/system/{self.unit}"
         if Path(unit_file).exists():
             Systemd(run, RecoveryError).require("disable --now", self.unit)
-        if has_table(run, table):
-            require(run, ["nft", "delete", "table", "inet", table], RecoveryError)
+        if has_table(run, self.table):
+            require(run, ["nft", "delete", "table", "inet", self.table], RecoveryError)
         for path in (unit_file, self.rules_file):
             service_paths.put(path, None)
 
@@ -138,7 +143,7 @@ def set_fence(run: Runner, addresses: Sequence[str], service: str) -> None:
     }
     loaded = fence.load(run, chains, service)
     if open_addresses := [str(ip) for _family, ip in matches if "saddr" not in loaded or can_send(ip.compressed)]:
-        raise RecoveryError(f"The table {FENCE} is loaded, but packets still leave for {', '.join(open_addresses)}")
+        raise RecoveryError(f"The table {fence.table} is loaded, but packets leave for {', '.join(open_addresses)}")
 
 
 def can_send(address: str) -> bool:

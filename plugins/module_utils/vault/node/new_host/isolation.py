@@ -32,7 +32,7 @@ _TABLE = firewall.LastingTable(
 _HOSTS_FILE = "/etc/custodes/rehearsal.hosts"
 _DROP_IN = "/etc/systemd/system/{}.service.d/custodes-rehearsal.conf"
 LIFT_COMMAND = (
-    f"systemctl disable --now {_TABLE.unit}; nft delete table inet custodes_rehearsal; rm -f {_DROP_IN.format('*')}"
+    f"systemctl disable --now {_TABLE.unit}; nft delete table inet {_TABLE.table}; rm -f {_DROP_IN.format('*')}"
 )
 
 
@@ -61,7 +61,7 @@ def lift(run: Runner, service: str) -> None:
 
 def is_isolated(run: Runner, uid: int) -> bool:
     """Return whether the kernel refuses a packet of the server's user. The packet stays on this host."""
-    if not (Path(_TABLE.rules_file).exists() and firewall.has_table(run, "custodes_rehearsal")):
+    if not (Path(_TABLE.rules_file).exists() and firewall.has_table(run, _TABLE.table)):
         return False
     os.seteuid(uid)
     try:
