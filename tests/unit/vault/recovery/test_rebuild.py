@@ -3,6 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Test a recovery onto simulated blank hosts, up to its first change. tests/rebuild has the rest, on real hosts."""
 
+import json
 import sys
 from dataclasses import replace
 from datetime import datetime, timezone
@@ -275,6 +276,27 @@ def test_one_command_renews_the_watchers_that_the_kit_or_the_backup_knows(start,
         "custodes.security_dr"
     )
     assert [(step.command, "vector" in step.advice) for step in steps] == [(command, False), ("", True)] * takeover
+
+
+@pytest.mark.parametrize(
+    ("changes", "is_closed"),
+    [
+        ({}, True),
+        ({"wish": ["previous", ""]}, False),
+        ({"wish": ["latest", "prod"]}, False),
+        ({"nodes": [OLD_URL]}, False),
+        ({"finished_at": "2020-01-01T00:00:00Z"}, False),
+        ({"clients": {"url": "", "served_at": None, "problem": ""}}, False),
+    ],
+)
+def test_only_the_same_command_closes_an_open_point_in_place_of_a_restore(start, changes, is_closed):
+    context = start(answer(), takeover=True)
+    context.journal.put(RebuildRun())
+    context.run.done.clear()
+    record = {"format": 2, "restore": "done", "nodes": context.nodes, "wish": ["latest", ""]}
+    record |= {"finished_at": datetime.now(timezone.utc).isoformat(), "clients": {"problem": "refused"}}
+    (context.directory / "recovery-20200101T000000Z.json").write_text(json.dumps(record | changes))
+    assert (procedures.RECOVERY.decide(context).code == "close_record") is is_closed
 
 
 OLD, NEW, TYPED = ({"access_key": name, "secret_key": name} for name in ("old", "new", "typed"))

@@ -9,11 +9,12 @@ import time
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
-from datetime import datetime, timezone
+from datetime import datetime, timedelta, timezone
 from pathlib import Path
 
 from ....base import activity
 from ....base.errors import CustodesError, FileError
+from ....base.times import parse_datetime
 from ....report.model import Fix, OpenPoint
 from ....vault_api.client import VaultClient
 from ....vault_api.nodes.health import read_health
@@ -23,13 +24,15 @@ from ..engine.context import Context
 from ..failover.command import move_clients
 from ..report.builder import complete_record, find_clients
 from ..report.files import save_record
-from ..report.record import CLIENTS_STEP, COMMAND_STEP, RECOVERED, Clients, RecoveryRecord, find_last_restore
+from ..report.record import CLIENTS_STEP, COMMAND_STEP, Clients, RecoveryRecord, find_last_restore
 from .clients import Probe, get_address, save_real_cas
 from .progress import RebuildRun
 
 _GRACE_SECONDS = 10.0
 """A load balancer that already has the new nodes needs this long for its health checks."""
 _PROMPT_SECONDS = 15
+_OPEN_FOR = timedelta(days=7)
+"""Later, the same command is for another incident, and must not succeed without a restore."""
 _UNKNOWN_ADDRESS = "The kit does not know their address."
 
 
@@ -128,7 +131,7 @@ def _test(context: Context, canaries: Sequence[str], seconds: float = 0, advice:
 
 
 def find_open_record(context: Context) -> tuple[Path, RecoveryRecord] | None:
-    """Return the record of the last recovery, if this run repeats its command, and its clients have not worked yet."""
+    """Return the record of the last recovery, if this run repeats its command, and its clients are an open point."""
     is_building = context.journal.get(RebuildRun).reports or context.journal.may_have_changed_nodes()
     if is_building or context.takes_over is False:
         return None
@@ -137,7 +140,8 @@ def find_open_record(context: Context) -> tuple[Path, RecoveryRecord] | None:
         if found := find_last_restore(context.directory):
             record = found[1]
             is_same = record["wish"] == context.run.wish and set(record["nodes"]) == set(context.nodes)
-            if is_same and record["status"] == RECOVERED and not record["clients"]["served_at"]:
+            is_recent = datetime.now(timezone.utc) - parse_datetime(record["finished_at"]) < _OPEN_FOR
+            if is_same and is_recent and record["clients"]["problem"]:
                 return found
     return None
 

@@ -101,8 +101,8 @@ def _iter_failing_clients(record: RecoveryRecord) -> Iterator[Fix]:
     otherwise = "For another address, add" if clients["url"] else "Add"
     yield Fix(
         f"The clients were not shown to work. {clients['problem'].rstrip('.')}. Point {address} to "
-        f"{', '.join(record['nodes'])}, and run the same command again. It restores nothing, and completes this "
-        f"record. {otherwise} -e vault_client_addr=URL, and for another CA -e vault_client_ca_cert=FILE."
+        f"{', '.join(record['nodes'])}, and run the same command again within a week. It restores nothing, and "
+        f"completes this record. {otherwise} -e vault_client_addr=URL, and for another CA -e vault_client_ca_cert=FILE."
     )
 
 
