@@ -87,7 +87,8 @@ class Authority:
         encoding = (serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption())
         write_private(key_file, self._key.private_bytes(*encoding))
         sign = shlex.join(["openssl", "x509", "-req", "-CA", str(self.ca_file), "-CAkey", str(key_file)])
-        return f'{sign} -copy_extensions copy -days 7 -in "$VAULT_CSR_FILE" -out "$VAULT_CERT_FILE"'
+        files = '-in "$VAULT_CSR_FILE" -out "$VAULT_CERT_FILE"'
+        return f"{sign} -copy_extensions copy -days 7 {files} -subj /CN=node"
 
     def _builder(
         self, subject: x509.Name, key: ec.EllipticCurvePublicKey, start: dt.datetime, end: dt.datetime

@@ -17,7 +17,7 @@ KEY = ec.generate_private_key(ec.SECP256R1())
 
 
 def request(*names):
-    builder = x509.CertificateSigningRequestBuilder().subject_name(x509.Name.from_rfc4514_string(f"CN={names[0]}"))
+    builder = x509.CertificateSigningRequestBuilder().subject_name(x509.Name([]))
     builder = builder.add_extension(x509.SubjectAlternativeName(list(map(x509.DNSName, names))), critical=False)
     return builder.sign(KEY, hashes.SHA256()).public_bytes(serialization.Encoding.PEM).decode()
 
@@ -44,6 +44,7 @@ def test_no_certificate_that_clients_would_reject_is_accepted(authority, tmp_pat
         "would reject": 'echo "<html>" > "$VAULT_CERT_FILE"',
         "does not belong": f'cp {authority.issue("new", ["new.test", "shared.test"])[0]} "$VAULT_CERT_FILE"',
         "clients would reject": Authority(tmp_path / "other").create_signing_command(),
+        "a subject": authority.create_signing_command().partition(" -subj")[0],
         "shared.test": f"VAULT_CSR_FILE={tmp_path}/short.csr; {authority.create_signing_command()}",
     }
     for reason, command in commands.items():

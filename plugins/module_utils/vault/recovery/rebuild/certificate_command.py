@@ -15,7 +15,7 @@ from ....base.errors import TlsError
 from ....base.untrusted import MAX_BYTES
 from ....formats.pem import decode_certificates
 from ....pki.chain import parse_certificates
-from ....pki.node_certificates import NodeCertificate, check_chain, list_requested_names
+from ....pki.node_certificates import NodeCertificate, check_chain, list_requested_names, read_leaf
 from ....pki.own_pki import Refusal
 from ..failover.command import run_shell
 
@@ -56,4 +56,8 @@ def sign_by_command(command: str, host: str, requests: Sequence[str], trusted: s
             return Refusal(f"{VARIABLE} has issued a certificate that clients would reject. {error}")
     if certificate.names != required:
         return Refusal(f"{VARIABLE} must issue a certificate that is valid for {' and '.join(required)}.")
+    leaf = read_leaf(certificate.chain)
+    # RFC 5280, 4.2.1.6. Strict clients, such as Python 3.13, reject what `openssl x509 -req` makes of our request.
+    if not (leaf.subject or leaf.extensions.get_extension_for_class(x509.SubjectAlternativeName).critical):
+        return Refusal(f"{VARIABLE} must give the certificate a subject, such as CN={host}. The request has none.")
     return certificate
