@@ -51,6 +51,10 @@ class Writer:
         ]
         self._ended = 0.0
 
+    def trust(self, ca_file: str) -> None:
+        """Accept the certificates of a further CA."""
+        self._context.load_verify_locations(ca_file)
+
     def __enter__(self) -> Writer:
         for thread in self._threads:
             thread.start()

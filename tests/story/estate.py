@@ -84,9 +84,9 @@ class Estate(World):
     def install(self, size):
         super().install(size)
         self.balance()
-        self._write_project()
+        self.write_project()
 
-    def _write_project(self):
+    def write_project(self):
         self.write_inventory()
         for_takeover = {
             "vault_client_addr": f"https://{self.balancer}",
@@ -98,7 +98,7 @@ class Estate(World):
     def check_out_project(self):
         """Give the second controller the collection, and the team's inventory with its variables."""
         self._install_collection()
-        self._write_project()
+        self.write_project()
 
     def balance(self):
         """Point the load balancer to the present nodes."""

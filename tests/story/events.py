@@ -64,11 +64,11 @@ def server_upgrade(year):
 
 
 def new_store_key(year):
-    """The owner of the bucket replaces both keys, and revokes the previous ones."""
-    previous = list(year.operator.keys.values())
+    """The owner of the bucket replaces the agents' key, and revokes the previous one. The kit's key stays."""
+    previous = dict(year.operator.keys)
     year.operator.create_keys()
-    for key in previous:
-        year.estate.s3.revoke_key(key)
+    year.estate.s3.revoke_key(previous["agent"])
+    year.operator.keys["kit"] = previous["kit"]
 
 
 def rekey(year):

@@ -3,18 +3,22 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The judge: a client with a ledger behind the load balancer, the pager's own list, and a reader of the bucket.
 
-It imports no product code. Its knowledge of the store is that of the runbook "Restore without this collection".
+It imports no product code. Its knowledge of the store is that of the runbook "Restore without this collection",
+and that of the manual on the kit's content.
 """
 
 import hashlib
 import io
 import json
+import re
 import tarfile
 import time
+import zipfile
 from contextlib import contextmanager
 from datetime import datetime, timedelta
 
 from ansible.parsing.vault import VaultLib, VaultSecret
+from cryptography.fernet import Fernet
 from lab.sites import BUCKET, KIT_PASSWORD
 from lab.writer import MOUNT, Writer
 from story.estate import PAGER
@@ -86,16 +90,21 @@ class Judge:
 
         assert _read_state(read([key for key in keys if key.startswith("prod/escrow/")][-1]))
         checksum = hashlib.sha256(self._estate.program.read_bytes()).hexdigest()
-        assert checksum in (self._operator.safe / "servers.json").read_text(), "the safe names another program"
+        kit_key = re.search(rb'__key: "\d+\.(\S+)"', self._read_secrets_in_safe())[1]
+        content = Fernet(kit_key).decrypt(read([key for key in keys if key.startswith("prod/kit/")][-1]))
+        with zipfile.ZipFile(io.BytesIO(content)) as archive:
+            assert checksum.encode() in archive.read("servers.json"), "the kit names another program"
         (program,) = (key for key in keys if checksum in key)
         assert bucket.get_object(Bucket=BUCKET, Key=program, Range="bytes=0-9")["Body"].read()
 
-    def _find_key_in_safe(self):
+    def _read_secrets_in_safe(self):
         vault = VaultLib([("default", VaultSecret(KIT_PASSWORD.encode()))])
         contents = [file.read_bytes() for file in self._operator.safe.glob("group_vars/all/*")]
-        secrets = b"".join(vault.decrypt(content) for content in contents if vault.is_encrypted(content))
+        return b"".join(vault.decrypt(content) for content in contents if vault.is_encrypted(content))
+
+    def _find_key_in_safe(self):
         key = self._operator.keys["kit"]
-        assert key["secret_key"].encode() in secrets, "the safe lacks the key that works today"
+        assert key["secret_key"].encode() in self._read_secrets_in_safe(), "the safe lacks the key that works today"
         return key
 
 

@@ -16,11 +16,12 @@ from datetime import datetime
 from types import SimpleNamespace
 
 import pytest
+from lab.handmade import CONFIG
 from lab.operator_shell import list_notes
 from lab.processes import wait_for
 from lab.sites import BUCKET, KIT_PASSWORD
 from lab.total_loss import NEW_HOSTS
-from story import events
+from story import events, pipeline
 from story.clock import DAYS
 from story.estate import start_estate
 from story.judge import RPO, Judge
@@ -56,6 +57,7 @@ def first_day(year):
     operator = year.operator
     operator.set_up_bucket()
     operator.protect()
+    year.first_copy = (operator.safe / "kit.json").read_text()
     operator.follow(operator.type(find_command("README.md", "prove-vault.yml"), year.estate.kit))
     operator.deploy_scanner()
     operator.deploy_monitoring()
@@ -87,7 +89,7 @@ def pass_time(year, last_day, seen):
 @pytest.fixture(scope="module")
 def last_day(year, first_day):
     """Return every snapshot that the bucket has listed."""
-    drawn = list(events.ALL if IS_LONG else events.FEW)
+    drawn = [*events.ALL, *pipeline.ALL] if IS_LONG else [*events.FEW, *pipeline.FEW]
     year.random.shuffle(drawn)
     days, seen = sorted(year.random.sample(range(1, DAYS), len(drawn))), set()
     print(f"SEED={SEED}:", ", ".join(f"{event.__name__} on day {day}" for day, event in zip(days, drawn, strict=True)))
@@ -149,6 +151,13 @@ def test_nothing_older_than_the_stated_time_is_lost(year, lost_at, record):
     assert year.judge.list_writes_before(stated) - recovered == set()
     # The ledger can see a loss: it has the writes after the last backup.
     assert year.judge.list_writes_before(lost_at) - recovered
+
+
+def test_the_copy_of_the_first_day_has_installed_the_last_deployment(year, record):
+    assert (year.operator.safe / "kit.json").read_text() == year.first_copy
+    assert pipeline.MARK not in (year.operator.safe / "servers.json").read_text()
+    for host in year.estate.hosts:
+        assert year.last_deployment in year.estate.run(host, f"cat {CONFIG}")
 
 
 def test_the_client_works_again_with_its_token_and_its_ca(year, record):
