@@ -126,6 +126,12 @@ def test_a_run_from_a_stale_directory_rolls_nothing_back(operator):
     assert 'vault_recovery_rpo: "1h"' in (operator.kit / "group_vars/all/cluster.yml").read_text()
 
 
+def test_a_cluster_without_agents_and_with_another_store_may_be_a_copy(operator, lab):
+    store = f"s3://{lab.moto.create_bucket('copied')}/prod?endpoint_url={lab.moto.endpoint}"
+    assert "new_kit:" in operator.run(f"{PROTECT} -e vault_kit_directory=copy -e 'vault_store={store}'", exit_code=2)
+    assert not (operator.home / "copy").exists()
+
+
 def test_another_password_stops_the_run_until_the_operator_chooses_a_new_kit(operator):
     command = f"{PROTECT} -e vault_kit_directory=empty-3 -e vault_kit_password=other"
     before = operator.client.read("custodes/data/kit")["data"]

@@ -165,7 +165,7 @@ def _install(task: Task, path: Path, files: sealing.Files, *, may_go_on: bool) -
     shutil.copytree(path / "group_vars", this_run.FETCHED / "group_vars", dirs_exist_ok=True)
     lines = ["---\n", *(f"{name}: {value}\n" for name, value in dropped.items())]
     directory.write_files(this_run.FETCHED, {"group_vars/all/0.yml": "".join(lines).encode()})
-    _say(text)
+    Display().display(text)
 
 
 def _empty(value: object) -> str:

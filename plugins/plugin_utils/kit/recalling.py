@@ -10,18 +10,24 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
-from ...module_utils.base.errors import ConfigError, FileError, ProtectionError, StoreError
+from ...module_utils.base.errors import ConfigError, CustodesError, FileError, ProtectionError, StoreError
 from ...module_utils.report.model import Note
 from ...module_utils.report.risks import Risk
 from ...module_utils.vault.catalog.kit_content import Revision
 from ...module_utils.vault.kit import directory, sealing
+from ...module_utils.vault.kit.location import read_cluster_name
 from ...module_utils.vault.kit.published import Published
+from ...module_utils.vault.kit.staleness import check_staleness
 from ...module_utils.vault.kit.stores import list_stores
 from ...module_utils.vault.protection.for_kit import in_vault
 from ...module_utils.vault.protection.for_kit.saved_agent import SavedAgent
+from ...module_utils.vault.protection.pods.job import read_cronjob
+from ...module_utils.vault.protection.pods.target import open_for_cronjob
 from ...module_utils.vault.protection.questions import Interview
 from ...module_utils.vault.protection.run import Run
 from ...module_utils.vault_api.client import VaultClient
+from ...module_utils.vault_api.connection import Connection
+from ...module_utils.vault_api.nodes.health import read_health
 from . import publishing, this_run
 from .current_kit import CurrentKit
 from .fetching import add_given_key, read_newer
@@ -74,10 +80,10 @@ def _recall(kit: CurrentKit, run: Run, entry: in_vault.Entry | None, exists: boo
         own, in_entry = read_edition(kit.path).revision if exists else None, Revision.parse(entry.revision)
         if not is_same_key or own is None or (in_entry and in_entry > own):
             files = sealing.extract(sealing.unseal(key, entry.token.encode(), entry.revision))
-    if entry and files and not exists and _may_be_copy(run, files):
+    if entry and files and not (exists or _has_agent(run)) and _may_be_copy(run, files):
         reason = (
-            "These nodes may be a copy of it, because they have no agent, and get none of its stores. To move the "
-            "backups instead, first run this without vault_store."
+            "These nodes may be a copy of it, because they have no agent, and another store or name. If they "
+            "replace that cluster, run this with its stores and its name, or with its kit."
         )
         _require_new_kit(run, str(entry.generation), reason)
         return None
@@ -94,13 +100,24 @@ def _require_new_kit(run: Run, subject: str, reason: str) -> None:
     run.require(Risk(f"new_kit:{subject}", text))
 
 
+def _has_agent(run: Run) -> bool:
+    with suppress(CustodesError):
+        return bool(read_cronjob(open_for_cronjob(run)) if run.is_in_pods else run.installed_agents)
+    return False
+
+
 def _may_be_copy(run: Run, files: sealing.Files) -> bool:
-    """A rehearsal has the secret too, and must not tell the original's store that the backups have moved."""
+    """A rehearsal has the secret too, and must take neither the original's stores nor its kit."""
+    if not run.settings.stores:
+        raise ProtectionError(
+            "These nodes have no agent, so they may be a copy of the kit's cluster. Set vault_store: to the stores of "
+            "that cluster if they replace it, or else to a new store."
+        )
     place = this_run.DIRECTORY / "recalled"
     directory.install_content(place, files)
     stores = list_stores(read_kit_without_secrets(place))
-    has_other_stores = bool(run.settings.stores) and not any(store.find_in(stores) for store in run.settings.stores)
-    return has_other_stores and not run.installed_agents
+    name = read_health(VaultClient(Connection.from_options(run.admin)), use_token=False).cluster_name
+    return read_cluster_name(place) != name or not any(store.find_in(stores) for store in run.settings.stores)
 
 
 def _install(kit: CurrentKit, run: Run, files: sealing.Files) -> None:
@@ -125,9 +142,10 @@ def _fetch(kit: CurrentKit, run: Run, key: str) -> None:
             _install(kit, run, files)
     except FileError as error:
         problems.append(str(error))
-    if problems:
-        text = f"{' '.join(problems)} This run would replace the changes of that content."
-        run.require(Risk("old_kit:unread", text))
+    # Vault may have been restored to a time before a change of the kit key.
+    found = check_staleness(stores, read_edition(kit.path)._replace(problem=" ".join(problems)))
+    if found.differences:
+        run.require(Risk(f"old_kit:{found.newer_kit}", " ".join(found.differences)))
     elif published.unread:
         run.report(Note(f"Cannot check whether a recovery has changed the kit. {published.unread[0]}"))
 

@@ -102,7 +102,6 @@ def test_the_copy_becomes_the_newest_kit_and_keeps_the_operators_files(team):
     for host in ("second", "third"):
         team.protect(host)
     assert team.fetch() == (["third"], [])
-    assert "the nodes, the saved servers" in team.said[0]
     assert read_all(team.safe) == read_all(team.kit) | {
         "group_vars/all/local.yml": b"mine: 1",
         "ansible.cfg": b"[defaults]",

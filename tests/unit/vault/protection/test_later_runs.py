@@ -164,6 +164,14 @@ def test_a_second_run_without_variables_changes_nothing_in_pods(estate, seed):
     assert_that_nothing_changes(estate, lambda variables: estate.protect_pods(variables, Apply=applies))
 
 
+@pytest.mark.parametrize(("answers", "is_asked_again"), [({"heartbeat": ""}, False), ({}, True)])
+def test_the_kit_remembers_that_the_operator_wants_no_heartbeat(estate, answers, is_asked_again):
+    estate.protect(FIRST, **answers)
+    estate.take_over({})
+    estate.protect({}, heartbeat=PING)
+    assert (PING in str(estate.kit)) == is_asked_again
+
+
 @pytest.mark.parametrize("endpoint", ["https://s3.example.com/", "https://S3.example.com:443"])
 def test_another_spelling_of_the_store_keeps_its_protection_and_the_key_of_the_kit(estate, protect, endpoint):
     reader = {"access_key": "reader", "secret_key": "reads"}
