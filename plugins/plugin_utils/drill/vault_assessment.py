@@ -13,7 +13,7 @@ from ...module_utils.vault.proof.whole_kit import check_kit
 from ..ansible_core import Result
 from ..door.task import Task
 from ..inputs.variables import read_set
-from ..kit.locked_kit import find_edition
+from ..kit.fetching import prove_edition
 from ..protection.assessment import read_assessment
 from ..sandbox.restore_input import VARIABLES, read_recovery
 from ..values import hide
@@ -26,7 +26,8 @@ def assess(task: Task) -> Result:
     variables = read_set(task.variables["hostvars"]["localhost"], VARIABLES)
     result: Result = {}
     if kit := find_kit(task.variables.get("ansible_inventory_sources", ())):
-        check = check_kit(kit, find_edition(task.variables), read_recovery(variables).stores)
+        stores = read_recovery(variables).stores
+        check = check_kit(kit, prove_edition(task.variables, stores), stores)
         result["kit"] = {"result": check.result, "detail": hide(check.detail, variables, [])}
     elif "__kit_entry_point" in task.variables:
         detail = f"The kit lacks {MARKER}, so a recovery would not find its servers. Use another copy of the kit."

@@ -33,6 +33,7 @@ from ...module_utils.vault.catalog.kit_content import Revision
 from ...module_utils.vault.catalog.request import LATEST, Request
 from ...module_utils.vault.kit import directory, namespace, sealing, servers
 from ...module_utils.vault.kit.content import INVENTORY, PUBLIC_VARIABLES, VARIABLES
+from ...module_utils.vault.kit.copies import Edition
 from ...module_utils.vault.kit.location import MARKER, find_kit
 from ...module_utils.vault.kit.published import Published
 from ...module_utils.vault.kit.secrets import SECRETS, recall_key, recall_password
@@ -48,7 +49,7 @@ from ..inputs.variables import read_set
 from ..values import hide
 from . import this_run
 from .files import VaultCipher, read_public_variables
-from .locked_kit import read_edition
+from .locked_kit import find_edition, read_edition
 
 _CONFIG, _TIME = "ansible.cfg", "vault_kit_time"
 _FROM_NODES = (servers.FILE, namespace.CHART, namespace.VALUES)
@@ -97,7 +98,7 @@ def update(task: Task, stores: Sequence[StoreSpec], *, may_go_on: bool) -> bool:
         may_go_on: whether the run has not used the kit's variables and its inventory yet.
     """
     path = find_kit(task.variables["ansible_inventory_sources"])
-    secrets = read_set(task.variables["hostvars"]["localhost"], [SECRETS]).get(SECRETS) or {}
+    secrets = _read_secrets(task.variables)
     if not (path and stores and recall_key(secrets)):
         return False
     published = Published(stores, recall_key(secrets))
@@ -124,6 +125,24 @@ def update(task: Task, stores: Sequence[StoreSpec], *, may_go_on: bool) -> bool:
     return bool(files)
 
 
+def prove_edition(task_vars: Mapping[str, Any], stores: Sequence[StoreSpec]) -> Edition | None:
+    """Return the result of `find_edition`. It also has a problem if an older copy could not fetch its content."""
+    edition, key = find_edition(task_vars), recall_key(_read_secrets(task_vars))
+    if not (edition and edition.revision and key) or edition.problem:
+        return edition
+    published = Published(stores, key)
+    try:
+        if published.is_read:
+            published.read(edition.revision)
+    except FileError as error:
+        return edition._replace(problem=f"{error} An older copy of the kit would need it. Run protect_vault.")
+    return edition
+
+
+def _read_secrets(task_vars: Mapping[str, Any]) -> Mapping[str, Any]:
+    return read_set(task_vars["hostvars"]["localhost"], [SECRETS]).get(SECRETS) or {}
+
+
 def read_newer(path: Path, published: Published) -> dict[str, bytes] | None:
     """Return the newest content, unless the copy has that or a later one. Raises FileError."""
     own = read_edition(path).revision
@@ -131,7 +150,7 @@ def read_newer(path: Path, published: Published) -> dict[str, bytes] | None:
     is_needed = newest and (
         own is None or newest > own or (newest == own and directory.read_marker(path).get("is_partial"))
     )
-    return sealing.extract(published.read(newest)) if newest and is_needed else None
+    return sealing.read_files(published.read(newest)) if newest and is_needed else None
 
 
 def _require_fit(task: Task, path: Path, password: str) -> None:

@@ -79,7 +79,7 @@ def _recall(kit: CurrentKit, run: Run, entry: in_vault.Entry | None, exists: boo
             return None
         own, in_entry = read_edition(kit.path).revision if exists else None, Revision.parse(entry.revision)
         if not is_same_key or own is None or (in_entry and in_entry > own):
-            files = sealing.extract(sealing.unseal(key, entry.token.encode(), entry.revision))
+            files = sealing.read_files(sealing.unseal(key, entry.token.encode(), entry.revision))
     if entry and files and not (exists or _has_agent(run)) and _may_be_copy(run, files):
         reason = (
             "These nodes may be a copy of it, because they have no agent, and another store or name. If they "

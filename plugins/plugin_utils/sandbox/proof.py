@@ -39,7 +39,7 @@ from ...module_utils.vault_api.login.key_shares import find_key_shares
 from ..ansible_core import Result
 from ..door.task import Task
 from ..inputs.variables import read_set
-from ..kit.locked_kit import find_edition
+from ..kit.fetching import prove_edition
 from ..terminal.prompts import ask
 from ..terminal.reports import conclude
 from ..terminal.share_questions import ask_all_key_shares, correct_key_shares
@@ -116,7 +116,7 @@ def _prove_kit(task: Task, servers: Mapping[str, Any], on_restore: Callable[[], 
         if not for_drill:
             record["checks"].append(check_controller(request, record))
         if kit and not for_drill:
-            check = whole_kit.check_kit(kit, find_edition(task.variables), recovery.stores)
+            check = whole_kit.check_kit(kit, prove_edition(task.variables, recovery.stores), recovery.stores)
             record["checks"].append({"id": whole_kit.ID, "title": whole_kit.TITLE, **check._asdict()})
         record = mask_values(record, [value for value in list_values(secrets) if len(value) >= 8])
         source = record.pop("source")

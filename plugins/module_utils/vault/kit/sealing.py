@@ -78,6 +78,6 @@ def unseal(key: str, token: bytes, name: str) -> zipfile.ZipFile:
     return archive
 
 
-def extract(archive: zipfile.ZipFile) -> dict[str, bytes]:
+def read_files(archive: zipfile.ZipFile) -> dict[str, bytes]:
     """Return the files in the result of `unseal`."""
     return {name: archive.read(name) for name in archive.namelist()}

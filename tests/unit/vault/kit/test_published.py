@@ -176,6 +176,14 @@ def test_a_lost_content_stops_the_recovery_and_changes_no_byte(team, attack, mon
     assert read_all(team.safe) == before
 
 
+@pytest.mark.parametrize("attack", [overwrite, delete, add_forged])
+def test_the_proof_of_a_current_copy_reads_what_the_others_need(team, attack):
+    attack(team, team.first)
+    variables = yaml.safe_load((team.safe / VARIABLES).read_text())
+    of_task = {"ansible_inventory_sources": [str(team.safe / INVENTORY)], "hostvars": {"localhost": variables}}
+    assert bool(fetching.prove_edition(of_task, [spec(team.store)]).problem) == (attack is not add_forged)
+
+
 def test_a_copy_never_goes_back(team):
     newest = team.protect("second")
     team.fetch()
