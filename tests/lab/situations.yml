@@ -453,6 +453,7 @@ situations:
     fault: A standby has a log that the agent cannot read
     near_miss: The agent has read the log half a minute ago
     job: node
+    budget: 300
     series:
       vault_snapshot_log_readable_timestamp_seconds: ["now-1", "fault-1", "now-30"]
 

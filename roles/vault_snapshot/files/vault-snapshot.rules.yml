@@ -85,7 +85,8 @@ groups:
       runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-log-archive-lagging.md
   - alert: VaultLogArchiveNodeUnready
     expr: abs(timestamp(vault_snapshot_log_readable_timestamp_seconds) - vault_snapshot_log_readable_timestamp_seconds) > 60
-    for: 5m
+    for: 3m
+    keep_firing_for: 2m
     labels:
       severity: warning
     annotations:

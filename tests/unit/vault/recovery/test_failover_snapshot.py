@@ -8,11 +8,14 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.trials import evidence, proven
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.failover import (
     progress,
     snapshot_steps,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.failover.decide import FAILOVER
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.progress import RestoreRun
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from unit.vault.catalog.test_description import write_snapshot
 from unit.vault.catalog.test_roll_forward import Cluster
 from unit.vault.recovery.two_sites import STAGED, A, B, TwoSites
@@ -40,6 +43,15 @@ def test_a_newer_snapshot_in_vault_store_wins(sites, tmp_path):
     newer = write_snapshot(store, 2)
     _staged, chosen = choose(sites, store={"type": "filesystem", "path": str(store)}, has_default_store=True)
     assert chosen == newer.name
+
+
+def test_a_staged_snapshot_gets_the_evidence_for_the_writer_from_the_store(sites, tmp_path):
+    (tmp_path / "store").mkdir()
+    store = {"type": "filesystem", "path": str(tmp_path / "store")}
+    trial = proven.make_trial(proven.RESTORE_TEST, 1, {}, passed=[proven.RESTORE])
+    evidence.add_trial(open_store(store), {**trial, "program": "Vault 2.2.3", "method": "write"})
+    staged, chosen = choose(sites, store=store, has_default_store=True)
+    assert (chosen, sites.context.journal.get(RestoreRun).writable_programs) == (staged, ["Vault 2.2.3"])
 
 
 def test_the_operator_can_choose_a_flagged_snapshot_in_vault_store(sites, tmp_path):

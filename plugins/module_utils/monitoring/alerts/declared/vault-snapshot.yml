@@ -176,7 +176,8 @@ rules:
   - alert: VaultLogArchiveNodeUnready
     runbook: vault-log-archive-lagging
     expr: abs(timestamp(vault_snapshot_log_readable_timestamp_seconds) - vault_snapshot_log_readable_timestamp_seconds) > 60
-    for: 5m
+    for: 3m
+    keep_firing_for: 2m
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.instance }} cannot archive the Raft log of Vault."
