@@ -39,6 +39,9 @@ breaking_changes:
     Recovery: a mount whose built-in plugin the server lacks, and a KMS that a node cannot reach, now stop the run before the restore.
     Install the version of the snapshot and open the way to the KMS, or accept ``dead_mounts:VERSION`` and ``seal_key:HOST``.
   - >-
+    Recovery: a snapshot that someone has deleted or overwritten in the store is an open point of the recovery that restores its earlier version.
+    The cluster serves, but the exit code is 2. Replace the credentials of the store.
+  - >-
     Single secrets, lost window, backups, server: these were notes, and are now open points with the exit code 2. They are a lost version of a transit key,
     an incomplete audit entry, secrets in an audit log with ``log_raw``, a CRL number that has gone back, a script or a key that an earlier release has uploaded
     to a store, and a logrotate that cannot be installed. Do what the open point says. In a script, read ``remarks`` to tell them from a failure.

@@ -44,7 +44,7 @@ class _State:
         is_in_job: a playbook of the collection has begun, and will show the remarks at its end.
         answers: the operator's answers by their questions.
         secret: the seed of `get_secret`.
-        shown: the text of each note that a plan has shown.
+        shown: the text of each note that is on the screen already.
     """
 
     is_in_job: bool = False
@@ -105,7 +105,9 @@ def is_in_job() -> bool:
 def report(*remarks: Remark, host: str = "") -> None:
     """Add remarks to the result of the run. The text of a remark about a `host` does not name it."""
     if not _HAS_EXIT_HANDLER:
-        show_lines(render_remarks(_name_hosts(one, [host]) for one in remarks if isinstance(one, Note)))
+        notes = omit_shown(_name_hosts(one, [host]) for one in remarks if isinstance(one, Note))
+        show_lines(render_remarks(notes))
+        mark_shown(notes)
         remarks = tuple(one for one in remarks if not isinstance(one, Note))
     for remark in remarks:
         with _open(remark.kind) as file:
@@ -123,7 +125,7 @@ def end_job() -> list[Remark]:
 
 
 def mark_shown(remarks: Iterable[Remark]) -> None:
-    """Keep the notes of a plan out of the result on the screen."""
+    """Keep these notes from appearing on the screen again."""
     with _open_state() as state:
         state.shown += [remark.text for remark in remarks if isinstance(remark, Note)]
 

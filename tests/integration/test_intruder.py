@@ -128,7 +128,7 @@ def test_the_recovery_has_the_right_data_after_a_theft(lab, worlds, disaster, tm
     if disaster == "seal_key_lost":
         world.cluster.configure(seal=None)
     assert world.recover(of_kit, world.login, accept_risks=[f"skipped_unauthentic:{newest}"])
-    assert forged in world.outcome.output
+    assert (world.outcome.rc, forged in world.outcome.output) == (2, True)
     assert "lock is incomplete" not in world.outcome.output
     last = world.cluster.nodes[0].request("GET", "secret/data/last", token=world.origin.root_token)
     assert last.json()["data"]["data"] == {"value": "right"}

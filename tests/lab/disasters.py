@@ -238,6 +238,11 @@ class World:
         settings.setdefault("generate_root_enabled", not auth)
         self.outcome = recovery.run(**{"key_shares": self.shares, "rpo": self.objective, **settings})
         sys.stdout.write(self.outcome.output)
+        if self.outcome.rc and "was tampered with" in self.outcome.flat_output:
+            # The thief's key is an open point, but the data is back.
+            record = self.outcome.record
+            points = [remark for remark in record["remarks"] if remark["kind"] == "open_point"]
+            return record["status"] == "recovered" and len(points) == 1 and record["rpo_met"]
         return self.outcome.rc == 0 and self.outcome.record["rpo_met"]
 
     def cluster_lost(self):

@@ -83,12 +83,14 @@ def read_steps(record: RecoveryRecord, *kinds: str) -> list[Fix]:
 
 
 def iter_repairs(journal: Mapping[str, Any]) -> Iterator[Fix]:
-    """Yield a step for each part of the recovered cluster that does not work. Each is an open point."""
+    """Yield a step for each part of the recovered cluster that does not work, or is not safe. Each is an open point."""
     postcheck, rebuild = (journal.get(name) or {} for name in ("postcheck", "rebuild"))
     yield from map(Fix, postcheck.get("problems", ()))
     yield from (Fix(f"Found before the restore: {message}") for message in journal.get("node_problems") or ())
     if rebuild.get("has_certificate_problem"):
         yield from _iter_certificate_steps(rebuild)
+    if tampering := (journal.get("chosen") or {}).get("tampering"):
+        yield Fix(tampering)
     if journal.get("has_incomplete_takeover"):
         yield _FINISH_TAKEOVER
 
@@ -128,8 +130,6 @@ def iter_duties(journal: Mapping[str, Any]) -> Iterator[Fix]:
     yield from (Fix(**fields) for fields in postcheck.get("fixes", ()))
     if journal.get("generate_root_enabled"):
         yield Fix("Remove the setting that allows unauthenticated root token generation, and restart Vault.")
-    if tampering := (journal.get("chosen") or {}).get("tampering"):
-        yield Fix(tampering)
     if snapshot.get("escrow"):
         yield Fix(
             "The cluster has a Shamir seal now, and needs the recovery key shares at every restart. To return to a "
