@@ -107,7 +107,8 @@ def check(
         gates = [f"ignored:{name}" for name in meant if meant[name].endswith("_fail_on")]
         run_state.report(*(Note(risk.text, risk.fix) for risk in risks if risk.name not in gates))
         risks = [risk for risk in risks if risk.name in gates]
-    task.consent.require(*risks)
+    hosts = [variables["hostvars"][name] for name in selection.hosts] if risks else []
+    task.consent.with_hosts(hosts).require(*risks)
     return {"time": time.time()}
 
 
