@@ -239,7 +239,7 @@ playbooks:
       vault_protect_state: "With `absent`, remove the agents and the playbook's objects in Vault. The snapshots and the kit stay. Default: present."
       vault_protect_confirm: Name of the cluster, to confirm `absent` or a weaker store without a terminal.
       vault_protect_apply: "In Kubernetes, apply the CronJob, or with false only write its files. Default: ask, and false without a terminal."
-      vault_protect_prove_again: "Restore a new snapshot although an earlier one is proven. Default: false."
+      vault_protect_prove_again: "Restore a new snapshot although an earlier one is proven. With a Shamir seal, no schedule does. Default: false."
       vault_protect_test_on_nodes: "With auto-unseal, restore a snapshot every night in a sandbox on a standby node. Default: true."
       vault_protect_save_program: "Upload the server's program and plugins to the store. Default: true."
       vault_kit_store_credentials: >-

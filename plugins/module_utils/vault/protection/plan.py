@@ -308,11 +308,6 @@ class Plan:
                     "machine, the snapshots are lost with the nodes. A recovery needs this directory, or a copy, at "
                     "the same path on the controller."
                 )
-        if self.cluster.is_shamir:
-            yield Note(
-                "The proof needs key shares, so no schedule repeats it. To repeat it, run this playbook with "
-                "-e vault_protect_prove_again=true."
-            )
         if self.missing_for_escrow:
             expects_escrow = self.expects_proof and self.cluster.threshold > 0 and not self._declines_shares
             text = f"No current escrow snapshot protects you from the loss of the seal key: {self.missing_for_escrow}."
