@@ -66,6 +66,7 @@
         directories: >-
           {{ vault_store | default([]) | custodes.security_dr._call('inputs.stores.stores', 'vault_store') | selectattr('type', 'eq', 'filesystem')
           | map(attribute='path') }}
+        tests_start: true
       become: true
       register: __vault_snapshot_inspection
       # The result has secrets. The next tasks report a failure.

@@ -529,6 +529,35 @@ situations:
       'vault_snapshot_taken_timestamp_seconds{instance="host-2"}': now-300
       'vault_snapshot_leases{instance="host-2", lease_path="auth/approle"}': 90000
 
+  - alert: VaultWouldNotStart
+    fault: A node would not start again
+    near_miss: One check fails
+    job: node
+    series:
+      vault_start_check_failed: [0, 1, 1 1 1 0]
+
+  - alert: VaultQuorumWouldNotStart
+    fault: Two of three voters would not start again
+    near_miss: A voter and a non-voter would not start again
+    job: node
+    series:
+      vault_start_check_failed: [0, 1, 1]
+      vault_start_check_is_voter: 1
+      vault_start_check_voters: 3
+      'vault_start_check_failed{instance="host-2"}': [0, 1, 0]
+      'vault_start_check_is_voter{instance="host-2"}': 1
+      'vault_start_check_failed{instance="host-3"}': 0
+      'vault_start_check_is_voter{instance="host-3"}': 1
+      'vault_start_check_failed{instance="host-4"}': [0, 0, 1]
+      'vault_start_check_is_voter{instance="host-4"}': 0
+
+  - alert: VaultStartCheckStale
+    fault: The next start was last checked three days ago
+    near_miss: It was checked yesterday
+    job: node
+    series:
+      vault_start_check_timestamp_seconds: [now-5, now-259200, now-90000]
+
   - alert: VaultDiskTooSmall
     fault: The database outgrows a disk
     near_miss: A restore fits

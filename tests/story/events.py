@@ -13,6 +13,7 @@ from lab import backup
 from lab.binaries import server
 from lab.processes import wait_for
 from lab.total_loss import DOMAIN
+from story.next_start import half_renewed_certificate
 from story.on_call import find_command
 
 
@@ -85,6 +86,6 @@ def drill(year):
     year.operator.follow(year.operator.type(find_command("docs/guides/drills.md", "dr-drill.yml"), kit))
 
 
-FEW = (new_leader, rekey, drill)
+FEW = (new_leader, rekey, drill, half_renewed_certificate)
 """The events of `make ci`."""
 ALL = (*FEW, reboots, renewed_certificates, replaced_node, server_upgrade, new_store_key)

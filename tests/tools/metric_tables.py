@@ -22,6 +22,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.health.is
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import metrics as snapshot
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import pki_metrics
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.sites import standby
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.start import check, daily
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import restore_test
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log import metrics as raft_log
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report import summary as recovery
@@ -70,6 +71,11 @@ def raft_log_metrics() -> str:
 def site_metrics() -> str:
     """Return the list of a second site's metrics."""
     return _format_list(standby.render_metrics({"site_host": "b1"}, {"site": "b", "active": "a", "outdated": []}, 1))
+
+
+def start_check_metrics() -> str:
+    """Return the list of the metrics about a node's next start."""
+    return _format_list(daily.render_metrics(check.Outcome("passed", ""), check.Membership(), {}, 1))
 
 
 def restore_test_metrics() -> str:
@@ -125,6 +131,7 @@ TABLES = {
     pki_metrics: issuer_metrics,
     raft_log: raft_log_metrics,
     standby: site_metrics,
+    daily: start_check_metrics,
     restore_test: restore_test_metrics,
     canary: canary_metrics,
     detection: detection_metrics,

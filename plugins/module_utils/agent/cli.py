@@ -23,6 +23,7 @@ from .restore_test import RestoreTest
 from .server_files import ServerFiles
 from .snapshot import Snapshot
 from .standby import Standby
+from .start_check import StartCheck
 from .watchdog import Watchdog
 
 if TYPE_CHECKING:
@@ -31,7 +32,19 @@ if TYPE_CHECKING:
 EXIT_USAGE = 2
 
 
-COMMANDS = (Canary, DeadLetters, Detect, RaftLog, RecordKit, RestoreTest, ServerFiles, Snapshot, Standby, Watchdog)
+COMMANDS = (
+    Canary,
+    DeadLetters,
+    Detect,
+    RaftLog,
+    RecordKit,
+    RestoreTest,
+    ServerFiles,
+    Snapshot,
+    Standby,
+    StartCheck,
+    Watchdog,
+)
 
 
 def main(

@@ -25,11 +25,13 @@ def inspect_host(
     service: str | None = None,
     port: int = 8200,
     directories: Sequence[str] = (),
+    tests_start: bool = False,
 ) -> Result:
     """Call the function of this name in module_utils/vault/protection/tasks.py, for the agent of this cluster."""
     # The takeover begins here, and must find the early packages either complete or missing.
     background.settle(background.locate_permit(task.host))
     arguments = {"name": _name_agent(task), "python": python, "port": port, "directories": directories}
+    arguments["tests_start"] = tests_start
     if service:
         arguments["service"] = service
     return task.call("vault.protection.tasks.inspect_host", arguments)

@@ -4,8 +4,7 @@
     on_host: vault.node.server_tasks.apply
     account: "{{ __vault_server_account }}"
 
-# Vault validates the new configuration in a temporary directory, even in check mode. This does not affect the running
-# node.
+# A second server tries the new files, even in check mode. This does not affect the running node.
 - name: Validate the configuration with Vault and write it
   custodes.security_dr._call:
     on_host: vault.node.role_tasks.configure

@@ -10,6 +10,14 @@
     - __vault_server_serves
     - vault_server_seal_type == 'shamir'
 
+- name: "Check that Vault would start again on {{ __vault_server_node }}"
+  custodes.security_dr._call:
+    on_host: vault.node.role_tasks.check_restart
+    service: "{{ vault_server_service }}"
+    protect_data: "{{ vault_server_protect_data }}"
+  delegate_to: "{{ __vault_server_node }}"
+  when: not ansible_check_mode
+
 - name: "Wait until the cluster tolerates a restart of {{ __vault_server_node }}"
   custodes.security_dr.vault_cluster_info:
     # All other nodes must serve requests, even if this node does not.

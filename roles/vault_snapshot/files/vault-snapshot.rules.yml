@@ -220,3 +220,32 @@ groups:
       summary: The backup on {{ $labels.instance }} cannot read the PKI in {{ $labels.mount }}.
       description: No alert fires if an issuer or a CRL expires there. The snapshots are not affected. A new mount needs another run of protect_vault.
       runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-pki-not-seen.md
+  - alert: VaultWouldNotStart
+    expr: vault_start_check_failed == 1
+    for: 15m
+    keep_firing_for: 1m
+    labels:
+      severity: warning
+    annotations:
+      summary: Vault on {{ $labels.instance }} would not start again.
+      description: Do not restart or reboot this node. The cause is in the journal of custodes-start-check.service.
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-would-not-start.md
+  - alert: VaultQuorumWouldNotStart
+    expr: 2 * sum by (cluster, vault) (vault_start_check_is_voter * (1 - vault_start_check_failed)) <= max by (cluster, vault) (vault_start_check_voters and vault_start_check_is_voter * vault_start_check_failed == 1)
+    for: 15m
+    keep_firing_for: 1m
+    labels:
+      severity: critical
+    annotations:
+      summary: After a restart of its nodes, Vault would have no quorum.
+      description: Stop all patching, and restart no node. The causes are in the journal of custodes-start-check.service on the nodes.
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-would-not-start.md
+  - alert: VaultStartCheckStale
+    expr: time() - vault_start_check_timestamp_seconds > (2 * 86400)
+    keep_firing_for: 1m
+    labels:
+      severity: warning
+    annotations:
+      summary: The next start of Vault on {{ $labels.instance }} was not checked for {{ $value | humanizeDuration }}.
+      description: No alert fires if this node can no longer start. Check custodes-start-check.timer.
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-would-not-start.md

@@ -14,15 +14,16 @@ from typing import Any
 import pytest
 from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server import files as server_files
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.start.check import Outcome
 from unit.modules.runner import Runner
 
 SECRET, KEY = "s3cret-of-the-seal", "s3cret-key-of-the-server"
 
 
 @pytest.fixture
-def diagnosed() -> list[tuple[int, str, str]]:
-    """Return the exit status and output of the programs on the host. The last entry is used."""
-    return [(0, "", "")]
+def outcomes():
+    """Return the outcomes of the simulated second server. The last entry is used."""
+    return [Outcome("passed", "")]
 
 
 @pytest.fixture
@@ -30,9 +31,10 @@ def run(
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
     capsys: pytest.CaptureFixture[str],
-    diagnosed: list[tuple[int, str, str]],
+    outcomes,
 ) -> Runner:
-    monkeypatch.setattr(AnsibleModule, "run_command", lambda _module, _command, **_options: diagnosed[-1])
+    monkeypatch.setattr(AnsibleModule, "run_command", lambda _module, _command, **_options: (0, "", ""))
+    monkeypatch.setattr(server_files, "check_start", lambda *_arguments: outcomes[-1])
     owner = (os.geteuid(), os.getegid())
     monkeypatch.setattr(server_files.ServerFiles.__init__, "__defaults__", (owner,))
     # The server's group has the name of its user, but a developer's group may have any name.
@@ -68,8 +70,8 @@ def test_check_mode_predicts_the_changes(run: Runner, tmp_path: Path) -> None:
     assert (SECRET in run.output, KEY in run.output) == (False, False)
 
 
-def test_does_not_write_a_configuration_that_vault_refuses(run: Runner, diagnosed: list[tuple[int, str, str]]) -> None:
-    diagnosed.append((1, "[ failure ] Create Vault Server Configuration Seals: no such key\n", ""))
+def test_does_not_write_a_configuration_that_vault_refuses(run: Runner, outcomes) -> None:
+    outcomes.append(Outcome("failed", "no such key.", has_failed=True))
     for check in (True, False):
         result = run.fails(check=check)
         assert "no such key. The current configuration was not touched." in result["msg"]

@@ -41,9 +41,9 @@ def test_a_store_without_a_snapshot_and_its_fix_stand_once_above_the_rows(render
 def test_the_worst_row_is_first_and_each_command_has_a_line_of_its_own():
     result = assess(store(snapshot=NOTHING), voters=Voters(["a"]))
     report = build_report(result)
-    assert [row.verdict.text for row in report.rows] == ["fails"] * 6 + ["unknown"]
+    assert [row.verdict.text for row in report.rows] == ["fails"] * 6 + ["unknown", "survives"]
     lines = [line.strip() for line in as_text(report).splitlines()]
-    assert [lines.count(row["fix"]) for row in result["disasters"]] == [1] * 7
+    assert [lines.count(row["fix"]) for row in result["disasters"] if row["fix"]] == [1] * 7
 
 
 def test_a_part_of_a_sentence_is_no_shared_cause():

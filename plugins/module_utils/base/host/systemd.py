@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Ask and control the systemd of this host. Sources: systemctl(1), systemd-analyze(1) and systemd-run(1)."""
+"""Ask and control the systemd of this host. Sources: systemctl(1) and systemd-analyze(1)."""
 
 from __future__ import annotations
 
@@ -106,22 +106,6 @@ class Systemd:
             text = "\n".join(ignored) or result.output.replace(prefix, "").strip()
             raise self._error(f"systemd rejects {' and '.join(names)}: {text[-1500:]}\nNothing was changed.")
         return warnings
-
-    def run_transient(self, properties: Sequence[str], command: Sequence[str]) -> Completed:
-        """Run a program as a service with these properties, such as ``User=vault``. Raises an error if systemd refuses.
-
-        A file that a property names must be in a `staging_directory`, or permanent.
-        """
-        # The program's user must not inherit the terminal through which the result of a task returns.
-        without_input = ["sh", "-c", 'exec "$@" </dev/null', "sh"]
-        options = ["--quiet", "--collect", "--wait", "--pipe", *(f"--property={one}" for one in properties)]
-        result = self._run_plainly([*without_input, "systemd-run", *options, "--", *command])
-        if failure := re.search(r"(?m)^Failed to start transient service unit: .*", result.stderr):
-            raise self._error(
-                f"systemd-run reports '{failure[0].strip()}'. Test it as root with 'systemd-run --pipe true'. If the "
-                "host has SELinux, check that its policy allows --pipe"
-            )
-        return result
 
 
 def _build_command(verb: str, units: Sequence[str]) -> list[str]:

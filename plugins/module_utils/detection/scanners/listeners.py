@@ -27,7 +27,7 @@ from ..limits.slots import Quota
 from . import applications
 from .known_listeners import KNOWN_LISTENERS
 from .origins import Origin, OriginFinder
-from .own_services import OwnServices
+from .own_services import SECOND_SERVER, OwnServices
 from .random_ports import DETAIL, VacatedPorts, format_detail, list_covering_details
 from .signs import DELETED, UPDATE_SUFFIX, get_program
 
@@ -182,7 +182,7 @@ def scan(proc: Proc, options: Options, known: Collection[str] = (), root: str = 
         findings = _OwnerChecker(proc, options, known, open_sockets, blind_spots).findings(suspects, set(isolated))
     services = OwnServices(proc, root)
     explained = [_explain_own_service(finding, services) for finding in findings]
-    return Scan([*options.expired, *explained], blind_spots)
+    return Scan([*options.expired, *filter(None, explained)], blind_spots)
 
 
 def _list_isolated_listeners(proc: Proc, blind_spots: list[str]) -> list[Socket]:
@@ -199,13 +199,15 @@ def _list_isolated_listeners(proc: Proc, blind_spots: list[str]) -> list[Socket]
     return [sock for pid in others[:MAX_NAMESPACES] for sock in proc.network.list_listeners_in(f"{pid}/net")]
 
 
-def _explain_own_service(finding: Finding, services: OwnServices) -> Finding:
-    """Lower the severity of a port that a server of the collection's playbooks has opened."""
+def _explain_own_service(finding: Finding, services: OwnServices) -> Optional[Finding]:
+    """Lower the severity of a port that a server of the collection's playbooks has opened, or return None."""
     pid = finding.evidence.get("pid")
     is_port = finding.evidence["protocol"] in ("tcp", "udp")
     unit = services.find_unit(str(pid)) if pid and is_port else ""
     if not unit:
         return finding
+    if unit == SECOND_SERVER and finding.key[1] == "loopback":
+        return None
     summary = f"{finding.summary} This is expected: a playbook of the collection has set up {unit}."
     return finding._replace(severity="info", summary=summary, key=(*finding.key, "deployed"), unless_packaged=())
 

@@ -25,6 +25,8 @@ from ...base.host import receipts
 from ...proc.procfs import Proc, parse_unit
 from .signs import get_kind, get_program
 
+SECOND_SERVER = "custodes-second-server.service"
+"""The check of Vault's next start runs this unit for some seconds. See vault/node/start/."""
 _UNITS = "/etc/systemd/system"
 _EXEC_START = re.compile(r"(?m)^ExecStart=(/.*)$")
 _EXPANSION = re.compile(r"[$%]")
@@ -53,8 +55,9 @@ class OwnServices:
 
     def _iter_commands(self, unit: str) -> Iterator[list[str]]:
         """Yield the words of each ExecStart line in those files of the unit that match their receipts."""
+        directory = "/run/systemd/system" if unit == SECOND_SERVER else _UNITS
         for path, receipt in self._receipts.items():
-            is_of_unit = path == f"{_UNITS}/{unit}" or os.path.dirname(path) == f"{_UNITS}/{unit}.d"
+            is_of_unit = path == f"{directory}/{unit}" or os.path.dirname(path) == f"{_UNITS}/{unit}.d"
             if not is_of_unit or not os.path.exists(self._root + path):
                 continue
             if receipts.describe_file(self._root + path) != receipt:

@@ -3,10 +3,10 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Fail a part for what the assessments know about it. What they could not find out is only recorded.
 
-The part ``vault`` fails if the cluster would not survive its own loss or that of its logins, and for the findings about
-the agents, the archived log, the kit, a tampered store and a bucket's lifecycle rules. ``alerting`` and ``monitoring``
-fail for the verdict ``nobody``, and for a page that can be more than an hour late. ``host_detection`` fails for a blind
-scanner or a failing webhook.
+The part ``vault`` fails if the cluster would not survive its own loss, that of its logins or a restart of all nodes,
+and for the findings about a node's next start, the agents, the archived log, the kit, a tampered store and a bucket's
+lifecycle rules. ``alerting`` and ``monitoring`` fail for the verdict ``nobody``, and for a page that can be more than
+an hour late. ``host_detection`` fails for a blind scanner or a failing webhook.
 """
 
 from __future__ import annotations
@@ -18,10 +18,10 @@ from ..procedure import Step
 from ..running_part import RunningPart
 from ..settings import Json
 
-_DISASTERS = ("cluster_lost", "no_login")
+_DISASTERS = ("cluster_lost", "no_login", "all_restart")
 """The rows of assess_vault that the part vault drills."""
 _FINDINGS = (
-    *("timer_disabled", "agent_missing", "agent_failing", "pods_refused"),
+    *("timer_disabled", "agent_missing", "agent_failing", "pods_refused", "start_failing"),
     *("log_archiver_missing", "log_lagging", "log_untrusted"),
     *("backups_moved", "store_tampered", "kit_outdated", "server_file_lost", "bucket_at_risk", "key_refused"),
 )

@@ -17,6 +17,10 @@ def describe_coverage(estate: Estate, disaster: str) -> str:
     cluster, failover = estate.cluster, judge_standby(estate)
     if disaster == "node_lost" and not isinstance(cluster.voters, Unknown):
         return f"all {len(cluster.voters.hosts)} voters, as the leader reports them"
+    if disaster == "all_restart":
+        return (
+            "the files on the disks and the seal's key, but not the data, the plugins or the network between the nodes"
+        )
     if disaster == "seal_key_lost" and cluster.seal == "shamir":
         return f"the number of key shares, but not who holds the {cluster.shares} shares"
     if disaster == "site_lost" and estate.standby and failover and failover.verdict == SURVIVES:

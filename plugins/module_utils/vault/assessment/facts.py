@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 from ...pki.vault_deadlines import Deadlines
+from ...vault_api.pods.next_start import PodStart
 from ..backup.forecast import Forecast
 from ..catalog.kit_record import KitRecord
 from ..catalog.lineage import Identity, identify_cluster
@@ -163,6 +164,7 @@ class Pods:
     urls: Sequence[str] = ()
     access: Mapping[str, str] = field(default_factory=dict)
     cronjob: str | Unknown = RUNNING
+    start: PodStart = field(default_factory=PodStart)
 
 
 @dataclass(frozen=True)

@@ -24,6 +24,7 @@ from .pki import check_pki
 from .places import KEY_ARN
 from .pods import check_pods
 from .proof import find_rotation
+from .restart import check_starts
 from .standby import judge_standby
 
 EXPIRY_WARNING = 30 * 86400
@@ -35,6 +36,7 @@ def list_findings(estate: Estate) -> list[Finding]:
     checks = (
         check_moves,
         check_agents,
+        check_starts,
         check_pods,
         check_log_archives,
         _check_cluster,

@@ -12,6 +12,7 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from ...logs.host.shippers import Shippers
+from ..node.start.check import NodeStart
 from .facts import MISSING, RUNNING, UNSEEN
 
 
@@ -29,6 +30,7 @@ class Host:
         audit_files: those that its server shows.
         server_mark: identifies the program and the seal of that server, or "".
         shippers: its log shippers, or None if it was not inspected.
+        start: the check of its server's next start, or None.
     """
 
     name: str
@@ -42,6 +44,7 @@ class Host:
     shippers: Shippers | None = None
     access_problem: str = ""
     server_mark: str = ""
+    start: NodeStart | None = None
 
     def runs_peer(self, node_id: str, peer_host: str) -> bool:
         """Return whether a Raft peer is on this host. Names count only if the server's ID was not seen."""
@@ -61,6 +64,7 @@ def describe_host(name: str, url: str, facts: Mapping[str, Any]) -> Host:
         audit_files=server.get("audit_files", ()),
         shippers=facts.get("shippers"),
         server_mark=server.get("mark", ""),
+        start=facts.get("start"),
     )
     config = facts.get("configs", {}).get("snapshot")
     if not config:

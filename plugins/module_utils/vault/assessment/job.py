@@ -24,6 +24,7 @@ from .findings import list_findings
 from .hosts import Host
 from .kit import judge_rebuild
 from .proof import add_proof
+from .restart import restart_all
 from .sites import observe_sites
 from .stores import observe_stores
 
@@ -44,6 +45,7 @@ DISASTERS = (
     ("secret_deleted", "A secret is deleted", disasters.delete_secret),
     ("no_login", "No login works after a restore", disasters.lose_logins),
     ("credentials_stolen", "The backup's credentials are stolen", disasters.lose_credentials),
+    ("all_restart", "All nodes restart", restart_all),
 )
 
 

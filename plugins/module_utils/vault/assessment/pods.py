@@ -13,8 +13,9 @@ from typing import Any
 from ...base.errors import KubectlError, VaultConfigError
 from ...net.kubectl import Kubectl
 from ...net.kubernetes_objects import get_field
+from ...vault_api.pods.next_start import inspect_start
 from ...vault_api.pods.server import read_pod_server
-from ...vault_api.pods.statefulset import SNAPSHOT_CRONJOB, open_statefulset, pin_context
+from ...vault_api.pods.statefulset import SNAPSHOT_CRONJOB, make_kubectl, open_statefulset, pin_context
 from ..catalog.kit_record import KitRecord
 from .estate import FAILS, UNKNOWN, Estate, Finding, Verdict
 from .facts import MISSING, RUNNING, STOPPED, Pods, Unknown
@@ -24,6 +25,7 @@ def observe_pods(options: Mapping[str, Any]) -> Pods:
     """Return the facts for the connection option ``kubernetes``."""
     access = {name: options[name] for name in ("context", "kubeconfig") if options.get(name)}
     pods = Pods(options["namespace"], options["statefulset"], access=access)
+    pods = replace(pods, start=inspect_start(make_kubectl(options), pods.name))
     try:
         statefulset = open_statefulset(options)
         is_current = pin_context(Kubectl(pods.namespace)).context == statefulset.kubectl.context

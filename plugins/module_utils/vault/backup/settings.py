@@ -42,6 +42,7 @@ _KNOWN_OPTIONS = {
     "metrics_file",
     "data_directory",
     "program",
+    "service",
     "only_on_leader",
     "accept_flagged",
     "seal_key_id",

@@ -18,7 +18,7 @@ from ...services.program import AGENT, HOME
 from ...services.service import Service
 from ..backup.restore_note import NOTE_FILE
 from ..node.agent.jobs import ADDED_STORES, SECRET_ID
-from ..node.agent.units import RESTORE_TEST
+from ..node.agent.units import RESTORE_TEST, START_CHECK
 from .log_service import remove_log_service
 
 
@@ -28,10 +28,14 @@ def remove_agent(name: str, run: Runner, root: str = "/") -> list[str]:
     directory = f"{CONFIG_DIRECTORY}/snapshot{suffix}" if name else CONFIG_DIRECTORY
     services = (
         _describe("restore-test", (RESTORE_TEST, "custodes-restored-cleanup"), CONFIG_DIRECTORY),
-        _describe("snapshot", (f"custodes-snapshot{suffix}", f"custodes-standby{suffix}"), directory),
+        _describe(
+            "snapshot", [name + suffix for name in ("custodes-snapshot", "custodes-standby", START_CHECK)], directory
+        ),
     )
     config = host.read_config(f"{directory}/snapshot.json")
     changes = remove_log_service({**config, "name": name}, run, host)
+    if metrics := config.get("metrics_file"):
+        changes += _remove(host, metrics.replace(".prom", "_start.prom"))
     for desired in services:
         if host.path(desired.config_file).exists():
             changes += Service(desired, run, root).uninstall(purge=True).changes

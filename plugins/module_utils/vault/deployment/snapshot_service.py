@@ -140,7 +140,7 @@ class SnapshotService(Service):
 
     def _create_directories(self) -> None:
         state = self.desired.config["state_directory"]
-        has_standby = len(self.desired.timers) > 1
+        has_standby = any(timer.startswith("custodes-standby") for timer in self.desired.timers)
         user = find_user(SNAPSHOT_USER)
         own = Permissions(0o700, user.pw_uid, user.pw_gid) if user else Permissions(0o700)
         if os.path.dirname(os.path.normpath(state)) == _SHARED_STATE:

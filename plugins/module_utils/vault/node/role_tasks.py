@@ -10,9 +10,13 @@ from typing import Any
 
 from ...base.door.marks import FilePath, Flat, Seconds, on_host
 from ...base.door.tasks import HostTask
+from ...base.errors import VaultConfigError
+from ...report.model import Note
 from ...vault_api.sites.stored_votes import wait_for_votes
 from . import living_node
+from .check_results import FAILED, NOT_CHECKED
 from .server import audit_rotation, files
+from .start.check import Scope, check_start
 
 Result = dict[str, Any]
 
@@ -44,6 +48,20 @@ def configure(
         "diff": outcome.diff,
         "newer_than_start": on_disk.newer_than(started_file),
     }
+
+
+@on_host
+def check_restart(task: HostTask, service: str, protect_data: bool = True) -> None:
+    """Fail if the server would not start with its files. With `protect_data`, it must also unseal its data."""
+    scope = Scope(reboots=False, entries=None if protect_data else {}, may_migrate=True)
+    outcome = check_start(task.run_program, service, scope)
+    if outcome.result == FAILED:
+        raise VaultConfigError(
+            f"Cannot restart {service}, because it would not start again. {outcome.detail} Neither this node nor a "
+            "later one was restarted. Fix the cause before the next reboot, and run this again."
+        )
+    if outcome.result == NOT_CHECKED:
+        task.report(Note(f"The restart of {service} was not fully tried in advance. {outcome.detail}"))
 
 
 @on_host

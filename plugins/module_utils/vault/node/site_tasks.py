@@ -35,10 +35,11 @@ from .origin_query import query_nodes
 from .own_addresses import is_own
 from .peers_json import write_peers
 from .raft_data import DATABASE, back_up_data, is_in_use, read_peers, wait_until_closed
-from .seal_check import check_seal
 from .server.config import read_configuration
 from .server.identity import read_generated_id, read_identity
 from .server.process import ServerProcess, find_data_directory, find_server, find_unit
+from .start.failover import check_standby
+from .start.on_disk import HOLD
 
 Action = Literal[
     "inspect",
@@ -141,7 +142,7 @@ class SiteNode:
 
     @property
     def _hold_file(self) -> Path:
-        return Path(f"/etc/systemd/system/{self.service.removesuffix('.service')}.service.d/custodes-standby.conf")
+        return Path(f"/etc/systemd/system/{self.service.removesuffix('.service')}.service.d/{HOLD}")
 
     def perform(self) -> dict[str, Any]:
         """Perform the actions, and return the result of the task. Raises CustodesError."""
@@ -171,7 +172,6 @@ class SiteNode:
             "staged": staged,
         }
         if old := work.old_nodes:
-            key_ids = [staged["key_id"]] if staged and staged["key_id"] else []
             others = [peer for peer in peers if peer["id"] != self.result["node_id"]]
             with ThreadPoolExecutor() as pool:
                 urls = [node["url"] for node in old]
@@ -179,7 +179,7 @@ class SiteNode:
                 ports = pool.submit(probe_ports, [_split(peer["address"]) for peer in others], _PROBE_SECONDS)
                 addresses = pool.map(resolve_name, [urlsplit(url).hostname or "" for url in urls])
                 peer_addresses = pool.map(resolve_name, [_split(peer["address"])[0] for peer in others])
-                self.result["seal"] = check_seal(self.run, self.service, server, key_ids)
+                self.result["seal"] = check_standby(self.run, self.service, staged)
             self.result |= {
                 "unsealed": [node["host"] for node, one in zip(old, responses.result()) if one["cluster_id"]],
                 "open_peers": [peer["id"] for peer, is_open in zip(others, ports.result()) if is_open],

@@ -42,6 +42,7 @@ from ..node.server.config import read_configuration
 from ..node.server.identity import read_identity
 from ..node.server.process import find_server_unit
 from ..node.server.seal import get_program, mark_server, read_audit_config, read_plugin_config, read_seals
+from ..node.start.check import NodeStart, describe_node
 from ..node.tls.files import find_join_name
 from ..sandbox.bubblewrap import find_obstacle
 from ..snapshot.authentication import KEY_OPTION
@@ -112,6 +113,7 @@ class Facts(TypedDict, total=False):
         sandbox_obstacle: see `sandbox.find_obstacle`.
         timer_problem, archiver_problem: see vault/node/agent/status.py. Only a host with a snapshot agent has them.
         access_problem: the same, and only on request.
+        start: the check of the next start, on request and if the server's unit is known.
         data_free_bytes: the free disk space in the data directory of the running server, or None.
         units: the UNIT_OPTIONS of each service in `configs`.
         files: see `save_files`.
@@ -138,6 +140,7 @@ class Facts(TypedDict, total=False):
     timer_problem: str
     archiver_problem: str
     access_problem: str | None
+    start: NodeStart
     data_free_bytes: int | None
     units: dict[str, dict[str, str]]
     files: dict[str, SavedFile]
@@ -203,6 +206,9 @@ def inspect_host(options: Mapping[str, Any], run: Runner) -> Facts:
         facts["archiver_problem"] = find_archiver_problem(options["name"], run)
         if options.get("tests_access"):
             facts["access_problem"] = find_access_problem(_locate_agent(suffix), run)
+    service = facts["server"].get("service") or options["service"] or facts["configs"]["snapshot"].get("service")
+    if options.get("tests_start") and service:
+        facts["start"] = describe_node(run, service)
     facts["data_free_bytes"] = read_free_bytes(facts["server"].get("data_path", ""))
     facts["escrows"] = _ask_for_escrows(facts["configs"]["restore-test"], run)
     return facts

@@ -29,6 +29,7 @@ def inspect_host(
     port: int = 8200,
     directories: Sequence[str] = (),
     tests_access: bool = False,
+    tests_start: bool = False,
 ) -> dict[str, Any]:
     """Return the `Facts` as ``host``. Only a task with no_log gets the agent's configuration and credentials.
 
@@ -38,11 +39,12 @@ def inspect_host(
         service: the server's unit. The default is vault, openbao, bao, or else the unit that listens on `port`.
         directories: those with snapshots to examine, in addition to the directories of the installed agent.
         tests_access: let that agent test its login and its stores.
+        tests_start: check with a second server that the server would start again.
     """
     from . import host  # noqa: PLC0415 - the other functions start faster without it
 
     options = {"name": name, "python": python, "service": service, "port": port, "directories": directories}
-    facts = host.inspect_host({**options, "tests_access": tests_access}, task.run_program)
+    facts = host.inspect_host({**options, "tests_access": tests_access, "tests_start": tests_start}, task.run_program)
     return {"host": facts if task.hides_output else host.hide_secrets(facts)}
 
 

@@ -10,7 +10,7 @@ directory. It treats the file as its newest Raft snapshot, and begins an empty l
 from __future__ import annotations
 
 import os
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import IO, NamedTuple
 
@@ -76,6 +76,22 @@ def write_database(snapshot: Path, sha256: str, members: Sequence[Member], outpu
     }
     writer.add_bucket(_CONFIG, sorted(config.items()))
     writer.finish()
+
+
+def write_entries(entries: Mapping[bytes, bytes], member: Member, output: IO[bytes]) -> None:
+    """Write the vault.db of a lone voter that has only these entries."""
+    writer = BoltWriter(output)
+    writer.add_bucket(_DATA, sorted(entries.items()))
+    indexes = encode_number(_TERM, _FIRST_TERM) + encode_number(_INDEX, 1)
+    members = encode_number(_CONFIGURATION_INDEX, 1) + _encode_member(member)
+    writer.add_bucket(_CONFIG, sorted({_INDEXES: indexes, _MEMBERS: members}.items()))
+    writer.finish()
+
+
+def read_entries(descriptor: int, keys: Sequence[bytes]) -> dict[bytes, bytes]:
+    """Return those of the entries that a vault.db has. A server may have it open. Raises DataError and OSError."""
+    values = read_values(descriptor, [(_DATA, key) for key in keys])
+    return {key: value for key, value in zip(keys, values) if value is not None}
 
 
 def read_written(descriptor: int) -> Written | None:

@@ -88,8 +88,6 @@ def test_files_for_systemd_are_staged_in_run_whatever_tmpdir_says(tmp_path, monk
     with staging_directory("test", LogsError) as directory:
         assert (str(Path(directory).parent), Path(directory).stat().st_mode & 0o777) == ("/run", 0o700)
     assert not Path(directory).exists()
-    with pytest.raises(AssertionError, match="SELinux"):
-        Systemd(FakeSystemd()).run_transient(["EnvironmentFile=-/tmp/stage/env"], ["true"])
 
 
 @pytest.mark.parametrize("state", ["not-found", "masked"])

@@ -37,6 +37,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessm
     Voters,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.fixes import Fixes
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.hosts import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.job import conclude
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.kit_record import describe_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.trials.proven import PROOF, make_trial
@@ -115,7 +116,12 @@ def recorded(login):
 
 
 def assess(stores=(STORE, ESCROW), rpo=None, standby=None, regions=Regions("on-premises"), **changes):  # noqa: B008
-    result = conclude(Estate(replace(CLUSTER, **changes), stores, NOW, rpo, standby=standby, regions=regions))
+    estate = Estate(replace(CLUSTER, **changes), stores, NOW, rpo, standby=standby, regions=regions)
+    result = conclude(estate)
+    # Only the last row gets hosts, which would otherwise need agents. test_next_start.py covers that row.
+    voters = [elector.id for elector in CLUSTER.voters.electors] or ["a"]
+    hosts = [Host(one, one, start={"result": "passed", "node_id": one, "voters": voters}) for one in voters]
+    result["disasters"][-1] = conclude(replace(estate, hosts=hosts, stores=()))["disasters"][-1]
     # These facts have no disks and no timed restore. test_growth.py covers both.
     result["findings"] = [one for one in result["findings"] if one["id"] not in ("disk_too_small", "restore_too_slow")]
     return result
@@ -250,8 +256,8 @@ def test_a_brief_table_shows_only_the_most_urgent_crl():
 
 def test_a_protected_cluster_survives_everything():
     result = assess()
-    assert [one["verdict"] for one in result["disasters"]] == ["survives"] * 7
-    assert [one["seconds_at_risk"] for one in result["disasters"]] == [None, 600, 600, 40 * DAY, 600, None, 600]
+    assert [one["verdict"] for one in result["disasters"]] == ["survives"] * 8
+    assert [one["seconds_at_risk"] for one in result["disasters"]] == [None, 600, 600, 40 * DAY, 600, None, 600, None]
     assert result["findings"] == []
 
 

@@ -7,7 +7,6 @@ import os
 import re
 import shutil
 from contextlib import nullcontext
-from types import SimpleNamespace
 
 import pytest
 import yaml
@@ -20,7 +19,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.report.model 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.deployment.snapshot_service import (
     SnapshotService,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import seal_check
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent.messages import OTHER_JOB
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.packages import install_bubblewrap
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server import config as server_config
@@ -115,18 +113,6 @@ def test_new_parents_are_open_with_a_strict_umask(tmp_path):
         os.umask(previous)
     modes = [(tmp_path / name).stat().st_mode & 0o777 for name in (".", "a", "a/b", "a/b/c")]
     assert modes == [0o700, 0o755, 0o755, 0o750]
-
-
-def test_a_refused_transient_unit_is_explained(monkeypatch):
-    refusal = "Failed to start transient service unit: Connection reset by peer\n"
-    server = SimpleNamespace(arguments=["vault", "server", "-config=/etc/vault.hcl"])
-    unit = SimpleNamespace(seals=["awskms"], server=server, variables={}, properties=[])
-    monkeypatch.setattr(seal_check, "_read_unit", lambda *_arguments: unit)
-    run = FakeSystemd()
-    run.failures["systemd-run"] = refusal
-    result = seal_check.check_seal(run, "vault", None, [])
-    assert result["result"] == seal_check.NOT_CHECKED
-    assert re.search(r"reset by peer.*SELinux", result["detail"])
 
 
 @pytest.mark.parametrize(

@@ -383,3 +383,36 @@ rules:
         No alert fires if an issuer or a CRL expires there. The snapshots are not affected. A new mount needs another run
         of protect_vault.
     per: [mount]
+
+  # A node repeats a failed check after ten minutes, so a short outage of the KMS or a half-done change fires nothing.
+  - alert: VaultWouldNotStart
+    expr: vault_start_check_failed == 1
+    for: 15m
+    keep_firing_for: 1m
+    labels: {severity: warning}
+    annotations:
+      summary: Vault on {{ $labels.instance }} would not start again.
+      description: Do not restart or reboot this node. The cause is in the journal of custodes-start-check.service.
+
+  # A voter that reports nothing does not count as one that could start.
+  - alert: VaultQuorumWouldNotStart
+    runbook: vault-would-not-start
+    expr: >-
+      2 * sum by (cluster, vault) (vault_start_check_is_voter * (1 - vault_start_check_failed))
+      <= max by (cluster, vault) (vault_start_check_voters and vault_start_check_is_voter * vault_start_check_failed == 1)
+    for: 15m
+    keep_firing_for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: After a restart of its nodes, Vault would have no quorum.
+      description: Stop all patching, and restart no node. The causes are in the journal of custodes-start-check.service on the nodes.
+
+  - alert: VaultStartCheckStale
+    runbook: vault-would-not-start
+    expr: time() - vault_start_check_timestamp_seconds > $threshold
+    keep_firing_for: 1m
+    labels: {severity: warning}
+    annotations:
+      summary: The next start of Vault on {{ $labels.instance }} was not checked for {{ $value | humanizeDuration }}.
+      description: No alert fires if this node can no longer start. Check custodes-start-check.timer.
+    threshold: {type: duration, default: 2d, meaning: age of the last check}

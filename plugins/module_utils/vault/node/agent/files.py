@@ -16,7 +16,7 @@ from .jobs import SECRET_ID
 _PATTERNS = (
     *(f"etc/custodes/{name}" for name in ("snapshot.json", "restore-test.json", "protect_vault.json", "*-ca.pem")),
     *(f"etc/custodes/{name}" for name in ("credentials/*", "snapshot-*/snapshot.json", "snapshot-*/credentials/*")),
-    *(f"etc/systemd/system/custodes-{name}*" for name in ("snapshot", "standby", "restore", "raft-log")),
+    *(f"etc/systemd/system/custodes-{name}*" for name in ("snapshot", "standby", "start-check", "restore", "raft-log")),
 )
 
 

@@ -17,6 +17,7 @@ from ....vault_api.sites.record import STAGE_DIRECTORY
 
 SNAPSHOT_USER = "custodes-snapshot"
 RAFT_LOG = "custodes-raft-log"
+START_CHECK = "custodes-start-check"
 RESTORE_TEST = "custodes-restore-test"
 RESTORE_TEST_COMMAND = (AGENT, "restore-test", "--config", "/etc/custodes/restore-test.json")
 RESTORE_TEST_REQUEST = f"/run/{RESTORE_TEST}.requested"
@@ -112,6 +113,19 @@ class SnapshotUnits:
             "AccuracySec=1s",
         )
         return {f"custodes-standby{self.suffix}.service": service, f"custodes-standby{self.suffix}.timer": timer}
+
+    def format_start_check(self) -> dict[str, str]:
+        """Return the units that check the server's next start."""
+        description = "Check that Vault would start again"
+        service = _format(
+            *("[Unit]", f"Description={description}", "After=network-online.target", "", "[Service]", "Type=oneshot"),
+            "# The agent needs root and the host's own mounts, to see what a boot would find.",
+            f"ExecStart={AGENT} start-check --if-due --config {self.config_file}",
+            *("TimeoutStartSec=15min", "Nice=10", "NoNewPrivileges=yes"),
+        )
+        # Most runs only compare the times of the files.
+        timer = _format_timer(f"{description}, daily and after a change", "OnCalendar=*:0/10", "AccuracySec=1s")
+        return {f"{START_CHECK}{self.suffix}.service": service, f"{START_CHECK}{self.suffix}.timer": timer}
 
     def format_raft_log(self, needed: Sequence[str], private: Sequence[str], *, has_selinux: bool) -> dict[str, str]:
         """Return the service that archives the Raft log.

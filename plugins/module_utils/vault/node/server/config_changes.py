@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Find configuration changes that are valid for an empty node, but harm a node with data.
 
-``operator diagnose`` cannot find them, because it runs with an empty data directory.
+The check of the next start cannot find them, because its server has no audit device and no older data.
 """
 
 from __future__ import annotations

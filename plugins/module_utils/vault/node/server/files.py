@@ -3,9 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Write the files of a Vault server on its host, after Vault and systemd have validated them.
 
-Vault validates the new configuration in a temporary directory, with an empty data directory and the new certificates.
-The validation runs as Vault's user, with the seal's credentials in its environment. It does not affect the running
-server.
+A second server tries the new files from a temporary directory. It does not affect the running server.
 """
 
 from __future__ import annotations
@@ -28,35 +26,24 @@ from ....base.disk.owned_files import Change, Content, put, read
 from ....base.disk.paths import set_up_directory
 from ....base.door.marks import FilePath, Private
 from ....base.errors import VaultConfigError
-from ....base.hiding.redaction import find_inline_secrets, hide_in_file
+from ....base.hiding.redaction import find_inline_secrets
 from ....base.host.commands import Runner
 from ....base.host.staging import staging_directory
 from ....base.host.systemd import Systemd
 from ....base.untrusted import DataError, load_json
-from ....formats.pem import has_private_key, split_certificates
+from ....formats.pem import has_private_key
 from ....vault_api.configuration import Configuration
+from ..start.check import Scope, check_start
 from .config_changes import find_harmful_changes, hash_key_files, hide_in_text, hide_secrets
 
 STAGE = "@STAGE@"
-"""Placeholder for the temporary directory, which contains the certificate files and the `data` directory."""
+"""Placeholder for the temporary directory, which contains the certificate files."""
 MAX_FILE_BYTES = 1024 * 1024
 """Maximum number of bytes to read from an existing file."""
 HIDDEN = "(hidden)\n"
 _KEY_RECORD = "seal-keys.sha256"
 """The file beside the configuration that has the result of `hash_key_files`."""
 _MARKER = b"# Managed by Ansible (role custodes.security_dr.vault_server)."
-
-# Skip these checks, because they report false errors. The disk check fails if any disk of the host is full, and
-# read-only images are always full. The telemetry check reports any telemetry as an incomplete Stackdriver
-# configuration.
-_SKIPPED_CHECKS = ("Check Disk Usage", "Check Telemetry")
-_COLOR = re.compile(r"\x1b\[[0-9;]*m")
-# Vault only warns about an unknown option and ignores it. Treat this as an error, because it may be a typo.
-_UNKNOWN_OPTION = "Unknown or unsupported"
-_CRASH = "panic: "
-# Vault's check trusts only the roots in the server's own file, which normally has none.
-_UNKNOWN_ROOT = "Failed to verify intermediate certificate: x509: certificate signed by unknown authority"
-_PROBLEM = re.compile(rf"failure \] .{{1,500}}: |{_UNKNOWN_OPTION}")
 
 
 class Account(NamedTuple):
@@ -145,7 +132,7 @@ class ServerFiles:
     ) -> None:
         self._desired, self._user, self._root, self._check = desired, user, root, check
         self._certificates = [one for one in desired.certificates if one.content]
-        self._systemd = Systemd(run, VaultConfigError)
+        self._run, self._systemd = run, Systemd(run, VaultConfigError)
 
     def apply(self, protect_data: bool = False) -> Outcome:
         """Validate everything, then write the files that differ. The systemd unit is written after its files.
@@ -178,7 +165,7 @@ class ServerFiles:
         pending = [change for change in changes if change.before != change.after]
         if self._user.uid >= 0 and os.path.exists(self._desired.program):
             with self._stage() as stage:
-                self._check_config(stage)
+                self._check_config(stage, protect_data=protect_data)
                 if any(change.path == self._desired.unit_file for change in pending):
                     self._check_unit(stage)
         changed = [directory.path for directory in self._desired.directories if self._differs(directory)]
@@ -290,10 +277,12 @@ class ServerFiles:
         desired, user = self._desired, self._user
         with staging_directory("vault-check", VaultConfigError) as stage:
             set_up_directory(stage, 0o750, self._root[0], user.gid)
-            set_up_directory(f"{stage}/data", 0o700, user.uid, user.gid)
-            texts = {one.name: (_prepare_for_check(one), user.gid, 0o640) for one in self._certificates}
+            texts = {one.name: (one.content, user.gid, 0o640) for one in self._certificates}
             texts["vault.hcl"] = (desired.validation_config.replace(STAGE, stage), user.gid, 0o640)
             texts["vault.env"] = (desired.environment_content, self._root[1], 0o600)
+            # On a new host, the directories do not exist yet.
+            unit = re.sub(r"(?m)^ReadWritePaths=.*", lambda line: re.sub(r"(?<=[= ])/", "-/", line[0]), desired.unit)
+            texts["unit"] = (unit, self._root[1], 0o600)
             for name, (text, gid, mode) in texts.items():
                 put(f"{stage}/{name}", Content(text.encode(), mode, self._root[0], gid))
             yield stage
@@ -317,31 +306,20 @@ class ServerFiles:
                 "not touched. If the change is intended, set vault_server_protect_data to false for one run."
             )
 
-    def _check_config(self, stage: str) -> None:
-        # This runs as Vault's user. The seal's credentials are not on the command line.
-        properties = [f"User={self._user.name}", f"EnvironmentFile={stage}/vault.env"]
-        diagnose = [self._desired.program, "operator", "diagnose", *(f"-skip={name}" for name in _SKIPPED_CHECKS)]
-        command = [*diagnose, f"-config={stage}/vault.hcl"]
-        try:
-            code, out, err = self._systemd.run_transient(properties, command)
-        except VaultConfigError as error:
+    def _check_config(self, stage: str, *, protect_data: bool) -> None:
+        desired = self._desired
+        replacements = {
+            desired.unit_file: f"{stage}/unit",
+            desired.config_file: f"{stage}/vault.hcl",
+            desired.environment_file: f"{stage}/vault.env",
+        }
+        scope = Scope(reboots=False, entries=None if protect_data else {}, replacements=replacements, may_migrate=True)
+        outcome = check_start(self._run, os.path.basename(desired.unit_file), scope)
+        # The server only warns about an unknown option, but that may be a typo.
+        if outcome.has_failed or outcome.ignored_options:
+            reason = outcome.detail if outcome.has_failed else f"{outcome.ignored_options}."
             raise VaultConfigError(
-                f"Cannot check the new configuration: {error}. The current one was not touched."
-            ) from error
-        if _CRASH in err:
-            # Retry without the auto-unseal check. OpenBao 2.6.2 and 2.7.2 crash in that check and print no result.
-            code, out, err = self._systemd.run_transient(properties, [*command, "-skip=Check Autounseal Encryption"])
-        problems = parse_problems(out)
-        lacks_only_root = bool(problems) and all(_UNKNOWN_ROOT in problem for problem in problems)
-        # Exit code 2 means that there are only warnings, or that the program crashed.
-        is_accepted = code in (0, 2) or lacks_only_root
-        if not is_accepted or _CRASH in err or _UNKNOWN_OPTION in out:
-            for value in sorted(_list_values(self._desired.environment_content), key=len, reverse=True):
-                out, err = out.replace(value, HIDDEN.strip()), err.replace(value, HIDDEN.strip())
-            output = "; ".join(parse_problems(out)) or (out + err).strip()
-            raise VaultConfigError(
-                f"The server rejected the new configuration {self._desired.config_file}: "
-                f"{hide_in_file(output.replace(stage, 'STAGE'), is_message=True)}. "
+                f"The server rejected the new configuration {desired.config_file}: {reason.replace(stage, 'STAGE')} "
                 "The current configuration was not touched."
             )
 
@@ -350,19 +328,6 @@ class ServerFiles:
         name = os.path.basename(self._desired.unit_file)
         put(f"{stage}/{name}", Content(self._desired.unit.encode(), 0o644, *self._root))
         self._systemd.verify(stage, [name])
-
-
-def _prepare_for_check(certificate: Certificate) -> str:
-    """Return only the leaf of the server's chain. After an unknown root, Vault would not check the leaf's dates."""
-    chain = split_certificates(certificate.content)
-    return chain[0] if certificate.name == "server.pem" and len(chain) > 1 else certificate.content
-
-
-def _list_values(environment: str) -> list[str]:
-    """Return the values of an environment file that are long enough to be secrets, also as Go quotes them."""
-    quoted = re.findall(r'(?ms)^\w+="((?:[^"\\]|\\.){8,})"', environment)
-    lines = [line for value in quoted for line in map(str.strip, value.split("\n")) if len(line) >= 8]
-    return [form for line in lines for form in (line, re.sub(r"\\(.)", r"\1", line))]
 
 
 def account(name: str, *, check: bool = False) -> Account:
@@ -378,12 +343,6 @@ def account(name: str, *, check: bool = False) -> Account:
         raise VaultConfigError(
             f"The user {name} or the group {name} does not exist on this host. Nothing was changed. Create both."
         ) from None
-
-
-def parse_problems(output: str) -> list[str]:
-    """Return the problems in the output of ``vault operator diagnose``, one for each line."""
-    lines = (_COLOR.sub("", line) for line in output.splitlines())
-    return [line.strip(" .") for line in lines if _PROBLEM.search(line) and "HCP link" not in line]
 
 
 def _lstat(path: str) -> Optional[os.stat_result]:

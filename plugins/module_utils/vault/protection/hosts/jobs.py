@@ -7,10 +7,12 @@ from __future__ import annotations
 
 import os
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 from urllib.parse import urlsplit
 
+from ....base.untrusted import DataError, load_json
 from ....services.service_files import find_paths
 from ....settings.declaration import Options
 from ....vault_api.login.snapshot_access import Access
@@ -133,8 +135,11 @@ class AgentRenderer:
         """A stopped server does not show its paths, so the installed agent keeps those that it has."""
         paths: Mapping[str, Any] = self.facts["configs"].get("snapshot", {})
         if server := self.facts["server"]:
-            paths = {"data_directory": server.get("data_path"), "program": server.get("program")}
-        return {name: paths[name] for name in ("data_directory", "program") if paths.get(name)}
+            paths = {**server, "data_directory": server.get("data_path")}
+        elif self.has_sites and self.facts["site_record"]:
+            with suppress(DataError):
+                paths = {"service": load_json(self.facts["site_record"], dict).get("service"), **paths}
+        return {name: paths[name] for name in ("data_directory", "program", "service") if paths.get(name)}
 
     def _format_units(self, config: Options, credentials: list[str], directories: list[str]) -> dict[str, str]:
         settings = self.agent.settings
@@ -154,6 +159,8 @@ class AgentRenderer:
         texts = units.format_snapshot()
         if self.has_sites:
             texts.update(units.format_standby())
+        if "service" in config:
+            texts.update(units.format_start_check())
         if self.agent.data_directory:
             # The parent of the interpreter's directory has its library.
             needed = [self.agent.data_directory, os.path.dirname(settings.python)]

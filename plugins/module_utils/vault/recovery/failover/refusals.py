@@ -175,9 +175,10 @@ def _check_fence(sites: Sites, case: Case) -> Iterator[str]:
 
 
 def find_seal_risks(sites: Sites, case: Case) -> Iterator[Risk]:
-    """Yield a risk for each host that is to become active, and cannot use the seal key."""
+    """Yield a risk for each host that is to become active, and would not start or unseal."""
     members = () if isinstance(case, AlreadyActive) else sites.target
     failing = [member for member in members if member.report["seal"]["result"] == FAILED]
     for member in failing:
         name = "wrong_seal_key" if len(failing) == len(members) else f"seal_key:{member.name}"
-        yield Risk(name, f"{member.name} cannot use the seal key: {member.report['seal']['detail'].rstrip('.')}.")
+        detail = member.report["seal"]["detail"].rstrip(".")
+        yield Risk(name, f"{member.name} would not start, or cannot use the seal key: {detail}.")

@@ -14,6 +14,7 @@ import pytest
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import Completed
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server import files as server_files
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.files import (
     STAGE,
     Account,
@@ -23,18 +24,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.se
     Outcome,
     ServerFiles,
     account,
-    parse_problems,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.start import check as start
 from unit.fake_systemd import FakeSystemd
 
 KEY = "-----BEGIN PRIVATE KEY-----\ns3cret-key\n"
 SECRET = 'AWS_SECRET_ACCESS_KEY="s3cret"\n'
-DIAGNOSE_OUTPUT = """\
-[ success ] Parse Configuration
-[ warning ] \x1b[33mCheck HCP link: failure ] HCP link: HCP link check will not run\x1b[0m
-[ \x1b[31mfailure ] Create Vault Server Configuration Seals: error encrypting: NotFoundException.\x1b[0m
-Unknown or unsupported field lisstener found in configuration at STAGE/vault.hcl:3:1
-"""
 
 
 class Host(FakeSystemd):
@@ -42,7 +37,7 @@ class Host(FakeSystemd):
 
     def __init__(self, root: Path) -> None:
         self.root = root
-        self.diagnosed = (0, "", "")
+        self.outcome, self.scopes = start.Outcome("passed", ""), []
         self.verified = (0, "", "")
         super().__init__()
         self.staged: dict[str, tuple[str, int]] = {}
@@ -53,16 +48,17 @@ class Host(FakeSystemd):
         return str(self.root / name)
 
     def run_other(self, command: Sequence[str], _environment: object) -> Completed:
-        if command[0] == "systemd-analyze":
-            assert Path(command[-1]).read_text() == "[Unit]\n"
-            return Completed(*self.verified)
-        stage = Path(command[-1].removeprefix("-config=")).parent
+        assert Path(command[-1]).read_text() == "[Unit]\n"
+        return Completed(*self.verified)
+
+    def check_start(self, _service, scope):
+        self.scopes.append(scope)
+        stage = Path(scope.replacements[self.path("etc/vault.hcl")]).parent
         self.staged = {
             file.name: (file.read_text() if file.is_file() else "", stat.S_IMODE(file.stat().st_mode))
             for file in stage.iterdir()
         }
-        code, out, err = self.diagnosed
-        return Completed(code, out.replace("STAGE", str(stage)), err)
+        return self.outcome
 
     def files(self, *, check: bool = False, **overrides: str) -> ServerFiles:
         desired = DesiredState(
@@ -133,55 +129,50 @@ def test_check_mode_predicts_the_changes_and_a_second_run_changes_nothing(host: 
         assert host.apply(check=check) == Outcome([], [])
 
 
-def test_vault_validates_all_files_as_its_user_and_leaves_no_copies(host: Host) -> None:
+@pytest.fixture(autouse=True)
+def _simulate_the_second_server(monkeypatch):
+    monkeypatch.setattr(server_files, "check_start", lambda host, service, scope: host.check_start(service, scope))
+
+
+def test_a_second_server_tries_all_files_and_leaves_no_copies(host: Host) -> None:
     host.apply(check=True)
     assert {name: mode for name, (_text, mode) in host.staged.items()} == {
-        "data": 0o700,
         "ca.pem": 0o640,
         "server.key": 0o640,
         "vault.hcl": 0o640,
         "vault.env": 0o600,
+        "unit": 0o600,
     }
-    (diagnose, verify) = host.commands
+    (verify,) = host.commands
     stage = str(Path(verify[-1]).parent)
     assert host.staged["vault.hcl"][0] == f'path = "{stage}/data"\n'
     assert host.staged["vault.env"][0] == SECRET
-    assert {"--property=User=vault", f"--property=EnvironmentFile={stage}/vault.env"} <= set(diagnose)
-    assert diagnose[diagnose.index("--") + 1 :][:3] == [host.path("vault"), "operator", "diagnose"]
-    assert "s3cret" not in str(host.commands)
     assert not Path(stage).exists()
 
 
 def test_validates_an_unchanged_config_because_the_binary_may_be_new(host: Host) -> None:
     host.apply()
-    host.commands.clear()
     host.apply()
-    assert [command[0] for command in host.commands] == ["systemd-run"]
+    assert len(host.scopes) == 2
 
 
-@pytest.mark.parametrize(("code", "out"), [(1, DIAGNOSE_OUTPUT), (0, DIAGNOSE_OUTPUT), (2, DIAGNOSE_OUTPUT)])
-def test_does_not_write_a_configuration_that_vault_refuses(host: Host, code: int, out: str) -> None:
+@pytest.mark.parametrize(
+    "outcome",
+    [
+        start.Outcome("failed", "The cause.", has_failed=True),
+        start.Outcome("not checked", "The cause.", has_failed=True),
+        start.Outcome("passed", "", ignored_options="The cause"),
+    ],
+)
+def test_does_not_write_a_configuration_that_vault_refuses(host: Host, outcome) -> None:
     host.apply()
     before = host.tree()
-    host.diagnosed = (code, out, "")
-    with pytest.raises(VaultConfigError) as caught:
+    host.outcome = outcome
+    with pytest.raises(VaultConfigError, match=r"vault\.hcl: The cause\. The current"):
         host.apply(config="ui = true\n", key="another key\n")
-    assert str(caught.value) == (
-        f"The server rejected the new configuration {host.path('etc/vault.hcl')}: [ failure ] Create Vault Server "
-        "Configuration Seals: error encrypting: NotFoundException; Unknown or unsupported field lisstener found in "
-        "configuration at STAGE/vault.hcl:3:1. The current configuration was not touched."
-    )
     assert host.tree() == before
     assert (host.root / "etc/vault.hcl").read_text() == "ui = false\n"
     assert list((host.root.parent / "tmp").iterdir()) == []
-
-
-def test_error_has_the_output_of_vault_if_no_check_failed(host: Host) -> None:
-    host.diagnosed = (127, "", "vault: cannot execute binary file\n")
-    with pytest.raises(
-        VaultConfigError, match=r"vault.hcl: vault: cannot execute binary file\. The current configuration"
-    ):
-        host.apply()
 
 
 def test_keeps_a_private_copy_of_each_replaced_file(host, tmp_path):
@@ -193,30 +184,6 @@ def test_keeps_a_private_copy_of_each_replaced_file(host, tmp_path):
     (directory,) = backups.iterdir()
     assert {file.read_text() for file in directory.iterdir()} == {"ui = false\n", KEY}
     assert {stat.S_IMODE(path.stat().st_mode) for path in (directory, *directory.iterdir())} == {0o700, 0o600}
-
-
-def test_checks_the_leaf_of_a_chain_and_installs_the_whole_chain(host):
-    leaf, issuer = (f"-----BEGIN CERTIFICATE-----\n{name}\n-----END CERTIFICATE-----\n" for name in ("leaf", "issuer"))
-    host.apply(chain=leaf + issuer, ca=leaf + issuer)
-    assert (host.staged["server.pem"][0], host.staged["ca.pem"][0]) == (leaf, leaf + issuer)
-    assert (host.root / "etc/tls/server.pem").read_text() == leaf + issuer
-
-
-def test_accepts_a_chain_on_the_host_without_its_root_but_no_other_failure(host):
-    failure = (
-        "[ failure ] Check Listener TLS: 127.0.0.1:0: Failed to verify intermediate certificate: x509: certificate "
-        "signed by unknown authority.\n"
-    )
-    host.diagnosed = (1, failure + "[ failure ] Create Listeners: private key does not match public key\n", "")
-    with pytest.raises(VaultConfigError, match="does not match"):
-        host.apply()
-    host.diagnosed = (1, failure, "")
-    assert host.apply().changed
-
-
-def test_accepts_warnings(host: Host) -> None:
-    host.diagnosed = (2, "[ warning ] Check Raft Directory: a directory\n", "")
-    assert host.apply().changed
 
 
 def test_does_not_write_a_unit_that_systemd_refuses(host: Host) -> None:
@@ -327,17 +294,6 @@ def test_missing_account_fails_except_in_check_mode() -> None:
         account("no-such-user")
 
 
-def test_valid_configuration_has_no_problems() -> None:
-    assert parse_problems("[ success ] Parse Configuration\n[ warning ] HCP link: failure ] HCP link: x\n") == []
-
-
-def test_error_hides_the_values_of_the_environment(host: Host) -> None:
-    host.diagnosed = (1, "", 'parse "u:a "s3cret@proxy": invalid userinfo')
-    files = host.files(environment='A="u:a \\"s3cret@proxy"\n')
-    with pytest.raises(VaultConfigError, match=r'parse "\(hidden\)": invalid'):
-        files.apply()
-
-
 def test_private_directory_with_other_files_is_not_opened(host: Host) -> None:
     (host.root / "etc").mkdir(0o750)
     (other := host.root / "etc/gcp.json").touch()
@@ -352,11 +308,11 @@ def test_file_that_is_replaced_during_the_validation_is_written_again(host: Host
     host.apply()
     files, environment = host.files(), host.root / "etc/vault.env"
 
-    def replace_environment(*_call: object) -> Completed:
+    def replace_environment(*_call: object):
         environment.write_text("LD_PRELOAD=x")
-        return Completed(0)
+        return host.outcome
 
-    host.run_other = replace_environment
+    host.check_start = replace_environment
     assert files.apply().changed == [str(environment)]
     assert environment.read_text() == SECRET
 

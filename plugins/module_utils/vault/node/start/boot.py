@@ -1,0 +1,109 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Find what a reboot takes from a server, although a restart would work. Sources: fstab(5) and tmpfiles.d(5)."""
+
+from __future__ import annotations
+
+import glob
+import os
+from collections.abc import Iterator
+from pathlib import Path
+from typing import NamedTuple
+
+from ....base.host.commands import Runner, require
+from ....base.host.systemd import Systemd
+from ....base.untrusted import load_json
+from ..server.saved import is_within
+from ..server.surroundings import list_other_units
+from .on_disk import UNIT_DIRECTORIES, NextStart
+
+_MOUNTS = {"filesystems": [{"target": str, "source": str, "fstype": str, "options": str}]}
+
+
+class Problem(NamedTuple):
+    """A sentence about the next boot. Unless it `is_certain`, something that the check cannot see may solve it."""
+
+    text: str
+    is_certain: bool = True
+
+
+def iter_boot_problems(run: Runner, start: NextStart) -> Iterator[Problem]:
+    """Yield the problems of the unit, of the needed files and of the data's mount. Raises as `NextStart`."""
+    systemd, unit = Systemd(run), f"{start.service}.service"
+    state = systemd.attempt("is-enabled", unit).stdout.strip()
+    if state not in ("enabled", "alias") and not start.is_held:
+        # Only another unit can start a static one.
+        yield Problem(f"{unit} is {state or 'not enabled'}, so a boot does not start it.", state != "static")
+    for name in start.list_words("Requires", "Requisite", "BindsTo"):
+        if systemd.find(name).load_state in ("not-found", "masked"):
+            yield Problem(f"{unit} requires {name}, which is missing or masked.")
+    helpers = list_other_units(systemd.find(unit))
+    if start.has_preparation:
+        helpers.append("ExecStartPre")
+    for path in start.list_needed_files():
+        if is_in_memory(run, path) and not _has_boot_rule(path):
+            advice = f" Only {' or '.join(helpers)} could create it again." if helpers else ""
+            yield Problem(f"A reboot deletes {path}, which is on a tmpfs.{advice}", not helpers)
+    if data := start.identity.data_path:
+        yield from _iter_mount_problems(run, start, os.path.realpath(data))
+
+
+def is_in_memory(run: Runner, path: str) -> bool:
+    """Return whether a reboot deletes a file, which need not exist yet, or the link to it."""
+    places = (
+        {find_existing(os.path.dirname(path)), find_existing(path)} if os.path.islink(path) else {find_existing(path)}
+    )
+    return not {"tmpfs", "ramfs"}.isdisjoint(run(["stat", "-f", "-c", "%T", "--", *places]).stdout.split())
+
+
+def find_existing(path: str) -> str:
+    """Return the path, or its nearest parent that exists."""
+    while path and not os.path.exists(path):
+        path = os.path.dirname(path)
+    return path or "."
+
+
+def _has_boot_rule(path: str) -> bool:
+    rules = [*glob.glob("/etc/tmpfiles.d/*.conf"), *glob.glob("/usr/lib/tmpfiles.d/*.conf")]
+    words = {word.strip('"') for rule in rules for word in Path(rule).read_text(errors="replace").split()}
+    return path in words
+
+
+def _iter_mount_problems(run: Runner, start: NextStart, data: str) -> Iterator[Problem]:
+    if is_in_memory(run, data):
+        yield Problem(f"A reboot erases the data in {data}, which is on a tmpfs.")
+        return
+    findmnt = ["findmnt", "--json", "--list", "--output=TARGET,SOURCE,FSTYPE,OPTIONS"]
+    mount = load_json(require(run, [*findmnt, "--target", find_existing(data)]), _MOUNTS)["filesystems"][-1]
+    point = mount["target"]
+    # Without a device for its UUID or label, an entry has no source.
+    table = load_json(run([*findmnt, "--fstab", "--evaluate"]).stdout or "{}", _MOUNTS).get("filesystems") or []
+    is_required = bool(start.list_words("RequiresMountsFor"))
+    entries = {
+        os.path.realpath(entry["target"]): entry.get("source") or ""
+        for entry in table
+        if "noauto" not in (options := entry.get("options") or "") or "automount" in options or is_required
+    }
+    for target in entries:
+        if is_within(data, target) and not is_within(point, target):
+            yield Problem(f"A boot mounts {target} over the data in {data}.")
+    if point == "/":
+        return
+    if point in entries:
+        source = entries[point].partition("[")[0]
+        if not source or (source.startswith("/dev/") and not os.path.exists(source)):
+            yield Problem(f"The device that /etc/fstab names for {point} does not exist, and the data is there.")
+    elif not _has_mount_unit(run, start, point):
+        # ZFS and the runtime of a container have their own lists of mounts.
+        is_certain = mount["fstype"] != "zfs" and not os.path.exists("/run/systemd/container")
+        yield Problem(f"The data is on {point}, which neither /etc/fstab nor a unit mounts at a boot.", is_certain)
+
+
+def _has_mount_unit(run: Runner, start: NextStart, point: str) -> bool:
+    name = require(run, ["systemd-escape", "--path", "--suffix=mount", point]).strip()
+    # The generators' directory still has the unit of a line that was removed from /etc/fstab.
+    if not any(os.path.isfile(f"{one}/{name}") for one in UNIT_DIRECTORIES if not one.startswith("/run/")):
+        return False
+    is_pulled_in = start.list_words("RequiresMountsFor") or name in " ".join(start.list_values("Requires"))
+    return bool(is_pulled_in) or Systemd(run).attempt("is-enabled", name).stdout.strip() == "enabled"

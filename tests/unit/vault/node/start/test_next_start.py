@@ -1,0 +1,143 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The second server's files, the schedule and the verdict. tests/rebuild/test_restart.py has the real starts."""
+
+from types import SimpleNamespace
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import Completed
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment import restart
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.facts import Unknown
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.hosts import Host
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.start import (
+    check,
+    daily,
+    on_disk,
+    second_server,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.start.trial import Success
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.configuration import Configuration
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.next_start import inspect_start
+
+CONFIG = """
+pid_file = "/run/vault.pid"
+storage "raft" { path = "/srv/real" retry_join { leader_api_addr = "https://peer" } }
+listener "tcp" { address = "127.0.0.1:0" tls_disable = true }
+seal "transit" { key_name = "seal" disable_renewal = "false" }
+service_registration "consul" {}
+telemetry { statsd_address = "peer:8125" prometheus_retention_time = "1h" }
+audit "file" "main" { options { file_path = "/srv/real/audit.log" } }
+"""
+RESTART = check.Scope(reboots=False)
+
+
+def run(_command, environment=None):
+    return Completed(0, "enabled")
+
+
+@pytest.fixture
+def units(tmp_path, monkeypatch):
+    monkeypatch.setattr(on_disk, "UNIT_DIRECTORIES", (str(tmp_path),))
+    (tmp_path / "server.hcl").write_text(CONFIG)
+    (tmp_path / "env").write_text(f"VAULT_TOKEN=the-seals-s3cret\nOPTIONS=-config {tmp_path}/server.hcl\n")
+    (tmp_path / "vault.service").write_text(
+        f"[Service]\nUser=vault\nEnvironmentFile={tmp_path}/env\nExecStart=/bin/vault server $OPTIONS\n"
+        "RuntimeDirectory=vault\nExecStopPost=/bin/deregister\nLoadCredential=key:/etc/%N.key\nRestart=always\n"
+    )
+    (tmp_path / "vault.service.d").mkdir()
+    return tmp_path
+
+
+def test_the_second_server_reaches_nothing_of_the_first(units):
+    start = on_disk.read_start("vault")
+    text = "".join(second_server.format_configs(start, 1))
+    assert [word for word in ("peer", "/srv/real", "consul", "vault.pid") if word in text] == []
+    config = Configuration.parse(text)
+    assert config.get_stanza("seal").options == {"key_name": "seal", "disable_renewal": "true"}
+    assert config.get_stanza("telemetry").options == {"prometheus_retention_time": "1h"}
+    unit = second_server.format_unit(start, ["/run/0.hcl"], [], "/run/work", 5).splitlines()
+    assert {"User=vault", "LoadCredential=key:/etc/vault.key"} <= set(unit)
+    assert 'ExecStart="/bin/vault" "server" "-config=/run/0.hcl"' in unit
+    assert not {"RuntimeDirectory=vault", "ExecStopPost=/bin/deregister", "Restart=always"} & set(unit)
+
+
+@pytest.mark.parametrize(
+    ("drop_in", "fails", "result"),
+    [
+        ("", False, "passed"),
+        ("", True, "failed"),
+        ("ExecStartPre=/bin/fetch-token", False, "not checked"),
+        ("ExecStartPre=/bin/fetch-token", True, "not checked"),
+        ("ExecStartPre=/bin/fetch-token\nExecStartPre=", True, "failed"),
+        ("ExecStart=\nExecStart=/bin/wrapper", False, "not checked"),
+        ("DynamicUser=yes", False, "not checked"),
+    ],
+)
+def test_a_part_that_is_not_copied_leaves_the_result_open(units, monkeypatch, drop_in, fails, result):
+    def run_trial(*_arguments):
+        if fails:
+            raise on_disk.StartError("cannot use the-seals-s3cret")
+        return Success("Unsealed", "")
+
+    monkeypatch.setattr(check, "run_trial", run_trial)
+    monkeypatch.setattr(check, "list_servers", list)
+    monkeypatch.setattr(check, "list_tcp_sockets", lambda _pids: [])
+    (units / "vault.service.d/new.conf").write_text(f"[Service]\n{drop_in}\n")
+    outcome = check.check_start(run, "vault", RESTART)
+    assert outcome.result == result, outcome
+    assert "s3cret" not in outcome.detail
+
+
+def test_the_timer_checks_daily_after_a_change_and_after_a_failure(units, monkeypatch):
+    clock, results, states = SimpleNamespace(now=6000.0), ["passed"], {}
+    sleep = lambda seconds: setattr(clock, "now", clock.now + seconds)  # noqa: E731
+    monkeypatch.setattr(daily, "time", SimpleNamespace(time=lambda: clock.now, sleep=sleep))
+    monkeypatch.setattr(daily, "check_start", lambda *_arguments: check.Outcome(results[-1], ""))
+    monkeypatch.setattr(daily, "read_membership", lambda _service: check.Membership("c", ("a", "b", "c"), ("c",)))
+    monkeypatch.setattr(daily, "write_json", states.__setitem__)
+    monkeypatch.setattr(daily, "read_own_json", states.__getitem__)
+
+    def has_checked():
+        return daily.run_check(run, "vault", str(units / "start.prom"), {}, if_due=True) is not None
+
+    assert [has_checked(), has_checked()] == [True, False]
+    assert clock.now == 6120, "the third node waits two minutes"
+    sleep(86400)
+    assert [has_checked(), has_checked()] == [True, False]
+    results.append("failed")
+    (units / "vault.service.d/new.conf").touch()
+    assert [has_checked(), has_checked()] == [True, True]
+    assert "vault_start_check_failed 1" in (units / "start.prom").read_text()
+
+
+@pytest.mark.parametrize(
+    ("results", "verdict"),
+    [("ppp", "survives"), ("ppf", "survives"), ("pff", "fails"), ("pfn", "unknown"), ("p", "unknown"), ("", "unknown")],
+)
+def test_a_quorum_of_the_voters_must_start(results, verdict):
+    words = {"p": "passed", "f": "failed", "n": "not checked"}
+    # The node d does not vote.
+    nodes = {**dict(zip("abc", results, strict=False)), "d": "p"}
+    hosts = [
+        Host(name, name, start={"result": words[result], "detail": "", "node_id": name, "voters": list("abc")})
+        for name, result in nodes.items()
+    ]
+    cluster = SimpleNamespace(storage="raft", pods=None, voters=Unknown(""), keys=Unknown(""), seal="transit")
+    estate = SimpleNamespace(cluster=cluster, hosts=hosts)
+    assert restart.restart_all(estate).verdict == verdict
+    assert len(list(restart.check_starts(estate))) == results.count("f")
+
+
+@pytest.mark.parametrize(
+    ("claims", "existing", "verdict"),
+    [([{}], "secret/tls", "unknown"), ([{}], "", "fails"), ([], "secret/tls", "fails")],
+)
+def test_pods_need_their_secrets_and_a_disk(claims, existing, verdict):
+    volumes = [{"secret": {"secretName": "tls"}}, {"configMap": {"name": "extra", "optional": True}}, {"emptyDir": {}}]
+    found = {"spec": {"volumeClaimTemplates": claims, "template": {"spec": {"volumes": volumes}}}}
+    kubectl = SimpleNamespace(
+        get=lambda *_names, **_options: found, run=lambda *words: existing * (words[-1] == existing)
+    )
+    cluster = SimpleNamespace(storage="raft", pods=SimpleNamespace(start=inspect_start(kubectl, "vault")))
+    assert restart.restart_all(SimpleNamespace(cluster=cluster)).verdict == verdict
