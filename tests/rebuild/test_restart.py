@@ -94,6 +94,19 @@ systemctl daemon-reload
 systemctl start {SERVICE}
 """
 _CHECK = "rm -f /run/systemd/container; /root/custodes start-check --config /root/agent.json || true"
+_SCAN = """
+import json, subprocess, sys
+sys.path.insert(0, "/root/custodes")
+from custodes.detection.scanners import listeners
+from custodes.proc.procfs import Proc
+check, seen, reported = subprocess.Popen(sys.argv[1], shell=True, stdout=subprocess.DEVNULL), set(), set()
+while check.poll() is None:
+    proc = Proc()
+    findings = listeners.scan(proc, listeners.Options.from_config({}, "2000-01-01")).findings
+    seen |= {one.port for one in proc.network.list_listeners()[0] if one.loopback and one.protocol == "tcp"}
+    reported |= {one.evidence["port"] for one in findings if one.key[:2] == ("tcp", "loopback")}
+print(json.dumps([len(seen), len(reported)]))
+"""
 _LEFT_OVER = (
     "ls -d /run/custodes-*server* /run/custodes-start-check-*/ /run/systemd/system/custodes* 2> /dev/null || true; "
     "systemctl list-units --all --no-legend 'custodes*'; pgrep -af custodes-[s]econd || true"
@@ -185,6 +198,10 @@ class Node(World):
         wait_for("the outcome of the reboot", lambda: outcomes.append(find_outcome()) or outcomes[-1], 120)
         return outcomes[-1] == "serves"
 
+    def scan_during_a_check(self):
+        """Return the numbers of the loopback ports that the scanner of host detection has seen, and has reported."""
+        return json.loads(self.run(self.host, 'python3 -c "$1" "$2"', _SCAN, _CHECK))
+
     def repair(self):
         self.run(self.host, _REPAIR)
         self.resume()
@@ -218,6 +235,11 @@ def test_the_verdict_equals_the_outcome_of_a_reboot(product, seal, monkeypatch):
         network.keep_gateway()
         lab.address = network.gateway
         node = Node(lab, network, seal)
+        if seal == "shamir":
+            assert all(node.scan_during_a_check()), "without a receipt, the scanner reports the ports"
+            node.run(node.host, "mkdir /etc/custodes; touch /etc/custodes/detect.json")
+            seen, reported = node.scan_during_a_check()
+            assert (seen > 0, reported) == (True, 0)
         for name in draw(product, seal):
             node.run(node.host, {**HARMLESS, **OF_ANY_SEAL, **OF_SEAL[seal]}[name])
             node.resume()

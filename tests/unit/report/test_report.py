@@ -58,7 +58,7 @@ def test_an_assessment_of_an_earlier_release_is_shown_without_an_invented_covera
     assert "3 voters, as" in as_words(build_report(result))
     for row in result["disasters"]:
         del row["covers"]
-    assert as_words(build_report(result)).count("has not recorded") == 7
+    assert as_words(build_report(result)).count("has not recorded") == 8
 
 
 def test_the_error_in_ci_says_why_the_cluster_could_not_be_assessed():

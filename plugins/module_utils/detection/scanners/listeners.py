@@ -182,7 +182,15 @@ def scan(proc: Proc, options: Options, known: Collection[str] = (), root: str = 
         findings = _OwnerChecker(proc, options, known, open_sockets, blind_spots).findings(suspects, set(isolated))
     services = OwnServices(proc, root)
     explained = [_explain_own_service(finding, services) for finding in findings]
-    return Scan([*options.expired, *filter(None, explained)], blind_spots)
+    kept = [finding for finding in explained if finding and not _was_second_server(finding, proc, services)]
+    return Scan([*options.expired, *kept], blind_spots)
+
+
+def _was_second_server(finding: Finding, proc: Proc, services: OwnServices) -> bool:
+    """That server can end during a scan. Its loopback ports are then closed, and their owner cannot be found."""
+    if finding.key[:2] != ("tcp", "loopback") or not services.knows_second_server:
+        return False
+    return all(sock.port != finding.evidence["port"] for sock in proc.network.list_listeners_in("net"))
 
 
 def _list_isolated_listeners(proc: Proc, blind_spots: list[str]) -> list[Socket]:

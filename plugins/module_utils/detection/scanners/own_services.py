@@ -27,7 +27,7 @@ from .signs import get_kind, get_program
 
 SECOND_SERVER = "custodes-second-server.service"
 """The check of Vault's next start runs this unit for some seconds. See vault/node/start/."""
-_UNITS = "/etc/systemd/system"
+_UNITS, _RUNTIME_UNITS = "/etc/systemd/system", "/run/systemd/system"
 _EXEC_START = re.compile(r"(?m)^ExecStart=(/.*)$")
 _EXPANSION = re.compile(r"[$%]")
 """systemd replaces a variable or a specifier with text that the file does not show."""
@@ -49,13 +49,18 @@ class OwnServices:
                 return unit
         return ""
 
+    @property
+    def knows_second_server(self) -> bool:
+        """Whether that unit has ever run on this host."""
+        return f"{_RUNTIME_UNITS}/{SECOND_SERVER}" in self._receipts
+
     @cached_property
     def _receipts(self) -> dict[str, str]:
         return receipts.load(self._root)
 
     def _iter_commands(self, unit: str) -> Iterator[list[str]]:
         """Yield the words of each ExecStart line in those files of the unit that match their receipts."""
-        directory = "/run/systemd/system" if unit == SECOND_SERVER else _UNITS
+        directory = _RUNTIME_UNITS if unit == SECOND_SERVER else _UNITS
         for path, receipt in self._receipts.items():
             is_of_unit = path == f"{directory}/{unit}" or os.path.dirname(path) == f"{_UNITS}/{unit}.d"
             if not is_of_unit or not os.path.exists(self._root + path):

@@ -30,7 +30,7 @@ DISTINCT_NAMES = (
     "VaultRestoreTestFailed|VaultRestoreTestStale|VaultSnapshotDestinationFailed|VaultSnapshotFailed|"
     "VaultSnapshotMetricsMissing|VaultSnapshotShrinking|VaultSnapshotStale|VaultStandbySiteLagging|"
     "VaultDiskTooSmall|VaultLeasesGrowing|VaultRestoreTestSlow|VaultAuditDeviceDisabled|VaultBucketAtRisk|"
-    "VaultLogArchiveNodeUnready"
+    "VaultLogArchiveNodeUnready|VaultQuorumWouldNotStart|VaultStartCheckStale|VaultWouldNotStart"
 )
 COMPONENTS = "alertmanager|certificates|fluent_bit|grafana|loki|prometheus|vault"
 LABELS = (

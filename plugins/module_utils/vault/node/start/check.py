@@ -18,7 +18,7 @@ from typing import NamedTuple, TypedDict
 
 from ....base.disk.directories import open_directory
 from ....base.disk.files import read_regular
-from ....base.errors import CustodesError, VaultConfigError
+from ....base.errors import CustodesError, RecoveryError, VaultConfigError
 from ....base.hiding.redaction import Redactor, hide_in_file, list_values, mask_values
 from ....base.host.commands import Runner
 from ....base.host.systemd import Systemd
@@ -33,7 +33,7 @@ from ..raft_data import DATABASE, read_peers
 from ..raft_position import LOG
 from ..server.audit_files import list_audit_files
 from ..server.listeners import Listener, list_tcp_listeners
-from ..server.process import ServerProcess, find_data_directory, list_servers
+from ..server.process import ServerProcess, find_data_directory, find_server
 from ..server.saved import is_within
 from .boot import Problem, find_existing, iter_boot_problems
 from .on_disk import OUTPUT_OPTIONS, NextStart, StartError, read_start
@@ -162,8 +162,9 @@ def _read_membership(start: NextStart) -> Membership:
 
 def _try_start(systemd: Systemd, start: NextStart, scope: Scope) -> tuple[str, str]:
     """Return the evidence and the output of the second server. Raises StartError and UNREADABLE."""
-    pid = systemd.find(start.service).main_pid
-    running = next((server for server in list_servers() if server.pid == pid), None)
+    running = None
+    with suppress(RecoveryError):
+        running = find_server(systemd.find(start.service).main_pid, port=0)
     for listener in list_tcp_listeners(start.config):
         _check_certificate(start, listener)
         if not scope.replacements:
@@ -226,8 +227,8 @@ def _check_address(listener: Listener, running: ServerProcess | None) -> None:
     if "{{" in host:
         return
     try:
-        family, kind, _protocol, _name, address = socket.getaddrinfo(host or "0.0.0.0", listener.port)[0]  # noqa: S104
-        with socket.socket(family, kind) as probe:
+        family, *_rest, address = socket.getaddrinfo(host or None, listener.port, flags=socket.AI_PASSIVE)[0]
+        with socket.socket(family) as probe:
             # This socket never listens, so it keeps no server from the port.
             probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             probe.bind(address)

@@ -170,4 +170,5 @@ def _format_command(words: Sequence[str]) -> str:
 
 
 def _quote(word: str) -> str:
-    return json.dumps(word.replace("%", "%%"), ensure_ascii=False)
+    # The scanner of host detection recognizes the server by a command line that begins with a plain path.
+    return word if re.fullmatch(r"[\w/.=-]+", word) else json.dumps(word.replace("%", "%%"), ensure_ascii=False)

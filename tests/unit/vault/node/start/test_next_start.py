@@ -58,7 +58,7 @@ def test_the_second_server_reaches_nothing_of_the_first(units):
     assert config.get_stanza("telemetry").options == {"prometheus_retention_time": "1h"}
     unit = second_server.format_unit(start, ["/run/0.hcl"], [], "/run/work", 5).splitlines()
     assert {"User=vault", "LoadCredential=key:/etc/vault.key"} <= set(unit)
-    assert 'ExecStart="/bin/vault" "server" "-config=/run/0.hcl"' in unit
+    assert 'ExecStart=/bin/vault server -config=/run/0.hcl' in unit
     assert not {"RuntimeDirectory=vault", "ExecStopPost=/bin/deregister", "Restart=always"} & set(unit)
 
 
@@ -81,7 +81,7 @@ def test_a_part_that_is_not_copied_leaves_the_result_open(units, monkeypatch, dr
         return Success("Unsealed", "")
 
     monkeypatch.setattr(check, "run_trial", run_trial)
-    monkeypatch.setattr(check, "list_servers", list)
+    monkeypatch.setattr(check, "find_server", lambda *_pid, **_port: None)
     monkeypatch.setattr(check, "list_tcp_sockets", lambda _pids: [])
     (units / "vault.service.d/new.conf").write_text(f"[Service]\n{drop_in}\n")
     outcome = check.check_start(run, "vault", RESTART)
