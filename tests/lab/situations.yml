@@ -532,6 +532,7 @@ situations:
   - alert: VaultWouldNotStart
     fault: A node would not start again
     near_miss: One check fails
+    budget: 1020
     job: node
     series:
       vault_start_check_failed: [0, 1, 1 1 1 0]
@@ -539,6 +540,7 @@ situations:
   - alert: VaultQuorumWouldNotStart
     fault: Two of three voters would not start again
     near_miss: A voter and a non-voter would not start again
+    budget: 1020
     job: node
     series:
       vault_start_check_failed: [0, 1, 1]

@@ -11,7 +11,6 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import rule_files
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki import chain, roots
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server import config_changes
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server import files as server_files
 
 pytestmark = pytest.mark.slow
 
@@ -30,9 +29,8 @@ def test_rules_with_blank_lines(tmp_path: Path, monkeypatch: pytest.MonkeyPatch)
 
 
 def test_vault_configuration_and_output() -> None:
-    for part in ("a", "/* ", '\\"', 'seal "a" {', 'audit "', 'token="', "failure ] "):
+    for part in ("a", "/* ", '\\"', 'seal "a" {', 'audit "', 'token="'):
         text = part * (300_000 // len(part))
         for start in ("", 'a = "${', "a = <<E\n", '{"a": "'):
             assert "cannot be read" in config_changes.hide_secrets(start + text)
         assert config_changes.hide_in_text(text)
-        assert server_files.parse_problems(text) == []

@@ -188,7 +188,11 @@ def test_each_row_has_its_keys_and_its_proof():
     rows = {one["id"]: one for one in result["disasters"]}
     proven = {name for name, one in rows.items() if one["proven_at"] == "2027-01-15T07:00:00Z"}
     assert proven == {"site_lost", "cluster_lost", "secret_deleted"}
-    assert {name for name, one in rows.items() if KEY in str(one["needs"])} == {*proven, "credentials_stolen", "all_restart"}
+    assert {name for name, one in rows.items() if KEY in str(one["needs"])} == {
+        *proven,
+        "credentials_stolen",
+        "all_restart",
+    }
     assert "s3:GetObjectVersion" in str(rows["credentials_stolen"]["needs"])
     assert rows["seal_key_lost"]["needs"] == ["3 of the 5 recovery key shares"]
     for text in (as_words(report.build_report(result)), render_page(report.build_report(result))):

@@ -58,7 +58,7 @@ def test_the_second_server_reaches_nothing_of_the_first(units):
     assert config.get_stanza("telemetry").options == {"prometheus_retention_time": "1h"}
     unit = second_server.format_unit(start, ["/run/0.hcl"], [], "/run/work", 5).splitlines()
     assert {"User=vault", "LoadCredential=key:/etc/vault.key"} <= set(unit)
-    assert 'ExecStart=/bin/vault server -config=/run/0.hcl' in unit
+    assert "ExecStart=/bin/vault server -config=/run/0.hcl" in unit
     assert not {"RuntimeDirectory=vault", "ExecStopPost=/bin/deregister", "Restart=always"} & set(unit)
 
 
