@@ -28,7 +28,7 @@ def test_rules_with_blank_lines(tmp_path: Path, monkeypatch: pytest.MonkeyPatch)
     assert [rule.name for rule in rule_files.read_rules(str(tmp_path / "rules.yml"))] == ["A", "B"]
 
 
-def test_vault_configuration_and_output() -> None:
+def test_vault_configuration() -> None:
     for part in ("a", "/* ", '\\"', 'seal "a" {', 'audit "', 'token="'):
         text = part * (300_000 // len(part))
         for start in ("", 'a = "${', "a = <<E\n", '{"a": "'):
