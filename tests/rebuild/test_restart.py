@@ -17,11 +17,13 @@ from types import SimpleNamespace
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import STAGE_DIRECTORY
 from lab.binaries import OPENBAO, OPENBAO_2_7, PROGRAMS, VAULT_2_0, binary, server
 from lab.estate import format_seal
 from lab.handmade import AUDIT_LOG, CERTIFICATE, CONFIG, ENVIRONMENT, KEY, PROGRAM, SERVICE, UNIT
 from lab.hosts import Hosts, podman
 from lab.lab import Lab
+from lab.playbook import ROOT
 from lab.processes import wait_for
 from lab.total_loss import World
 
@@ -106,6 +108,20 @@ while check.poll() is None:
     seen |= {one.port for one in proc.network.list_listeners()[0] if one.loopback and one.protocol == "tcp"}
     reported |= {one.evidence["port"] for one in findings if one.key[:2] == ("tcp", "loopback")}
 print(json.dumps([len(seen), len(reported)]))
+"""
+_STANDBY = f"""
+import sys
+sys.path.insert(0, "/root")
+from module_utils.base.host.commands import run_program
+from module_utils.vault.node.start.failover import check_standby
+print(check_standby(run_program, "{SERVICE}", dict(name="staged.snap", encrypted=False, key_id="v1")))
+"""
+_STAGE = f"""
+mkdir -p {STAGE_DIRECTORY}
+curl -sfk -H "X-Vault-Token: $1" -o {STAGE_DIRECTORY}/staged.snap https://localhost:8200/v1/sys/storage/raft/snapshot
+systemctl stop {SERVICE}
+mv {DATA} /srv/disk
+install -d -o {SERVICE} {DATA}
 """
 _LEFT_OVER = (
     "ls -d /run/custodes-*server* /run/custodes-start-check-*/ /run/systemd/system/custodes* 2> /dev/null || true; "
@@ -202,6 +218,15 @@ class Node(World):
         """Return the numbers of the loopback ports that the scanner of host detection has seen, and has reported."""
         return json.loads(self.run(self.host, 'python3 -c "$1" "$2"', _SCAN, _CHECK))
 
+    def check_as_a_standby(self):
+        """Return the outcomes for a stopped, empty node with a staged snapshot: with its key, and with another one."""
+        podman("cp", str(ROOT / "plugins/module_utils"), f"{self.host.container}:/root/module_utils")
+        self.run(self.host, _STAGE, self.token)
+        damages = ("true", OF_SEAL["transit"]["other_key_under_its_name"])
+        outcomes = [self.run(self.host, f'{damage}; python3 -c "$1"', _STANDBY) for damage in damages]
+        self.repair()
+        return outcomes
+
     def repair(self):
         self.run(self.host, _REPAIR)
         self.resume()
@@ -240,6 +265,9 @@ def test_the_verdict_equals_the_outcome_of_a_reboot(product, seal, monkeypatch):
             node.run(node.host, "mkdir /etc/custodes; touch /etc/custodes/detect.json")
             seen, reported = node.scan_during_a_check()
             assert (seen > 0, reported) == (True, 0)
+        if seal == "transit":
+            accepted, refused = node.check_as_a_standby()
+            assert ("'passed'" in accepted, "'failed'" in refused) == (True, True), (accepted, refused)
         for name in draw(product, seal):
             node.run(node.host, {**HARMLESS, **OF_ANY_SEAL, **OF_SEAL[seal]}[name])
             node.resume()
