@@ -16,6 +16,7 @@ import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from enum import Enum
+from functools import partial
 from pathlib import Path
 from typing import Any, TypedDict
 
@@ -34,6 +35,7 @@ from ..server.install import Installer, has_checksum
 from ..server.large_files import CHECKSUMS, name_version
 from ..server.listeners import is_loopback
 from ..server.saved import Footprint, Installation, SavedServer, select
+from ..start.boot import find_existing, is_in_memory
 from ..tls.files import Pair, TlsFiles
 from . import fapolicyd, unused_server
 from .unused_server import COPY_SUFFIX, USUAL_DATA_PATHS, has_data
@@ -252,7 +254,7 @@ def _iter_problems(state: HostState, footprint: Footprint) -> Iterator[str]:
         yield f"another program listens on port {port}"
     if state.value not in NEW_STATES:
         return
-    for path in filter(_is_in_memory, footprint["data_paths"]):
+    for path in filter(partial(is_in_memory, run_program), footprint["data_paths"]):
         yield f"{path} is in memory, so a reboot would erase the recovered data. Mount a disk there"
     for path in filter(os.path.islink, footprint["data_paths"]):
         try:
@@ -271,15 +273,5 @@ def _choose_ip(address: str, own: list[str]) -> str:
     return candidates[0] if len(candidates) == 1 else ""
 
 
-def _find_existing(path: str) -> str:
-    while not os.path.exists(path):
-        path = os.path.dirname(path)
-    return path
-
-
 def _read_free_bytes(path: str) -> int:
-    return shutil.disk_usage(_find_existing(path)).free
-
-
-def _is_in_memory(path: str) -> bool:
-    return run_program(["stat", "-f", "-c", "%T", _find_existing(path)]).stdout.strip() in ("tmpfs", "ramfs")
+    return shutil.disk_usage(find_existing(path)).free
