@@ -196,7 +196,7 @@ def test_each_row_has_its_keys_and_its_proof():
     assert "s3:GetObjectVersion" in str(rows["credentials_stolen"]["needs"])
     assert rows["seal_key_lost"]["needs"] == ["3 of the 5 recovery key shares"]
     for text in (as_words(report.build_report(result)), render_page(report.build_report(result))):
-        assert (text.count("2027-01-15T07:00:00Z"), text.count("Not proven")) == (3, 4)
+        assert (text.count("2027-01-15T07:00:00Z"), text.count("Not proven")) == (3, 5)
 
 
 def test_no_row_or_fix_relies_on_recovery_keys_that_do_not_exist():
