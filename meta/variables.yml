@@ -44,6 +44,8 @@ written:
   vault_protect_heartbeat_ca: In a kit, the certificates that verify a heartbeat URL from the prompt.
   vault_protect_further_keys: In a kit, the further stores for which it has its own key.
   vault_protect_heartbeat_url: In a kit of an earlier release, the URL of that heartbeat.
+  vault_protect_earlier_logins: In a kit, the logins for the agents of a cluster that is restored from an older snapshot.
+  vault_protect_exposed_keys: In a kit, the stores' keys of a lost kit, until they are revoked.
   vault_protect_previous_auth: In a kit, the logins that older snapshots contain.
   vault_protect_spare_auth: In a kit, a spare login that takes snapshots.
   vault_protect_test_auth: In a kit, the login of the restore test.
@@ -239,6 +241,8 @@ playbooks:
       vault_protect_state: "With `absent`, remove the agents and the playbook's objects in Vault. The snapshots and the kit stay. Default: present."
       vault_protect_confirm: Name of the cluster, to confirm `absent` or a weaker store without a terminal.
       vault_protect_apply: "In Kubernetes, apply the CronJob, or with false only write its files. Default: ask, and false without a terminal."
+      vault_protect_replace_keys: "Replace the password of the recovery kit, the kit key, the `log_key` and all logins. Default: false."
+      vault_kit_new_password: With `vault_protect_replace_keys`, the new password of the recovery kit, for a run without a terminal.
       vault_protect_prove_again: "Restore a new snapshot although an earlier one is proven. With a Shamir seal, no schedule does. Default: false."
       vault_protect_test_on_nodes: "With auto-unseal, restore a snapshot every night in a sandbox on a standby node. Default: true."
       vault_protect_save_program: "Upload the server's program and plugins to the store. Default: true."

@@ -3,6 +3,7 @@
 - name: Write the CronJob, and apply and test it if that is confirmed
   custodes.security_dr._call:
     on_controller: protection.cronjob.deploy
+  register: __vault_protect_cronjob
 
 # The CronJob runs only after you apply it, but the proof and the kit need a snapshot now.
 - name: Take the first snapshot from the controller

@@ -69,7 +69,7 @@ options:
       log_key:
         description:
           - Key that authenticates the snapshots and the archive of the Raft log, as 64 hexadecimal digits. The recovery
-            kit has it.
+            kit has it. After a change of the key, the value also lists the former keys. Copy all of it.
         type: str
       authenticated_since:
         description:

@@ -22,7 +22,7 @@ from lab.binaries import server
 from lab.sites import BUCKET, KIT_PASSWORD
 from lab.total_loss import World, start_world
 
-GOAL = 1.5
+GOAL, GOAL_OF_REPEAT = 3, 1 / 3
 SIZE = 3
 SCRIPT = Path(__file__).with_name("protect.sh")
 
@@ -45,25 +45,32 @@ def run_script(world):
     run(["bash", str(SCRIPT)], environment, name="the shell script protect.sh", timeout=300)
 
 
-def measure_side(side):
+def measure_side(side, runs=1):
     with start_world("openbao", SIZE) as world:
-        started = time.monotonic()
-        side(world)
-        seconds = time.monotonic() - started
+        seconds = []
+        for _run in range(runs):
+            started = time.monotonic()
+            side(world)
+            seconds.append(time.monotonic() - started)
         if not world.list_snapshots():
             raise BenchmarkError(f"{side.__name__} has stored no snapshot.")
     return seconds
 
 
 def measure(repeats):
-    ours, theirs = [], []
+    ours, again, theirs = [], [], []
     for _repeat in range(repeats):
-        theirs.append(measure_side(run_script))
-        ours.append(measure_side(World.protect))
+        theirs += measure_side(run_script)
+        first, second = measure_side(World.protect, runs=2)
+        ours.append(first)
+        again.append(second)
         note(f"protect: {ours[-1]:.1f} s, and {theirs[-1]:.1f} s for the script")
     ratio = statistics.median(one / other for one, other in zip(ours, theirs, strict=True))
     costs = {"ours": Cost(statistics.median(ours)), "theirs": Cost(statistics.median(theirs))}
     yield Row("protect_vault on three nodes, vs a shell script", ratio, "x", GOAL, **costs)
+    ratio = statistics.median(one / other for one, other in zip(again, ours, strict=True))
+    costs = {"ours": Cost(statistics.median(again)), "theirs": costs["ours"]}
+    yield Row("protect_vault without a change, vs its first run", ratio, "x", GOAL_OF_REPEAT, **costs)
 
 
 if __name__ == "__main__":

@@ -255,6 +255,14 @@ class SeaweedFS(S3Server):
         key = iam.create_access_key(UserName=name)["AccessKey"]
         return {"access_key": key["AccessKeyId"], "secret_key": key["SecretAccessKey"]}
 
+    def revoke_key(self, key: Mapping[str, str]) -> None:
+        """Delete a key of `create_key`."""
+        iam = self._client("iam")
+        for name in (user["UserName"] for user in iam.list_users()["Users"]):
+            for held in iam.list_access_keys(UserName=name)["AccessKeyMetadata"]:
+                if held["AccessKeyId"] == key["access_key"]:
+                    iam.delete_access_key(UserName=name, AccessKeyId=key["access_key"])
+
     def replace_secret_key(self, secret_key: str) -> None:
         """Restart the server, so that it accepts only this secret key."""
         self.kill()

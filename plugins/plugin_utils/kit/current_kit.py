@@ -16,17 +16,19 @@ from ansible.errors import AnsibleError
 from ansible.template import Templar
 
 from ...filter.controller_path import controller_path
-from ...module_utils.base.errors import ConfigError, FileError
+from ...module_utils.base.errors import ConfigError, DrillError, FileError
 from ...module_utils.base.playbooks import runner
+from ...module_utils.drill.history import kit_key
 from ...module_utils.logs.backends import audit_sources
 from ...module_utils.report.commands import format_playbooks
-from ...module_utils.report.model import Fix, Note
+from ...module_utils.report.model import Fix, Note, OpenPoint
 from ...module_utils.vault.kit import copies, sealing
-from ...module_utils.vault.kit.directory import open_kit, write_kit
+from ...module_utils.vault.kit.directory import change_password, open_kit, read_marker, write_kit
 from ...module_utils.vault.kit.location import find_kit
 from ...module_utils.vault.kit.secrets import SECRETS, recall_key, recall_password
 from ...module_utils.vault.kit.store_access import VARIABLE
 from ...module_utils.vault.protection.takeover import Gap, choose_keys, list_gaps
+from .. import run_state
 from ..inputs.variables import read_set
 from ..logs.audit_shipping import read_shipping
 from ..terminal.prompts import ask
@@ -143,8 +145,22 @@ class CurrentKit:
         shipping, problems = self._describe_audit_shipping(cipher, options)
         options = {**options, "variables": {**options["variables"], **shipping}, "key": key or self._choose_key(cipher)}
         request = build_request(self._variables, options, may_be_outdated=self.is_inside)
+        if not check_mode:
+            self._follow_password(cipher)
         result = write_kit(self.path, request, cipher, ROOT, check_mode=check_mode)
         return {**result, "notes": [*result["notes"], *problems]}
+
+    def _follow_password(self, cipher: VaultCipher) -> None:
+        """Give a new password of VARIABLES to the other files, while that file still names the previous one."""
+        previous = recall_password(read_secrets(self.path, cipher))
+        if previous in ("", cipher.password):
+            return
+        change_password(self.path, read_marker(self.path)["files"], self.open_cipher(previous), cipher)
+        try:
+            if kit_key.has_key(self.path):
+                kit_key.protect_key(self.path, [cipher.password, previous])
+        except DrillError as error:
+            run_state.report(OpenPoint(str(error)))
 
     def _choose_key(self, cipher: VaultCipher) -> str:
         """A content has the password, so a copy with the previous password must not open it."""

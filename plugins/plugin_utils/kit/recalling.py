@@ -28,7 +28,7 @@ from ...module_utils.vault.protection.run import Run
 from ...module_utils.vault_api.client import VaultClient
 from ...module_utils.vault_api.connection import Connection
 from ...module_utils.vault_api.nodes.health import read_health
-from . import publishing, this_run
+from . import new_password, publishing, this_run
 from .current_kit import CurrentKit
 from .fetching import add_given_key, read_newer
 from .files import read_kit_hosts, read_kit_without_secrets
@@ -40,7 +40,10 @@ _NAME = "vault_snapshot_name"
 def recall_kit(kit: CurrentKit, run: Run, admin: VaultClient, cluster_id: str) -> Run:
     """Update the directory of the kit, and return the run with its password. Raises CustodesError."""
 
+    present = ""
+
     def write_kit(password: str, options: Mapping[str, Any], **keywords: Any) -> None:
+        new_password.apply(kit, present or password, password)
         kit.write(password, options, **keywords)
         publishing.remember(kit, password, admin)
 
@@ -56,9 +59,15 @@ def recall_kit(kit: CurrentKit, run: Run, admin: VaultClient, cluster_id: str) -
     password = Interview(run).require("vault_kit_password", "Password of the recovery kit", is_secret=True)
     if password is None:
         raise ProtectionError("There is no terminal for the password of the recovery kit. Set vault_kit_password.")
-    recalled = _recall(kit, replace(run, variables={**run.variables, "vault_kit_password": password}), entry, exists)
+    opened = replace(run, variables={**run.variables, "vault_kit_password": password})
+    if run.settings.replace_keys:
+        opened = new_password.ask(kit, opened, entry)
+    recalled = _recall(kit, opened, entry, exists)
     if recalled is None:
         kit.require_lasting_place()
+    elif run.settings.replace_keys:
+        new_password.require_change(kit, recalled)
+        present = recalled.settings.kit_password
     return recalled or run
 
 
@@ -156,4 +165,5 @@ def _read_again(kit: CurrentKit, run: Run) -> Run:
     if inspected != remembered and not all(_NAME in host.variables for host in run.agents):
         raise ProtectionError(f"The kit has another name for the agents. Add -e {_NAME}={remembered}.")
     second = replace(run.second, in_kit=hosts) if run.second else None
-    return replace(run, kit=settings, kit_hosts=list(hosts), second=second)
+    unreachable = {name: known | hosts.get(name, {}) for name, known in run.unreachable.items()}
+    return replace(run, kit=settings, kit_hosts=list(hosts), second=second, unreachable=unreachable)

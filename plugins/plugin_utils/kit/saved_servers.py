@@ -11,6 +11,7 @@ from typing import Any
 from ansible.errors import AnsibleError
 
 from ...module_utils.base.door.marks import on_controller
+from ...module_utils.base.door.signature import load
 from ...module_utils.base.errors import CustodesError
 from ...module_utils.report.model import Note, OpenPoint
 from ...module_utils.vault.assessment.hosts import select_peers
@@ -19,6 +20,7 @@ from ...module_utils.vault.kit.servers import recall_servers
 from ...module_utils.vault.node.server.saved import select
 from ...module_utils.vault.protection.destinations import moves
 from ...module_utils.vault.protection.for_kit import saved_servers
+from ...module_utils.vault.protection.work import ControllerPlan
 from ...module_utils.vault.stores.spec import StoreSpec
 from .. import run_state
 from ..ansible_core import Result, to_plain
@@ -30,6 +32,7 @@ from ..terminal.progress import showing_progress
 from ..values import hide, list_login_secrets
 from . import publishing
 from .current_kit import CurrentKit
+from .last_changes import complete_kit
 from .locked_kit import read_edition
 
 _CAPTURED, _SAVED = "__save_servers_captured", "__vault_saved_server"
@@ -92,7 +95,7 @@ def write(task: Task, hosts: Sequence[str]) -> Result:
     try:
         saved = saved_servers.combine(results, recall_servers(kit.path))
         saved, record = saved_servers.complete(saved, plan["connection"], may_log_in=not check_mode)
-        options = {**_choose_kit(plan, variables), "servers": saved}
+        options = {**_choose_kit(plan, variables, check_mode=check_mode), "servers": saved}
         written = kit.write(plan["kit_password"], options, check_mode=check_mode)
         if len(record["nodes"]) > len(hosts):
             # The kit does not describe a node that the inventory lacks, so it must not count as current.
@@ -126,10 +129,11 @@ def _publish(kit: CurrentKit, plan: Mapping[str, Any]) -> None:
         publishing.publish(kit, plan["kit_password"], publishing.send_from_controller(stores))
 
 
-def _choose_kit(plan: dict[str, Any], variables: Mapping[str, Any]) -> dict[str, Any]:
+def _choose_kit(plan: dict[str, Any], variables: Mapping[str, Any], *, check_mode: bool = False) -> dict[str, Any]:
     """A takeover goes on without a snapshot, and its kit must then not expect an authentic one."""
-    is_takeover = "kit_after_snapshot" in plan
-    has_snapshot = is_takeover and any(Registered.INSTALL.read(variables, one).get("snapshot") for one in plan["hosts"])
+    if "kit_after_snapshot" not in plan:
+        return complete_kit(load(ControllerPlan, plan), check_mode=check_mode)[0]
+    has_snapshot = any(Registered.INSTALL.read(variables, one).get("snapshot") for one in plan["hosts"])
     return dict(plan["kit_after_snapshot" if has_snapshot else "kit"])
 
 

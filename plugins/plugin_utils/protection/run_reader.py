@@ -21,6 +21,7 @@ from ...module_utils.base.errors import ProtectionError
 from ...module_utils.module import AUTH_SPEC, CONNECTION_SPEC
 from ...module_utils.report.risks import Consent
 from ...module_utils.settings.declaration import Basis
+from ...module_utils.settings.parsers import to_bool
 from ...module_utils.vault.kit.content import VAULT_CA
 from ...module_utils.vault.protection.discovery import read_cluster_id, require_own_token
 from ...module_utils.vault.protection.nodes import Host
@@ -53,7 +54,7 @@ from . import wheels
 from .agent_results import Registered
 from .manifest_file import read_manifest
 
-_ESCROW_STORES = "vault_escrow_stores"
+_ESCROW_STORES, _REPLACE_KEYS = "vault_escrow_stores", "vault_protect_replace_keys"
 _OF_CLUSTER = [
     *(name for name in RunSettings.list_variables() if name != _ESCROW_STORES),
     *(f"vault_snapshot_{name}" for name in ("destinations", "recovery_role", "heartbeat")),
@@ -143,11 +144,17 @@ class RunReader:
             raise ProtectionError(f"Cannot inspect {name}: {failure.get('msg')}")
         return Host(name, self._read_role_variables(name, _OF_HOST), result["host"])
 
+    def _is_unreachable(self, name: str) -> bool:
+        return bool(Registered.LOGIN.read(self._variables, name).get("unreachable"))
+
     def read_run(self, names: Hosts, variables: Mapping[str, Any], consent: Consent) -> Run:
         """Return the input for these hosts, and for the result of `read_variables`."""
         hosts, sites = {}, names.sites
-        outdated = sites["record"]["outdated"] if sites else ()
-        for name in {*names.nodes, *names.agents, *names.testers}:
+        all_names = {*names.nodes, *names.agents, *names.testers}
+        may_leave_out = to_bool(variables.get(_REPLACE_KEYS, False)) and not sites
+        unreachable = sorted(filter(self._is_unreachable, all_names)) if may_leave_out else []
+        outdated = sites["record"]["outdated"] if sites else unreachable
+        for name in all_names:
             if name in outdated:
                 hosts[name] = Host(name, self._read(name, ["vault_api_addr"]), {"server": {}})
             else:
@@ -188,6 +195,7 @@ class RunReader:
             second=second,
             kit=read_agent_settings(kit.path),
             kit_hosts=list(kit_hosts),
+            unreachable={name: {**kit_hosts.get(name, {}), **hosts[name].variables} for name in unreachable},
             is_in_kit=kit.is_inside,
             read_manifest=read_manifest,
             locate=controller_path,

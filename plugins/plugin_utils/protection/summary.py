@@ -30,23 +30,29 @@ from ...module_utils.vault.protection.destinations import moves
 from ...module_utils.vault.protection.destinations.kit_keys import iter_read_problems
 from ...module_utils.vault.protection.for_kit import saved_namespace
 from ...module_utils.vault.protection.pods import record as pod_record
+from ...module_utils.vault.protection.pods.job import has_secret
 from ...module_utils.vault.protection.pods.plan import CronJob
 from ...module_utils.vault.protection.pods.target import open_kubectl
-from ...module_utils.vault.protection.summary import Backups, Results, Summary, report_run, summarize
+from ...module_utils.vault.protection.summary import Backups, Results, Summary, report_run, shorten, summarize
 from ...module_utils.vault.protection.work import ControllerPlan
 from ...module_utils.vault_api.connection import Connection
 from ...module_utils.vault_api.login import auth
 from ..door.task import Task
 from ..inputs.ssh_hosts import allow_ssh
 from ..inputs.variables import Reader
-from ..kit import publishing
+from ..kit import publishing, this_run
 from ..kit.current_kit import CurrentKit
+from ..kit.last_changes import complete_kit
 from ..kit.locked_kit import read_edition
 from ..terminal.reports import conclude, conclude_without_report, list_inventories
 from ..values import hide, list_login_secrets, to_plain
 from .agent_results import Registered, collect_free_bytes, collect_protected_hosts
 from .assessment_input import describe_sites, list_unread
 from .manifest_file import parse_manifest
+
+_AFTER_CHANGE = "Replace your copies of the kit, if they are from before the change of its keys."
+_RESULTS = ("__vault_protect_prepared", "__vault_protect_cronjob", Registered.SERVERS.value)
+"""The variables with the results of the earlier tasks on the controller."""
 
 
 @on_controller
@@ -78,7 +84,9 @@ class _Ending:
         plan = self._plan
         summary, assessment, stem, has_changed = self._summarize(), None, None, False
         try:
+            self._complete_kit(summary)
             has_changed = self._write_kit(summary)
+            has_changed |= self._destroy_logins(summary)
             # Now the stores have the snapshot, the escrow snapshot and the programs.
             problems = iter_read_problems(plan.kit_stores)
             summary.remarks += [OpenPoint(hide(problem, vars(plan), [])) for problem in problems]
@@ -88,7 +96,7 @@ class _Ending:
             problem = hide(str(error), vars(plan), [plan.kit_password, list_login_secrets(plan.connection)])
             summary.remarks.append(OpenPoint(problem, Fix("Fix the cause, and run the playbook again.")))
         try:
-            return {**self._conclude(summary, assessment, stem), "changed": has_changed}
+            return {**self._conclude(summary, assessment, stem, has_changed=has_changed), "changed": has_changed}
         except FileError as error:
             return {"changed": has_changed, "failed": True, "msg": str(error)}
 
@@ -110,13 +118,47 @@ class _Ending:
             summary.next_steps.append(self._cronjob.describe_next_step())
         return summary
 
-    def _conclude(self, summary: Summary, assessment: dict[str, Any] | None, stem: Path | None) -> dict[str, Any]:
+    def _complete_kit(self, summary: Summary) -> None:
+        plan, job = self._plan, self._cronjob
+        if job and not job.applies:
+            kubectl = open_kubectl(plan.connection["kubernetes"], job.settings.namespace)
+            if not has_secret(kubectl, job.secret):
+                obstacle = "the CronJob is not known to have its new Secret"
+                plan = replace(plan, retirement=replace(plan.retirement, obstacle=obstacle))
+        kit, remarks = complete_kit(plan, check_mode=self._task.check_mode)
+        self._plan = replace(plan, kit=kit)
+        summary.remarks += remarks
+
+    def _destroy_logins(self, summary: Summary) -> bool:
+        """Return whether there were old ones. The copies of the kit need them until they can fetch the new ones."""
+        retirement = self._plan.retirement
+        if self._task.check_mode or not (retirement.is_changing or this_run.get("is_accepted")):
+            return False
+        with auth.session(Connection.from_options(self._plan.connection), self._plan.connection) as client:
+            count, remarks = retirement.destroy_logins(client)
+        summary.remarks += remarks
+        summary.achievements += [f"Destroyed secret IDs of earlier kits: {count}."] if count else []
+        return bool(count)
+
+    def _has_worked(self) -> bool:
+        """Return whether a task before this one has changed something."""
+        variables, steps = self._task.variables, (Registered.INSTALL, Registered.VERIFY)
+        results = [step.read(variables, host) for step in steps for host in self._hosts]
+        results += [self._proof, *(variables.get(name, {}) for name in _RESULTS)]
+        return any(result.get("changed") or result.get("snapshot") for result in results)
+
+    def _conclude(
+        self, summary: Summary, assessment: dict[str, Any] | None, stem: Path | None, *, has_changed: bool
+    ) -> dict[str, Any]:
         """The screen gets the report of the run, and the page the whole assessment. Raises FileError."""
         of_run = report_run(self._find_state(), summary, assessment)
         page = report.build_report(assessment) if assessment else of_run
 
+        is_short = bool(assessment) and not (self._task.check_mode or has_changed or self._has_worked())
+
         def render(concluded: Report) -> Iterator[Line]:
-            return render_lines(replace(of_run, remarks=concluded.remarks))
+            shown = replace(of_run, remarks=concluded.remarks)
+            return render_lines(shorten(shown) if is_short else shown)
 
         page = replace(page, remarks=summary.remarks)
         return conclude(page, assessment, stem, check_mode=self._task.check_mode, render=render)
@@ -135,7 +177,9 @@ class _Ending:
             summary.remarks += [] if self._task.check_mode else kit.advise_on_backends()
         summary.remarks += map(Note, result["notes"])
         summary.achievements.append(f"The recovery kit is in {result['path']}.")
-        summary.next_steps += map(Fix, kit.advise_on_copies(plan.kit_password, plan.kit_before))
+        advice = kit.advise_on_copies(plan.kit_password, plan.kit_before)
+        # An interrupted run may have changed the kit key, and has said nothing.
+        summary.next_steps += map(Fix, advice or ([_AFTER_CHANGE] if plan.retirement.is_changing else []))
         return bool(result["changed"])
 
     def _write_with_namespace(self, kit: CurrentKit, job: CronJob, remarks: list[Remark]) -> dict[str, Any]:

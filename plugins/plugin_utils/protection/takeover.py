@@ -28,7 +28,6 @@ from ...module_utils.vault.kit.copies import Edition
 from ...module_utils.vault.kit.staleness import advise_after_takeover, check_staleness
 from ...module_utils.vault.kit.stores import POD_STORES, STORES, list_stores
 from ...module_utils.vault.protection import takeover
-from ...module_utils.vault.protection.access import SPARE
 from ...module_utils.vault.protection.destinations import store_key
 from ...module_utils.vault.protection.for_kit.saved_agent import FURTHER_CREDENTIALS
 from ...module_utils.vault.protection.observation import LOGINS
@@ -105,8 +104,6 @@ def _plan_hosts(task: Task, request: Mapping[str, Any]) -> dict[str, Any]:
     objectives = planned or [agent.objective for agent in run.installed_agents]
     archives_log = any(objective.log for objective in objectives)
     updated = _update(task, kit, password, work.kit, archives_log=archives_log)
-    variables = work.kit["variables"]
-    login = variables.get(LOGINS[SPARE]) or variables[LOGINS[RECOVERY]]
     add_packages(work.hosts, run)
     for plan in work.hosts.values():
         plan.restore_note = request.get("note")
@@ -117,7 +114,7 @@ def _plan_hosts(task: Task, request: Mapping[str, Any]) -> dict[str, Any]:
         "kit_after_snapshot": store_key.note_snapshot(work.kit, format_utc(time.time())),
         "kit_directory": str(kit.path),
         "kit_password": password,
-        "connection": {**run.admin, **login},
+        "connection": {**run.admin, **work.login},
         "notes": updated["notes"],
         "problem": f"{work.problem} {updated['problem']}".strip(),
     }
@@ -139,10 +136,15 @@ def _take_over_pods(task: Task, request: Mapping[str, Any]) -> dict[str, Any]:
     # If the user has changed the kit's password, all files must follow.
     options["private_files"] = {**private, **options["private_files"]}
     updated = _update(task, kit, password, options, archives_log=False)
-    started_at = format_utc(time.time())
+    started_at, login = format_utc(time.time()), variables.get(LOGINS[RECOVERY], {})
+    route = {name: request[name] for name in ("kubernetes", "ca_cert", "tls_server_name") if request[name]}
+    connection = controller_connection({"url": request["urls"][0], **route}, environment=False)
     try:
         if gaps := takeover.list_gaps(variables, has_writing_key="store_credentials" in request):
             raise ProtectionError(" ".join(gap.value for gap in gaps))
+        if earlier := pod_takeover.find_restored_logins(variables, connection):
+            objects, login = pod_takeover.give_login(objects, earlier), earlier.logins[RECOVERY]
+            run_state.report(earlier.describe_return())
         snapshot = pod_takeover.start_backups(objects, request)
     except CustodesError as error:
         problem = hide(str(error), request, [objects[0]["stringData"]])
@@ -158,7 +160,7 @@ def _take_over_pods(task: Task, request: Mapping[str, Any]) -> dict[str, Any]:
         stores = [first.merge(request.get("store_credentials") or {}), *further]
         send = publishing.send_from_controller(stores, partial(pod_record.put_with_job, kubectl))
         publishing.publish(kit, password, send)
-        problems = _record_pods(options, read_edition(kit.path), request, kubectl)
+        problems = _record_pods(options, read_edition(kit.path), {**connection, **login}, kubectl)
         run_state.report(*(OpenPoint(hide(problem, request, [objects[0]["stringData"]])) for problem in problems))
     return {**updated, "changed": True, "snapshot": snapshot}
 
@@ -205,12 +207,9 @@ def _read_run(task: Task, request: Mapping[str, Any], kit: CurrentKit) -> Run:
     return Run(settings, connection, ask, Display().display, kit.read, kit.write, hosts, hosts, is_in_kit=True)
 
 
-def _record_pods(kit: Mapping[str, Any], edition: Edition, request: Mapping[str, Any], kubectl: Kubectl) -> list[str]:
+def _record_pods(kit: Mapping[str, Any], edition: Edition, connection: dict[str, Any], kubectl: Kubectl) -> list[str]:
     """Return the problems. The new pods have new Raft IDs, so the previous record would call the kit outdated."""
-    route = {name: request[name] for name in ("kubernetes", "ca_cert", "tls_server_name") if request[name]}
-    connection = controller_connection({"url": request["urls"][0], **route}, environment=False)
-    login = kit["variables"].get(LOGINS[RECOVERY], {})
-    nodes = pod_record.observe({**connection, **login}, may_log_in=False)[1]
+    nodes = pod_record.observe(connection, may_log_in=False)[1]
     record = pod_record.describe(kit["namespace"], nodes)
     problems = pod_record.write_with_job(kubectl, {**record, "edition": edition.describe()})[1]
     # A CronJob that was saved before 1.4.0 has an agent that refuses the edition.

@@ -74,6 +74,11 @@ def protect_key(kit: Path, passwords: Sequence[str]) -> None:
         raise DrillError(f"Cannot encrypt the signing key {key}: {reason}") from error
 
 
+def has_key(kit: Path) -> bool:
+    """Return whether a drill has created the key."""
+    return (kit / DIRECTORY / _NAME).exists()
+
+
 def open_signer(kit: Path, passwords: Sequence[str]) -> SshSigner:
     """Return the signer with the key. Raises DrillError."""
     key = kit / DIRECTORY / _NAME

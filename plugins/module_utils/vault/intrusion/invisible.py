@@ -48,7 +48,7 @@ def _iter_steps(history: History) -> Iterator[tuple[str, str]]:
         yield "namespaces", "Repeat this with VAULT_NAMESPACE set to each namespace."
     if history.has_keys:
         yield "key-shares", "Replace all keys, as docs/guides/backups.md says for compromised key shares."
-        yield "kit", "Replace the kit's secret IDs, its log_key and the keys of its stores."
+        yield "kit", "Run protect_vault with vault_protect_replace_keys=true, and replace the stores' keys."
 
 
 def _list_unstored_roles(history: History) -> list[str]:

@@ -254,6 +254,15 @@ def record_ca_files(path: Path, names: Iterable[str]) -> None:
             _write(path / MARKER, _format_marker(marker, digests))
 
 
+def change_password(path: Path, names: Iterable[str], old: Cipher, new: Cipher) -> None:
+    """Encrypt with `new` those of these files that `old` opens. Raises FileError."""
+    with _explaining(f"Cannot write the recovery kit {path}", "Fix that, and run this again."):
+        for name in names:
+            if (text := old.decrypt((_read(path / name) or b"").decode(errors="replace"))) is not None:
+                _write(path / name, new.encrypt(text).encode())
+                record_ca_files(path, [name])
+
+
 def _encrypt(file: Path, text: str, cipher: Cipher) -> bytes:
     """Each encryption has a new salt, so a file with the same text keeps its content."""
     current = _read(file)

@@ -43,8 +43,12 @@ Logins = Mapping[str, Login]
 Rules = dict[str, str]
 """Capabilities, separated by spaces, by path."""
 
-SPARE, SPARE_HOLDER = "spare", "recovery-kit"
-"""The kit's login for the agents of new hosts. It is not a role, but a secret ID of SNAPSHOT with this holder."""
+SPARE = "spare"
+"""The kit's login for the agents of new hosts. It is not a role, but a secret ID of SNAPSHOT."""
+KIT_HOLDER = "recovery-kit"
+"""The holder of each secret ID of a kit. Release 2.0 gave it only to the spare one."""
+LOGIN_DAYS = 90
+"""The first run after this many days replaces the logins."""
 
 _CANARY_PATH, _CANARY_DATA = CANARY.replace("/", "/data/", 1), {"value": "ok"}
 
@@ -59,6 +63,11 @@ ADMINISTRATOR: Rules = {
     **{f"{role_path(role)}/role-id": "read" for role in ROLES},
     **{f"{role_path(role)}/secret-id{end}": "update" for role in ROLES for end in ("", "/lookup")},
 }
+RETIRE: Rules = {
+    **{f"{role_path(role)}/secret-id/": "list" for role in ROLES},
+    **{f"{role_path(role)}/secret-id-accessor/{end}": "update" for role in ROLES for end in ("lookup", "destroy")},
+}
+"""What a token also needs to destroy the logins that it has replaced."""
 _WRITE_CANARY: Rules = {_CANARY_PATH: "create read update"}
 KEEP_KIT: Rules = {KIT.replace("/", "/data/", 1): "create read update"}
 SETUP = "setup"
@@ -345,14 +354,23 @@ def read_login_time(client: VaultClient, name: str, login: Optional[Login]) -> O
     return parse_time(metadata.get("creation_time"))
 
 
+def is_aged(issued_at: float) -> bool:
+    """Return whether a login with this Unix time is due for its replacement."""
+    return time.time() - issued_at > LOGIN_DAYS * 86400
+
+
 def issue_login(client: VaultClient, name: str, *, is_for_one_use: bool = False) -> Login:
-    """Return the options of a new login. The other secret IDs of the role stay valid, because a kit may have them."""
-    role, holder = get_role(name), SPARE_HOLDER if name == SPARE else ""
+    """Return the options of a new login. The other secret IDs of the role stay valid until the run ends."""
+    role = get_role(name)
+    if name == RECOVERY:
+        # A restored cluster refuses each login that is newer than its data, and so does a live one the login of an
+        # old kit. Five refusals would lock the role. A random secret ID needs no protection from guessing.
+        client.request("POST", f"sys/auth/{AUTH_MOUNT}/tune", json={"user_lockout_config": {"lockout_disable": True}})
     role_id = approle.role_id(client, AUTH_MOUNT, role) or ""
     issued = (
         approle.read_data(client, f"{role_path(role)}/secret-id", _ONE_USE, "secret_id") if is_for_one_use else None
     )
-    secret_id = issued["secret_id"] if issued else approle.new_secret_id(client, AUTH_MOUNT, role, holder=holder)
+    secret_id = issued["secret_id"] if issued else approle.new_secret_id(client, AUTH_MOUNT, role, holder=KIT_HOLDER)
     return {"auth_method": "approle", "mount_point": AUTH_MOUNT, "role_id": role_id, "secret_id": secret_id}
 
 

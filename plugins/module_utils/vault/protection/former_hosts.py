@@ -21,7 +21,7 @@ from ...vault_api.login import approle
 from ...vault_api.nodes.operator import find_missing_permissions
 from ...vault_api.own_objects import AUTH_MOUNT, SNAPSHOT, get_role_path
 from ..node.agent.jobs import SECRET_ID, SPARE_SECRET_ID
-from .access import SPARE_HOLDER, Change
+from .access import KIT_HOLDER, Change
 from .observation import Cluster
 from .run import Run
 
@@ -79,7 +79,7 @@ def _list_held(client: VaultClient, run: Run) -> set[str]:
 def _judge(metadata: Mapping[str, Any], run: Run, cluster: Cluster) -> Holder:
     holder = approle.get_holder(metadata)
     name, _space, url = holder.partition(" ")
-    if holder == SPARE_HOLDER or metadata.get("secret_id_num_uses"):
+    if holder == KIT_HOLDER or metadata.get("secret_id_num_uses"):
         return Holder.CURRENT
     for host in run.host_names:
         # An agent with a name adds it to that of its host.
@@ -89,7 +89,7 @@ def _judge(metadata: Mapping[str, Any], run: Run, cluster: Cluster) -> Holder:
             return Holder.CURRENT
         if has_name and name != host:
             return Holder.UNKNOWN
-    is_certain = _was_on_node(metadata, url) and _has_all_nodes(run, cluster)
+    is_certain = _was_on_node(metadata, url) and has_all_nodes(run, cluster)
     return Holder.REMOVED_NODE if is_certain else Holder.UNKNOWN
 
 
@@ -99,8 +99,8 @@ def _was_on_node(metadata: Mapping[str, Any], url: str) -> bool:
     return "on_node" in (metadata.get("metadata") or {}) or addresses == [urlsplit(url).hostname]
 
 
-def _has_all_nodes(run: Run, cluster: Cluster) -> bool:
-    """The hosts of a stopped second site are no peers."""
+def has_all_nodes(run: Run, cluster: Cluster) -> bool:
+    """Return whether the run has each node. The hosts of a stopped second site are no peers."""
     has_two_sites = any("site_host" in host.agent.config for host in run.agents)
     omits_site = has_two_sites and not run.second
     return cluster.peer_count == len(cluster.nodes) and not omits_site

@@ -20,6 +20,7 @@ from ...vault_api.failures import check_raft
 from ...vault_api.login import auth
 from ...vault_api.mounts.audit import list_audit_logs
 from ...vault_api.nodes.health import NodeHealth, read_health, read_peers
+from ...vault_api.nodes.operator import find_missing_permissions
 from ...vault_api.own_objects import RECOVERY, RESTORE_TEST, SNAPSHOT
 from ..assessment.cluster import read_present_keys
 from ..assessment.stores import MAX_DOWNLOAD
@@ -37,6 +38,7 @@ from ..stores.installed import read_tested_stores
 from ..stores.spec import StoreSpec
 from . import access
 from .destinations import storage
+from .for_kit.earlier_logins import list_generations
 from .host import Server
 from .nodes import find_nodes, read_members
 from .proving.proof import observe_pod
@@ -139,6 +141,9 @@ class Protection:
         lacks_canary: the recovery's login finds no canary.
         spare_since: Unix time at which Vault issued the spare login. It needs a snapshot, but no new proof.
         servers: today's program and seal, which a proof must have used.
+        is_renewal: the logins are missing only because of their age.
+        keeps_proof: today's logins are such a renewal, for which nobody must fetch the key shares.
+        is_earlier: a recovery has restored a state that knows only earlier logins of the kit, which are `logins`.
     """
 
     logins: Mapping[str, access.Login]
@@ -149,10 +154,15 @@ class Protection:
     lacks_canary: bool
     spare_since: int = 0
     servers: Servers = field(default_factory=Servers)
+    is_renewal: bool = False
+    keeps_proof: bool = False
+    is_earlier: bool = False
 
     @property
     def standing(self) -> Standing:
         """The evidence for a snapshot that has today's logins."""
+        if self.keeps_proof:
+            return judge_newest(self.history or EMPTY, 0, self.servers)
         lacks_login = any(name != access.SPARE for name in self.missing_roles)
         return Standing() if lacks_login else judge_newest(self.history or EMPTY, self.logins_since, self.servers)
 
@@ -193,6 +203,8 @@ def check_run(run: Run, client: VaultClient) -> None:
         raise ProtectionError(health.problem or f"{health.url} is {health.state}.")
     check_raft("take snapshots", health.url, health.storage_type)
     access.check_permissions(client)
+    if run.settings.replace_keys:
+        access.require_permissions(client, access.RETIRE)
 
 
 def observe_cluster(run: Run, reader: Reader) -> Cluster:
@@ -249,7 +261,14 @@ def observe_protection(run: Run, reader: Reader, cluster: Cluster, stores: Seque
     elif "vault_snapshot_vault" not in run.merge_cronjob():
         roles.append(SNAPSHOT)
     times = {role: access.read_login_time(reader.admin, role, kit.get(LOGINS[role])) for role in roles}
+    is_valid = None not in times.values()
+    is_aged = is_valid and access.is_aged(min(time or 0 for time in times.values()))
+    # A token that cannot destroy the old logins would only add more of them.
+    is_renewal = is_aged and not run.settings.replace_keys and not find_missing_permissions(reader.admin, access.RETIRE)
+    if is_renewal or run.settings.replace_keys:
+        times = dict.fromkeys(times)
     logins = {role: kit[LOGINS[role]] for role in roles if times[role] is not None}
+    was_renewed = is_renewal or (bool(logins) and any(one.has_aged for one in list_generations(kit)[-1:]))
     spare_since = times.pop(access.SPARE, None) or 0
     escrow_stores = [locate_escrow(store) for store in stores] + list_escrow_stores(run)
     history = _read_history(run, cluster, stores[0])
@@ -262,6 +281,8 @@ def observe_protection(run: Run, reader: Reader, cluster: Cluster, stores: Seque
         lacks_canary=RECOVERY in logins and not run.check_mode and _lacks_canary(reader.admin, logins[RECOVERY]),
         spare_since=spare_since,
         servers=_describe_servers(run, cluster),
+        is_renewal=is_renewal,
+        keeps_proof=cluster.is_shamir and was_renewed,
     )
 
 
@@ -270,6 +291,11 @@ def _describe_servers(run: Run, cluster: Cluster) -> Servers:
     leader = next((node for node in cluster.nodes.values() if node.http_status == 200), cluster.health)
     marks = [server.get("mark") for server in (cluster.server, *(host.facts["server"] for host in run.nodes))]
     return Servers(leader.version or "", sorted(set(filter(None, marks))))
+
+
+def list_kit_logins(kit: Mapping[str, Any]) -> dict[str, access.Login]:
+    """Return the logins in the variables of a kit, by role."""
+    return {role: kit[variable] for role, variable in LOGINS.items() if kit.get(variable)}
 
 
 def list_escrow_stores(run: Run) -> list[StoreSpec]:

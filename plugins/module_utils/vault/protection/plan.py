@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import Enum, auto
+from typing import Any
 
 from ...report.model import Note, OpenPoint, Remark
 from ...report.risks import Risk
@@ -17,11 +18,12 @@ from ...vault_api.login.key_shares import find_key_shares
 from ..assessment.fixes import format_span
 from ..backup.schedule import HOUR, get_interval
 from ..catalog.escrows import Fit
+from ..kit.stores import POD_STORES, list_stores
 from ..stores.spec import StoreSpec
 from . import access
 from .destinations import log_archive, store_key
 from .destinations.exposure import ACCEPTED, describe_acceptance
-from .for_kit.saved_agent import HEARTBEAT, HEARTBEAT_CA, POD_HEARTBEAT
+from .for_kit.saved_agent import AGENT, HEARTBEAT, HEARTBEAT_CA, POD_HEARTBEAT
 from .nodes import Host
 from .observation import Cluster, Protection
 from .pods.target import Target
@@ -90,7 +92,8 @@ class Plan:
     Attributes:
         changes: the objects to create or to update in Vault.
         controller_obstacle: why the controller cannot prove a snapshot with a Shamir seal, or "".
-        notes: secret IDs that the user must judge, and the parts of the connection that stay on the controller.
+        notes: the parts of the connection that stay on the controller.
+        strays: the secret IDs that the user must judge.
         sandbox: where the proof of a Shamir seal runs.
     """
 
@@ -103,6 +106,7 @@ class Plan:
     controller_obstacle: str = ""
     notes: Sequence[str] = ()
     sandbox: SandboxPlace = field(default_factory=SandboxPlace)
+    strays: Sequence[str] = ()
 
     @property
     def needs_proof(self) -> bool:
@@ -177,6 +181,11 @@ class Plan:
         return runs_backup and is_new and takes_snapshot(self.run, self.cluster)
 
     @property
+    def changes_keys(self) -> bool:
+        """Whether this run begins a change of the keys, or continues one."""
+        return self.run.settings.replace_keys or store_key.is_changing(self.run.kit, self.answers.stores)
+
+    @property
     def needs_snapshot(self) -> bool:
         """Whether a new snapshot must be taken, even if no agent changes."""
         if not takes_snapshot(self.run, self.cluster):
@@ -185,10 +194,24 @@ class Plan:
         if self.run.is_in_pods and not self.answers.target.applies and self.protection.history is None:
             return False
         repeats_proof = self.run.settings.prove_again or bool(self.protection.standing.failures)
-        if self.starts_authentication or (repeats_proof and not self.missing_for_proof):
+        if self.starts_authentication or self.changes_keys or (repeats_proof and not self.missing_for_proof):
             return True
         lacks_snapshot = self.protection.lacks_snapshot or self.answers.starts_locking
         return self.changes_vault or bool(self.answers.key_shares) or lacks_snapshot
+
+    def repeats(self, kit: Mapping[str, Any]) -> bool:
+        """Return whether the operator knows this plan from an earlier run. `kit` has the new variables."""
+
+        def describe(variables: Mapping[str, Any]) -> list[Any]:
+            stores = list_stores(variables) + list_stores(variables, POD_STORES)
+            # The kit has its own copy of each CA file.
+            places = [store.without(["ca_cert"]) for store in stores]
+            return [places, variables.get(AGENT), variables.get("vault_recovery_rpo")]
+
+        run = self.run
+        has_new_host = len(run.installed_agents) < len(run.agents)
+        has_work = self.changes_vault or self.needs_snapshot or has_new_host or self.answers.heartbeat_url
+        return not (run.check_mode or has_work) and describe(kit) == describe(run.kit)
 
     @property
     def is_watched(self) -> bool:
@@ -244,7 +267,11 @@ class Plan:
         run, stores = self.run, self.answers.stores
         verifies = takes_snapshot(run, self.cluster)
         yield from _group([change.text for change in self.changes])
-        if roles := self.protection.missing_roles:
+        if run.settings.replace_keys:
+            yield "Replace the password of the recovery kit, the kit key, the log_key and all logins"
+        elif self.protection.is_renewal:
+            yield f"Replace the logins, which are older than {access.LOGIN_DAYS} days"
+        elif roles := self.protection.missing_roles:
             yield f"Issue a secret ID for the login {', and for '.join(roles)}"
         labels = [store.label for store in stores]
         if run.agents or run.is_in_pods:
@@ -300,6 +327,7 @@ class Plan:
         yield from (
             Note(f"Accepted risk: {risk.text}") for risk in self.answers.exposures or () if self._was_accepted(risk)
         )
+        yield from map(OpenPoint if self.changes_keys else Note, self.strays)
         yield from map(Note, (*self.notes, *self.answers.target.notes, *self.placement.notes))
         for store in self.answers.stores:
             if store.is_directory:

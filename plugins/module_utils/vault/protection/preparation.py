@@ -37,9 +37,10 @@ from .destinations.kit_keys import find_kit_keys, iter_read_problems
 from .destinations.outlook import look_ahead
 from .destinations.store_choice import StoreChoice
 from .destinations.weakening import list_weakenings
+from .for_kit.earlier_logins import GENERATIONS
 from .for_kit.kit_options import PREVIOUS, describe_kit
 from .for_kit.saved_agent import KIT_KEY, NO_HEARTBEAT
-from .former_hosts import plan_cleanup
+from .former_hosts import has_all_nodes, plan_cleanup
 from .hosts.plans import HostPlanner, ask_test_node, describe_pod_proof
 from .observation import (
     LOGINS,
@@ -58,12 +59,14 @@ from .proving import proof
 from .proving.placement import Placement, choose_placement
 from .proving.sandbox_place import SandboxPlace, place_shamir_proof
 from .questions import Interview
+from .retirement import EXPOSED_KEYS, Retirement
 from .run import Run
 from .work import ControllerPlan, HostPlan, Work
 
 RecallKit = Callable[[Run, VaultClient, str], Run]
 """Gets the ID of the cluster, and returns the run once its directory has the cluster's newest kit."""
 _PLACEHOLDER = {"auth_method": "approle", "role_id": "new", "secret_id": "new"}
+_SAVED_FIRST = (*LOGINS.values(), PREVIOUS, GENERATIONS, EXPOSED_KEYS)
 _NO_SNAPSHOT = "vault_snapshot_verify is false, so this run takes no snapshot. Run it again after the first one"
 _NO_KIT_KEY = "Only the nodes have access to the bucket. A recovery needs a login to it that works without Vault."
 _SHARE_QUESTIONS = {
@@ -99,7 +102,8 @@ class Preparation:
         former = [store.label for store in work.controller.former_stores]
         agents = [work.cronjob, *(host.agent for host in work.hosts.values())]
         outlook = look_ahead(plan, [agent.settings for agent in agents if agent], self._reader)
-        self._run.say(plan.describe(weakenings, former, outlook.sizes))
+        if weakenings or outlook.risks or not plan.repeats(work.controller.kit["variables"]):
+            self._run.say(plan.describe(weakenings, former, outlook.sizes))
         self._run.require(*plan.iter_risks(weakenings), *outlook.risks)
         if not self._run.check_mode:
             plan = self._apply(plan)
@@ -127,8 +131,9 @@ class Preparation:
         placement = self._place_restore_test(cluster, protection, answers.stores[0])
         place, obstacle = self._place_shamir_proof(cluster, protection, answers.stores[0])
         cleanup = plan_cleanup(reader.admin, run, cluster)
-        notes = cleanup.notes + list(own_connection.iter_notes(reader.admin.connection, os.environ))
-        return Plan(run, cluster, protection, answers, changes + cleanup.changes, placement, obstacle, notes, place)
+        changes += cleanup.changes
+        notes = list(own_connection.iter_notes(reader.admin.connection, os.environ))
+        return Plan(run, cluster, protection, answers, changes, placement, obstacle, notes, place, cleanup.notes)
 
     def _plan_objects(self) -> list[access.Change]:
         run = self._run
@@ -141,6 +146,8 @@ class Preparation:
         run, interview = self._run, self.interview
         choice = StoreChoice(run, interview)
         choice.connect()
+        if password and run.settings.replace_keys:
+            password = run.settings.new_password or password
         password = password or interview.choose_password()
         stores, test_nodes = choice.find(), {}
         if run.check_mode:
@@ -316,7 +323,7 @@ class Preparation:
         kit = describe_kit(plan, logins, self._reader.admin.connection, {})
         if plan.run.kit:
             # Until the agents have changed, the snapshots are where the existing kit says.
-            new = {name: value for name, value in kit["variables"].items() if name in (*LOGINS.values(), PREVIOUS)}
+            new = {name: value for name, value in kit["variables"].items() if name in _SAVED_FIRST}
             new.update(store_key.keep_key(plan.run.kit, plan.answers.stores))
             kit["variables"] = dict(plan.run.kit) | new
         self._run.write_kit(plan.answers.password, kit)
@@ -348,6 +355,7 @@ class Preparation:
             agents=[host.name for host in run.agents],
             expects_proof=plan.expects_proof,
             former_stores=self._list_former_stores(plan, hosts, job),
+            retirement=Retirement(dict(logins), plan.changes_keys, _find_agent_without_keys(plan)),
         )
         return Work(
             changed=plan.changes_vault or (run.check_mode and not has_agents),
@@ -387,7 +395,7 @@ class Preparation:
             "runs_on_host": plan.sandbox.host is not None,
             "store": dict((plan.answers.stores if plan.sandbox.host else plan.answers.readers)[0]),
             "login": login,
-            "logins_since": logins_since,
+            "logins_since": 0 if plan.protection.keeps_proof else logins_since,
             "servers": servers._asdict(),
             "programs": [remote, name],
             "key_shares": list(plan.answers.key_shares) if plan.share_use is ShareUse.PROOF else [],
@@ -395,3 +403,16 @@ class Preparation:
             "again": plan.run.settings.prove_again,
         }
         return request | describe_pod_proof(plan)
+
+
+def _find_agent_without_keys(plan: Plan) -> str:
+    """Return why an agent may not get its new keys from this run, or why no snapshot shows that it has. Or ""."""
+    run = plan.run
+    if not takes_snapshot(run, plan.cluster):
+        return "vault_snapshot_verify is false, so this run takes no snapshot"
+    if run.is_in_pods:
+        return ""
+    inspected = [host.name for host in (*run.nodes, *run.agents) if "configs" in host.facts]
+    if missing := [name for name in dict.fromkeys([*run.host_names, *run.unreachable]) if name not in inspected]:
+        return f"this run has not reached {', '.join(missing)}"
+    return "" if run.agents and has_all_nodes(run, plan.cluster) else "this run lacks a node or its agent"

@@ -81,14 +81,14 @@ class Interview:
             raise ProtectionError("There is no terminal for the password of the recovery kit. Set vault_kit_password.")
         return str(password), self._run.read_kit(str(password), cluster_id)["variables"]
 
-    def choose_password(self) -> str:
-        """Return the password for a new kit, or "" in check mode and without a terminal. Raises ProtectionError."""
+    def choose_password(self, variable: str = "vault_kit_password") -> str:
+        """Return a new password for the kit, or "" in check mode and without a terminal. Raises ProtectionError."""
         if self._run.check_mode:
             return ""
-        password = self.require("vault_kit_password", "Choose a password for the recovery kit", is_secret=True)
+        password = self.require(variable, "Choose a password for the recovery kit", is_secret=True)
         if password is None:
             return ""
-        if not self._run.settings.kit_password and self.ask("Repeat the password", "vault_kit_password") != password:
+        if not self._run.variables.get(variable) and self.ask("Repeat the password", variable) != password:
             raise ProtectionError("The two passwords differ. Run this again.")
         return str(password)
 

@@ -41,6 +41,8 @@ class Run:
         nodes: the hosts with a running server, of both sites.
         agents, testers: the hosts that take the snapshots, and those of the group vault_restore_test.
         kit: the variables of the existing kit. Until the run has its password, these are only the agents' settings.
+        unreachable: the hosts that a change of the keys leaves out, because it must not wait for them.
+            Each has its variables in the kit.
         kit_hosts: the names of the hosts in that kit.
         is_in_kit: the run has the variables of the kit instead of the user's, and they may be outdated.
         adds_services: False if a node without a restore test gets none.
@@ -62,6 +64,7 @@ class Run:
     second: SecondSite | None = None
     kit: Mapping[str, Any] = field(default_factory=dict)
     kit_hosts: Sequence[str] = ()
+    unreachable: Mapping[str, Options] = field(default_factory=dict)
     is_in_kit: bool = False
     adds_services: bool = True
     read_manifest: Callable[[str], list[Options]] = lambda _path: []

@@ -150,7 +150,9 @@ class RunSettings(Settings):
     # These answer the questions of one run.
     kit_directory: str = declare("vault-kit", to_text, Kept.NOWHERE, variable="vault_kit_directory")
     kit_password: str = declare("", to_text, Kept.NOWHERE, variable="vault_kit_password")
+    new_password: str = declare("", to_text, Kept.NOWHERE, variable="vault_kit_new_password")
     key_shares: Any = declare(None, as_given, Kept.NOWHERE, variable="vault_key_shares")
+    replace_keys: bool = declare(False, to_bool, Kept.NOWHERE)
     prove_again: bool = declare(False, to_bool, Kept.NOWHERE)
     confirm: str = declare("", to_text, Kept.NOWHERE)
     apply: Any = declare(None, as_given, Kept.NOWHERE)

@@ -88,6 +88,18 @@ def report_run(backups: Backups, summary: Summary, assessment: Mapping[str, Any]
     return replace(report, headline=headline, sections=[of_run, *report.sections], next_steps=summary.next_steps)
 
 
+def shorten(report: Report) -> Report:
+    """Return the report of a run that has changed nothing. The findings and the notes stay on the page."""
+    rows = [row for section in report.sections for row in section.rows if row.verdict.level is not Level.GOOD]
+    open_points = [remark for remark in report.remarks if isinstance(remark, OpenPoint)]
+    notes = len(set(report.remarks) - set(open_points))
+    scope = [" ".join(f"{row.title}: {row.verdict.text}." for row in rows)] if rows else []
+    scope.append(f"Nothing has changed. Findings on the page: {len(report.attention)}. Notes on the page: {notes}.")
+    # A good verdict needs its evidence, which is on the page.
+    headline = report.headline._replace(level=Level.NEUTRAL) if report.headline.level is Level.GOOD else report.headline
+    return replace(report, headline=headline, scope=scope, attention=[], sections=[], remarks=open_points)
+
+
 def _list_log_proofs(verified: Results) -> list[Mapping[str, Any]]:
     """Only the node that ships has a verdict."""
     answers = [result["log_proof"] for result in verified.values() if "log_proof" in result]

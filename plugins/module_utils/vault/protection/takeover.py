@@ -26,6 +26,7 @@ from ..stores.spec import StoreSpec
 from .access import SPARE
 from .destinations import exposure, log_archive, store_key
 from .destinations.store_choice import StoreChoice
+from .for_kit.earlier_logins import find_generation
 from .for_kit.kit_options import PREVIOUS, describe_kit
 from .for_kit.saved_agent import (
     FURTHER_CREDENTIALS,
@@ -36,7 +37,7 @@ from .for_kit.saved_agent import (
     recall_kit_key,
 )
 from .hosts.plans import HostPlanner
-from .observation import LOGINS, Cluster, Protection, Reader, check_hosts, observe_cluster
+from .observation import LOGINS, Cluster, Protection, Reader, check_hosts, list_kit_logins, observe_cluster
 from .plan import Answers, Plan
 from .proving.placement import choose_placement
 from .questions import Interview
@@ -63,12 +64,14 @@ class Takeover(NamedTuple):
     Attributes:
         kit: the options of `write_kit`, without the path and the password.
         problem: why no host gets its agent, or "". The kit must describe the hosts even then.
+        login: the kit's login that the cluster knows, and that may read the most.
     """
 
     kit: Options
     hosts: dict[str, HostPlan]
     remarks: list[Remark]
     problem: str
+    login: Options
 
 
 def list_gaps(kit: Mapping[str, Any], *, has_writing_key: bool = False) -> list[Gap]:
@@ -180,20 +183,26 @@ def plan_takeover(
     """Return the work. The keys are those of `choose_keys`, or empty. Raises CustodesError."""
     run = replace(run, kit=kit)
     connection = Connection.from_options(run.admin)
-    cluster = _observe(run, connection)
+    # An earlier snapshot knows only an earlier login.
+    history = LoginHistory(kit.get(LOGINS[RECOVERY], {}), kit.get(PREVIOUS, ()))
+    cluster = _observe(run, connection, history)
     # This refuses the kit of another cluster.
     run.read_kit(None, str(cluster.health.cluster_id))
     answers = _find_answers(run, clean_secrets(writing_key), clean_secrets(reading_key), further_keys or {})
-    logins = {name: kit[variable] for name, variable in LOGINS.items() if kit.get(variable)}
+    logins, earlier = list_kit_logins(kit), find_generation(kit, history.accepted)
     protection = Protection(logins, [], _read_logins_since(run), None, None, lacks_canary=False)
+    if earlier:
+        protection = replace(protection, logins=logins | earlier.logins, is_earlier=True)
     placement = choose_placement(run, cluster, answers.stores[0], {})
     plan = Plan(run, cluster, protection, answers, [], placement)
     remarks = [*cluster.remarks, *map(Note, placement.notes), *map(Note, _describe_lost_stores(plan))]
+    remarks += [earlier.describe_return()] if earlier else []
     try:
         hosts, problem = _plan_hosts(_drop_closed_stores(_drop_impossible_archive(plan, remarks), remarks)), ""
     except ProtectionError as error:
         hosts, problem = {}, str(error)
-    return Takeover(describe_kit(plan, logins, connection, hosts), hosts, remarks, problem)
+    login = protection.logins.get(SPARE) or dict(history.accepted)
+    return Takeover(describe_kit(plan, logins, connection, hosts), hosts, remarks, problem, login)
 
 
 def _drop_impossible_archive(plan: Plan, remarks: list[Remark]) -> Plan:
@@ -217,9 +226,7 @@ def _drop_closed_stores(plan: Plan, remarks: list[Remark]) -> Plan:
     return replace(plan, answers=replace(plan.answers, stores=stores))
 
 
-def _observe(run: Run, connection: Connection) -> Cluster:
-    """An earlier snapshot knows only an earlier login."""
-    logins = LoginHistory(run.kit.get(LOGINS[RECOVERY], {}), run.kit.get(PREVIOUS, ()))
+def _observe(run: Run, connection: Connection, logins: LoginHistory) -> Cluster:
     with logins.session(connection) as client:
         return observe_cluster(run, Reader(client, may_log_in=False))
 

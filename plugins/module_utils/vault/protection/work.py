@@ -17,6 +17,7 @@ from ..stores.spec import StoreSpec
 from .hosts.agent import HostAgent
 from .hosts.restore_test import RestoreTest
 from .pods.plan import CronJob
+from .retirement import Retirement
 
 
 @dataclass(frozen=True)
@@ -127,6 +128,7 @@ class ControllerPlan:
     kit_before: dict[str, str] = field(default_factory=dict)
     former_stores: list[StoreSpec] = field(default_factory=list)
     kit_stores: list[StoreSpec] = field(default_factory=list)
+    retirement: Retirement = field(default_factory=Retirement)
 
 
 @dataclass(frozen=True, repr=False)

@@ -13,10 +13,14 @@ from contextlib import contextmanager
 from ...base.errors import Code, VaultAuthError
 from ..client import VaultClient
 from ..connection import Connection
+from ..own_objects import AUTH_MOUNT
 from . import auth
 
 MAX_REFUSALS = 4
-"""By default, the fifth refusal in a row locks a role ID for 15 minutes. An accepted login resets the count."""
+"""By default, the fifth refusal in a row locks a role ID for 15 minutes. An accepted login resets the count.
+
+protect_vault turns that lockout off for its own logins, of which a kit collects more.
+"""
 
 
 class LoginHistory:
@@ -44,12 +48,12 @@ class LoginHistory:
                 return
         raise VaultAuthError(
             f"{self._reason} The earlier logins in vault_protect_previous_auth were tried too, newest first. To avoid "
-            f"that lockout, a run stops after {MAX_REFUSALS} refusals of one role ID."
+            f"that lockout, a run stops after {MAX_REFUSALS} refusals of a role ID that is not from protect_vault."
         )
 
     def _try(self, client: VaultClient, login: auth.Options, environment: Mapping[str, str]) -> bool:
         role = login.get("role_id")
-        if self._refusals[role] >= MAX_REFUSALS:
+        if self._refusals[role] >= MAX_REFUSALS and login.get("mount_point") != AUTH_MOUNT:
             return False
         try:
             auth.authenticate(client, login, environment)

@@ -21,7 +21,7 @@ from . import approle
 class Access:
     """The objects that an agent needs. Without a `role`, that is only the policy.
 
-    For the last two fields, see `approle.new_secret_id`.
+    For `holder` and `is_on_node`, see `approle.new_secret_id`. A secret ID from before `not_before` is replaced.
     """
 
     policy: str
@@ -35,6 +35,7 @@ class Access:
     current_secret_id: str | None = field(repr=False)
     holder: str = ""
     is_on_node: bool = False
+    not_before: int = 0
 
 
 class Grant(NamedTuple):
@@ -62,7 +63,8 @@ def grant(client: VaultClient, access: Access, *, write: bool) -> Grant:
     role_id, current = approle.role_id(client, mount, role), access.current_secret_id
     metadata = approle.look_up_secret_id(client, mount, role, current) if role_id and current else None
     changed |= approle.destroy_replaced(client, mount, role, metadata or {}, write)
-    creates = access.new_secret_id and approle.needs_replacement(metadata, ttl, time.time(), networks)
+    is_outdated = parse_time((metadata or {}).get("creation_time")) < access.not_before
+    creates = access.new_secret_id and (is_outdated or approle.needs_replacement(metadata, ttl, time.time(), networks))
     secret_id = None
     if creates and write:
         secret_id = approle.new_secret_id(

@@ -119,6 +119,7 @@ class Estate:
             (access, "plan_objects", lambda *_arguments, **_options: []),
             (access, "issue_login", self._issue_login),
             (access, "read_login_time", lambda _client, _name, login: 100 if login else None),
+            (access, "is_aged", lambda _time: False),
             (observation, "_read_history", lambda *_arguments: EMPTY),
             (observation, "_find_escrow", lambda *_arguments: None),
             (observation, "_lacks_canary", lambda *_arguments: False),

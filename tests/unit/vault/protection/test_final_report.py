@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The final report of protect_vault. The hosts, the kit and the cluster are simulated."""
 
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from unittest.mock import Mock
 
 import pytest
@@ -12,6 +12,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.report.model 
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.pods.plan import CronJob
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.proving.proof import Verdict
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.retirement import Retirement
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.settings import PodSettings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.work import ControllerPlan
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
@@ -24,7 +25,9 @@ APPLY = Fix("Run:", "kubectl apply")
 
 
 def describe_cronjob(applies):
-    return asdict(CronJob(PodSettings.read(Basis({})), [], applies=applies))
+    return asdict(
+        CronJob(PodSettings.read(Basis({})), [], {"metadata": {"name": "s"}, "stringData": {"a": "b"}}, applies)
+    )
 
 
 @pytest.fixture
@@ -35,12 +38,17 @@ def finish(monkeypatch, tmp_path, capsys):
     kit.advise_on_backends.return_value = []
     monkeypatch.setattr(run_state, "_locate", tmp_path.joinpath)
     monkeypatch.setattr(action, "allow_ssh", Mock())
+    monkeypatch.setattr(action.this_run, "DIRECTORY", tmp_path / "run")
+    monkeypatch.setattr(action, "open_kubectl", Mock(**{"return_value.get.return_value": None}))
+    monkeypatch.setattr(action._Ending, "_destroy_logins", Mock(return_value=False))
     monkeypatch.setattr(action, "CurrentKit", Mock(return_value=kit))
     monkeypatch.setattr(action, "Reader", Mock(**{"return_value.read.return_value.directory": str(tmp_path)}))
     monkeypatch.setattr(CronJob, "describe_next_step", lambda _job: APPLY)
 
     def run(proof=PROVEN, agents=("a",), obstacle="", error=None, check_mode=False, expects_proof=True, **prepared):
-        plan = ControllerPlan({}, "", "sesame", {}, [], [], None, expects_proof, agents=agents)
+        plan = ControllerPlan(
+            {"variables": {}}, "", "sesame", {"kubernetes": {}}, [], [], None, expects_proof, agents=agents
+        )
         monkeypatch.setattr(action._Ending, "_assess", Mock(return_value=assess(), side_effect=error))
         monkeypatch.setattr(action._Ending, "_write_with_namespace", kit.write)
         variables = {
@@ -50,9 +58,20 @@ def finish(monkeypatch, tmp_path, capsys):
         run_state.report(Note("An earlier note."))
         task = build_task(variables, check_mode=check_mode)
         result = run_task(task, "protection.summary.finish", hosts=list(agents), proof=proof._asdict())
-        return result, " ".join(capsys.readouterr().out.split())
+        run.lines = capsys.readouterr().out.splitlines()
+        return result, " ".join(" ".join(run.lines).split())
 
+    run.written = written
     return run
+
+
+def test_a_run_without_a_change_shows_only_the_verdicts_and_the_open_points(finish, tmp_path):
+    finish.written["changed"] = False
+    assert "An earlier note." in finish(changed=True)[1]
+    result, screen = finish(obstacle="no bubblewrap")
+    assert result["failed"]
+    assert ("no bubblewrap" in screen, "An earlier note." in screen, len(finish.lines) <= 15) == (True, False, True)
+    assert "An earlier note." in next(tmp_path.glob("*.html")).read_text()
 
 
 @pytest.mark.parametrize(
@@ -76,6 +95,15 @@ def test_the_result_stands_once_and_claims_only_what_the_run_has_done(finish, ru
     assert result.get("failed", False) == fails
     assert [screen.count(text) for text in ("DISASTERS", "An earlier note.", "A gap of the kit.")] == [1, 1, 1]
     assert (APPLY.command in screen) == (words == "not applied")
+
+
+@pytest.mark.parametrize(("stored", "is_open"), [(None, True), ({"a": "eA=="}, True), ({"a": "Yg=="}, False)])
+def test_a_change_of_the_keys_ends_only_when_the_cronjob_has_them(finish, stored, is_open):
+    action.open_kubectl.return_value.get.return_value = stored and {"data": stored}
+    plan = ControllerPlan({"variables": {}}, "", "", {"kubernetes": {}}, [], [], None, False)
+    controller = asdict(replace(plan, retirement=Retirement(is_changing=True)))
+    result, screen = finish(agents=[], cronjob=describe_cronjob(applies=False), controller=controller)
+    assert ("has not ended" in screen, bool(result.get("failed"))) == (is_open, is_open)
 
 
 def test_a_failed_assessment_loses_no_note(finish):

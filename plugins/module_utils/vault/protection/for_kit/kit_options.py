@@ -21,10 +21,12 @@ from ..destinations import storage, store_key
 from ..destinations.exposure import ACCEPTED
 from ..hosts.plans import describe_seal, list_servers
 from ..merge import select_kept
-from ..observation import LOGINS, list_escrow_stores
+from ..observation import LOGINS, list_escrow_stores, list_kit_logins
 from ..plan import Plan
+from ..retirement import EXPOSED_KEYS, list_exposed_keys
 from ..settings import HostSettings, PodSettings, RestoreTestSettings, RunSettings
 from ..work import HostPlan
+from .earlier_logins import GENERATIONS, Generation, list_generations
 from .saved_agent import (
     AGENT,
     FURTHER_KEYS,
@@ -65,7 +67,7 @@ def describe_kit(
 def _list_hosts(plan: Plan) -> dict[str, Options]:
     health = plan.cluster.health
     product = {"vault_product": health.product} if health.product else {}
-    hosts = {name: server | product for name, server in list_servers(plan).items()}
+    hosts = {**plan.run.unreachable, **{name: server | product for name, server in list_servers(plan).items()}}
     for host in plan.run.nodes if plan.run.is_in_kit else ():
         if host.facts["server"].get("is_in_container"):
             # The server knows only the path in its container, which must not replace that of the inventory.
@@ -86,6 +88,7 @@ def _list_stores(plan: Plan, since: str) -> Options:
         HEARTBEAT_CA: plan.heartbeat_ca,
         NO_HEARTBEAT: answers.skips_heartbeat or run.kit.get(NO_HEARTBEAT),
         ACCEPTED: plan.accepted_risks,
+        EXPOSED_KEYS: list_exposed_keys(run),
         HISTORY: describe_history(answers.history),
     }
     if run.is_in_pods:
@@ -107,8 +110,13 @@ def _list_access(plan: Plan, logins: Logins, connection: Connection) -> Options:
     for name in ("ca_cert", "tls_server_name", "resolve", "kubernetes"):
         variables[f"vault_recovery_{name}"] = getattr(connection, name)
     variables[PREVIOUS] = list(run.kit.get(PREVIOUS, ()))
+    generations = list_generations(run.kit)
     if RECOVERY in plan.protection.missing_roles and run.kit.get(LOGINS[RECOVERY]):
         variables[PREVIOUS].append(run.kit[LOGINS[RECOVERY]])
+        generations.append(Generation(list_kit_logins(run.kit), has_aged=plan.protection.is_renewal))
+    if run.settings.replace_keys:
+        generations = [generation._replace(is_exposed=True) for generation in generations]
+    variables[GENERATIONS] = [generation._asdict() for generation in generations]
     variables["vault_recovery_canaries"] = [CANARY]
     variables["vault_secrets_node"] = describe_seal(plan.cluster, plan.cluster.server.get("seal_ca", ""))
     return variables | describe_clients(run, plan.cluster)

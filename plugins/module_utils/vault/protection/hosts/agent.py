@@ -41,11 +41,13 @@ class HostAgent:
 
     Attributes:
         data_directory: that of the server, if the agent archives the Raft log.
+        logins_since: the Unix time of the kit's logins. The agent's own one is replaced whenever those are.
     """
 
     settings: HostSettings
     data_directory: str = ""
     notes: list[str] = field(default_factory=list)
+    logins_since: int = 0
 
     @property
     def lacks_login(self) -> bool:
@@ -124,10 +126,11 @@ class ProtectedAgent:
         self.presets.update(_OUR_ACCESS | _OUR_RECOVERY_ROLE, admin=admin)
         return vault
 
-    def reuse_login(self, spare: Login) -> Options:
+    def reuse_login(self, spare: Login, *, is_own_too_new: bool) -> Options:
         """Return the agent's connection and login for a run that can create no login."""
-        login = dict(self.model.login or spare)
-        if not self.model.login:
+        needs_spare = not self.model.login or (is_own_too_new and self.model.uses_our_login)
+        login = dict(spare if needs_spare else self.model.login)
+        if needs_spare:
             self.attachments.secrets[SPARE_SECRET_ID] = login.pop("secret_id")
             login["secret_id_credential"] = SPARE_SECRET_ID
         if login.get("mount_point") == AUTH_MOUNT:

@@ -66,6 +66,7 @@ class AgentRenderer:
             current_secret_id=self.facts["credentials"].get(SECRET_ID),
             holder=f"{self.host}{self.suffix} {settings.vault['url']}",
             is_on_node=settings.only_on_leader,
+            not_before=self.agent.logins_since,
         )
 
     def _list_source_addresses(self) -> list[str]:

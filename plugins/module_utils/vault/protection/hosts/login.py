@@ -52,7 +52,7 @@ class AgentLogin:
                 "The agent's secret ID works from any address, because the address that Vault sees is not known. Set "
                 "vault_snapshot_bound_cidrs to the networks of the hosts, or of their NAT gateways or load balancers."
             )
-        if not access.secret_id_ttl:
+        if not (access.secret_id_ttl or access.not_before):
             yield Note(
                 "The secret IDs of the agents never expire, because only a run of Ansible can replace them. If you run "
                 "it on a schedule, set vault_snapshot_secret_id_ttl to at least three times the interval."

@@ -135,7 +135,7 @@ class HostPlanner:
         connection = self._describe_connection(host)
         combined = ProtectedAgent(without_client_certificate(host), model, connection, attachments, presets)
         if self._admin is None:
-            vault = combined.reuse_login(self._logins.get(access.SPARE, {}))
+            vault = combined.reuse_login(self._logins.get(access.SPARE, {}), is_own_too_new=plan.protection.is_earlier)
         else:
             vault = combined.plan_login(self._admin)
         settings = combined.specify(run.merge_agent(host), vault, plan.answers.stores)
@@ -144,8 +144,9 @@ class HostPlanner:
             settings = replace(settings, verify=False)
         data_path = self._servers.get(host.name, {}).get("vault_recovery_data_path", "")
         can_prove_log = takes_snapshot(run, plan.cluster) and not self._is_stopped(host)
+        agent = complete(host, settings, run.installed_agents, self._now, data_path)
         return HostPlan(
-            agent=complete(host, settings, run.installed_agents, self._now, data_path),
+            agent=replace(agent, logins_since=self._logins_since),
             files=attachments.files,
             is_requested=plan.needs_snapshot,
             proves_log=bool(run.objective.log) and can_prove_log,

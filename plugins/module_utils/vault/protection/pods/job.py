@@ -8,6 +8,7 @@ from __future__ import annotations
 import json
 import re
 import time
+from base64 import b64encode
 from collections.abc import Sequence
 from contextlib import suppress
 
@@ -51,6 +52,14 @@ def read_objects(kubectl: Kubectl) -> list[Object]:
     volume = get_volumes(cronjob).get("config", {}).get("configMap")
     configmap = kubectl.get("configmap", volume["name"], schema=dict) if volume else None
     return [cronjob, configmap or {}]
+
+
+def has_secret(kubectl: Kubectl, secret: Object) -> bool:
+    """Return whether the cluster's Secret has these values. False if that is unknown."""
+    with suppress(KubectlError):
+        stored = (kubectl.get("secret", secret["metadata"]["name"], schema=dict) or {}).get("data", {})
+        return all(stored.get(key) == b64encode(text.encode()).decode() for key, text in secret["stringData"].items())
+    return False
 
 
 def is_tested(cronjob: Object) -> bool:

@@ -15,13 +15,20 @@ from pathlib import Path
 from typing import Any
 
 from ....settings.declaration import Options
+from ....vault_api.connection import Connection
+from ....vault_api.login.history import LoginHistory
+from ....vault_api.own_objects import RECOVERY, SNAPSHOT
 from ...backup import restore_note
 from ...kit.content import read_certificates
 from ...kit.namespace import SECRET, SavedNamespace
 from ...kit.stores import POD_STORES, STORES, list_stores
+from ...node.agent.jobs import SECRET_ID
 from ..destinations.storage import name_secret
+from ..for_kit.earlier_logins import Generation, find_generation, list_generations
+from ..for_kit.kit_options import PREVIOUS
 from ..for_kit.saved_agent import FURTHER_CREDENTIALS, KIT_KEY
 from ..for_kit.saved_namespace import drop_key, withhold_key
+from ..observation import LOGINS
 from . import job
 from .manifest import CONFIG_FILE, get_volumes, name_revision
 from .target import open_kubectl
@@ -76,6 +83,23 @@ def _move(resource: Options, saved: SavedNamespace, pods: Mapping[str, str]) -> 
         old = rf"//{re.escape(saved.statefulset)}(-active|-internal|)\.{re.escape(saved.namespace)}\.svc"
         moved["data"][CONFIG_FILE] = re.sub(old, rf"//{pods['statefulset']}\1.{pods['namespace']}.svc", config)
     return moved
+
+
+def find_restored_logins(kit: Mapping[str, Any], route: Options) -> Generation | None:
+    """Return the earlier logins that the restored data knows, or None if it knows today's. Raises VaultError."""
+    if not list_generations(kit):
+        return None
+    history = LoginHistory(kit[LOGINS[RECOVERY]], kit[PREVIOUS])
+    with history.session(Connection.from_options(route)):
+        return find_generation(kit, history.accepted)
+
+
+def give_login(objects: list[Options], earlier: Generation) -> list[Options]:
+    """Return the CronJob's objects with its earlier login. The kit keeps today's."""
+    objects = deepcopy(objects)
+    if SNAPSHOT in earlier.logins:
+        objects[0]["stringData"][SECRET_ID] = earlier.logins[SNAPSHOT]["secret_id"]
+    return objects
 
 
 def start_backups(objects: list[Options], request: Mapping[str, Any]) -> str:
