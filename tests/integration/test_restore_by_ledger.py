@@ -8,6 +8,7 @@ LAB_SEED selects the losses. The ledger has what the clients have written, and o
 
 import json
 import random
+import signal
 import time
 from contextlib import nullcontext
 from dataclasses import dataclass, field
@@ -257,7 +258,7 @@ def test_an_earlier_expiry_is_in_the_plan_and_an_open_point(world):
     assert not any(one["deletion_time"] for one in world.live.read("brief/metadata/gone")["versions"].values())
 
 
-def test_a_failed_replay_names_the_old_value_that_is_current(world):
+def test_a_failed_replay_leaves_no_old_value_current(world):
     world.create("refused", 2)
     world.back_up()
     world.delete("secret/metadata/refused")
@@ -265,9 +266,45 @@ def test_a_failed_replay_names_the_old_value_that_is_current(world):
     policy = json.dumps({"path": {path: {"capabilities": names} for path, names in rules.items()}})
     world.live.write("sys/policies/acl/creator", {"policy": policy})
     token = world.client.request("POST", "auth/token/create", json={"policies": ["creator"]})["auth"]["client_token"]
-    world.client = VaultClient(world.client.connection, token)
-    assert "clients may read an old or an empty version" in world.restore("secret/refused")[1]["msg"]
+    admin, world.client = world.client, VaultClient(world.client.connection, token)
+    assert "The current version is deleted" in world.restore("secret/refused")[1]["msg"]
     assert world.read("refused").settings["max_versions"] == 10
+    assert world.live.read("secret/data/refused") is None
+
+    world.client = admin
+    world.restore("secret/refused")
+    assert world.list_wrong() == []
+
+
+def test_a_signal_waits_for_the_last_version(world, monkeypatch):
+    world.create("signal", 3)
+    world.back_up()
+    world.delete("secret/metadata/signal")
+    write = versioned_secrets.Secret.write
+
+    def write_after_signal(secret, version, value):
+        signal.raise_signal(signal.SIGTERM)
+        write(secret, version, value)
+
+    monkeypatch.setattr(versioned_secrets.Secret, "write", write_after_signal)
+    with pytest.raises(SystemExit):
+        world.restore("secret/signal")
+    assert world.list_wrong() == []
+
+
+def test_a_secret_that_was_created_again_is_an_open_point_unless_a_restore_did_that(world):
+    for name in ("other", "restored"):
+        world.create(f"again/{name}", 2)
+    world.back_up()
+    for name in ("other", "restored"):
+        world.delete(f"secret/metadata/again/{name}")
+    world.restore("secret/again/restored")
+    world.create("again/other", 1)
+    world.back_up()
+    for path in ("secret/again/", "secret/again/other"):
+        plan = world.compare(path)
+        (text,) = [one["text"] for one in plan["remarks"] if one["kind"] == "open_point"]
+        assert (text.startswith("Deleted and created again: secret/again/other. "), plan["restorable"]) == (True, 0)
 
 
 def test_a_named_secret_gets_a_version_that_was_deleted_before_the_newest_backup(world):

@@ -322,7 +322,7 @@ BY_JOB = {
     "Single objects and the lost window": (
         Kind(
             "restore_objects",
-            "The run writes objects to the live cluster.",
+            "The run writes objects to the live cluster. Without check-and-set, that can replace a client's write.",
             subject="COUNT CLUSTER",
             rule=Rule.PURPOSE,
             variable="vault_secrets_confirm",

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
-from ...base.text import escape_line
+from ...base.text import escape_line, join_names
 from ...report.risks import Consent, Risk, confirm
 from .engines.described import describe_effect
 from .engines.identities import IDENTITY
@@ -30,6 +30,8 @@ def obtain_confirmation(comparison: Mapping[str, Any], consent: Consent) -> Conf
     """Ask about the restore of a comparison, and then about each object that may grant access. Raises RiskError."""
     name = comparison["cluster"]["name"]
     text = f"Objects to write to the live cluster {name}: {comparison['restorable']}."
+    if unguarded := comparison.get("unguarded"):
+        text += f" Stop the clients that write {join_names(unguarded, 10)}: the restore can replace such a write."
     value = comparison["confirmation"]
     grants = {path: Risk(f"restore_grant:{path}", question) for path, question in comparison["questions"].items()}
     consent.require(Risk(f"restore_objects:{value}", text))

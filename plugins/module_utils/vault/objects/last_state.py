@@ -29,11 +29,12 @@ from . import undated
 from .engines.plan import Plan
 from .engines.sides import OpenStorage
 from .path_lists import is_wildcard, list_ambiguous, split_paths
-from .secrets_compare import MISSING, UNREADABLE, Difference, Selection
+from .secrets_compare import ITEM_ERRORS, MISSING, SAME, UNREADABLE, Difference, Selection
 from .secrets_objects import KV1, KV2, State
 from .single_secrets import Compared, Job, NoMatchError, Sides, compare_state, publish
 from .state_search import MIN_READS, Check, Search, Trace
 from .vanished import Clue, Newest
+from .versioned_secrets import Secret
 
 MAX_STATES = 8
 """For a wildcard, a run compares this many earlier states. Each one needs a node."""
@@ -80,6 +81,7 @@ class _Comparison:
         self._job, self._wish = job, wish
         self._paths = assumed = split_paths(wish.paths)
         self._lost: list[str] = []
+        self._recreated: set[str] = set()
         self._root_key = b""
         self.remarks: list[Remark] = []
         compare_requested = partial(compare_state, job, request, allow_other_cluster=wish.allow_other_cluster)
@@ -119,7 +121,7 @@ class _Comparison:
 
     def add_vanished_names(self) -> None:
         """Add the objects that a wildcard selects only in an earlier state, and the deleted versions of a secret."""
-        patterns = [path for path in self._paths if is_wildcard(path) or self._hides_versions(path)]
+        patterns = [path for path in self._paths if is_wildcard(path) or self._may_hide_loss(path)]
         if not patterns:
             return
         search, traces = self._search_files(self._select(patterns))
@@ -133,6 +135,7 @@ class _Comparison:
                 else:
                     self.remarks.append(Note(f"The search cannot compare {trace.last.title}. {error}"))
             else:
+                self._report_recreated(trace, earlier)
                 self._describe(trace, self.compared.add(earlier, self._has_vanished))
         if left := traces[MAX_STATES:]:
             self._report_left_out(left)
@@ -153,8 +156,22 @@ class _Comparison:
         if not any(one.action for one in self.compared.results.get(path, ())):
             self.remarks.append(OpenPoint(f"NOT FOUND: Neither {places} has {path}."))
 
-    def _hides_versions(self, path: str) -> bool:
-        return any(one.hides_versions and not one.is_deleted for one in self.compared.results.get(path, ()))
+    def _report_recreated(self, trace: Trace, earlier: Compared) -> None:
+        """The new secret may be in use, so only the operator can decide to replace it."""
+        found = {one.path for results in earlier.results.values() for one in results if one.is_recreated}
+        offered = {path for path in found if any(one.is_recreated for one in self.compared.results.get(path, ()))}
+        if paths := sorted(found - offered - self._recreated):
+            self._recreated.update(paths)
+            text = f"Deleted and created again: {join_names(paths, 100)}. {trace.last.title} has the lost values."
+            fix = Fix(
+                f"To restore them, set vault_secrets_snapshot={trace.last.request.text}. To keep the new ones, set "
+                "vault_secrets_since to a time after the first backup that has them."
+            )
+            self.remarks.append(OpenPoint(text, fix))
+
+    def _may_hide_loss(self, path: str) -> bool:
+        results = (one for one in self.compared.results.get(path, ()) if one.kind == KV2 and not one.is_deleted)
+        return any(one.hides_versions or one.status == SAME for one in results)
 
     def _search_files(self, selection: Selection) -> tuple[Search, list[Trace]]:
         job = self._job
@@ -193,9 +210,9 @@ class _Comparison:
         return Selection(paths, wish.since, only_missing=wish.only_missing, old_secrets=old, live_secrets=live)
 
     def _compare_earlier(self, trace: Trace, paths: Sequence[str]) -> Compared:
-        selection = self._select(paths)
+        selection, is_allowed = self._select(paths), self._wish.allow_other_cluster
         return compare_state(
-            self._job, trace.last.request, selection, allow_other_cluster=self._wish.allow_other_cluster
+            self._job, trace.last.request, selection, allow_other_cluster=is_allowed, refine=_recognize_restored
         )
 
     def _describe(self, trace: Trace, paths: Sequence[str]) -> None:
@@ -227,6 +244,16 @@ class _Comparison:
             if result.status == UNREADABLE:
                 raise SecretsError(f"Cannot read {result.path}: {result.detail}")
         return set(results)
+
+
+def _recognize_restored(sides: Sides, one: Difference) -> Difference:
+    """A restore also creates a secret again, but the version has its old value."""
+    if one.is_recreated and one.source and one.target and one.snapshot_version:
+        name = one.path.removeprefix(one.target.path)
+        with suppress(*ITEM_ERRORS):
+            value = Secret(sides.snapshot, one.source, name).read(one.snapshot_version)
+            return one._replace(is_recreated=not Secret(sides.live, one.target, name).has(one.snapshot_version, value))
+    return one
 
 
 def _compare_path(sides: Sides, path: str) -> Iterator[Difference]:

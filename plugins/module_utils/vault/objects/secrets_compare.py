@@ -90,6 +90,7 @@ class Difference(NamedTuple):
         choice: the decision on its hidden secrets.
         is_deleted: the current version of this KV secret has a value on neither side, but may in an earlier state.
         hides_versions: the live KV secret has deleted versions, which an earlier state may show as readable.
+        is_recreated: the KV secret was deleted with all its versions, and has new ones.
         settings: the names of the settings of a KV secret that the restore replaces.
         undelete: the versions of a KV secret that the restore undeletes.
         destroyed: the earlier versions of a KV secret that cannot return.
@@ -114,6 +115,7 @@ class Difference(NamedTuple):
     choice: Choice = Choice.NONE
     is_deleted: bool = False
     hides_versions: bool = False
+    is_recreated: bool = False
     settings: Sequence[str] = ()
     undelete: Sequence[int] = ()
     destroyed: Sequence[int] = ()
@@ -389,7 +391,9 @@ def _compare_current(result: Difference, before: State, after: State) -> Differe
     status = NEWER if after["version"] > before["version"] and is_later else CHANGED if is_later else OLDER
     detail = f"version {new} was written at {format_time(after['changed'])}; the snapshot has version {old}"
     detail += ", which was destroyed" * is_withdrawn + f" from {format_time(before['changed'])}" * (old == new)
-    return result._replace(status=status, detail=detail, action=WRITE)
+    times = {**after["live"], **after["deleted"], **after["destroyed"]}
+    is_recreated = new < old or times.get(old, before["created"]) != before["created"]
+    return result._replace(status=status, detail=detail, action=WRITE, is_recreated=is_recreated)
 
 
 class Recording:

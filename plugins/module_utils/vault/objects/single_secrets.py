@@ -263,8 +263,9 @@ def compare_state(
     observe: Callable[[FetchResult, Sides], None] = lambda _snapshot, _sides: None,
     *,
     allow_other_cluster: bool,
+    refine: Callable[[Sides, Difference], Difference] = lambda _sides, one: one,
 ) -> Compared:
-    """Compare the live cluster with a state. `observe` then needs no node of its own. Raises CustodesError."""
+    """Compare the live cluster with a state. `observe` and `refine` need no node of their own. Raises CustodesError."""
     cluster = job.identify()["cluster"]
     states: list[FetchResult] = []
     results: dict[str, list[Difference]] = {}
@@ -284,6 +285,7 @@ def compare_state(
         counts, differences = secrets_compare.summarize(
             map(remember, plan.compare()), selection, lambda count: job.report(f"Compared {count}.")
         )
+        differences = [refine(sides, one) for one in differences]
         (snapshot,) = states
         observe(snapshot, sides)
     remarks: list[Remark] = [*snapshot.list_remarks(), *map(Note, snapshot.ignored)]
@@ -336,6 +338,7 @@ def publish(job: Job, compared: Compared) -> dict[str, Any]:
         "questions": {one.path: format_question(one) for one in restorable if one.grants_access},
         "grants": [one.path for one in restorable if one.grants_access],
         "unknown_secrets": [one.path for one in restorable if has_unknown_secret(one)],
+        "unguarded": [one.path for one in restorable if one.kind != KV2 and one.seen not in ("", "absent")],
         "replaces": [one.path for one in restorable if _replaces(one)],
     }
 

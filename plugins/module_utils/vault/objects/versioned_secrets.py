@@ -10,6 +10,7 @@ one. A mark in the custom metadata lets the next run see that, and continue.
 
 from __future__ import annotations
 
+import signal
 import time
 from collections.abc import Mapping
 from contextlib import suppress
@@ -32,6 +33,7 @@ _MIN_LIFETIME = 60
 """A restored version has at least these seconds until it expires, because it is read back."""
 _NO_VALUE = "The snapshot has no readable value for it."
 _HALF_DONE = "Its restore has stopped halfway, so clients may read an old or an empty version."
+_HIDDEN = "Its restore has stopped halfway. The current version is deleted, so that no client reads an old value."
 
 
 class Secret:
@@ -109,7 +111,12 @@ def restore(old: Secret, live: Secret, difference: Difference, keep_copy: KeepCo
         raise SecretsError(CHANGED_MEANWHILE)
     copy = keep_copy(live.path, after["settings"]) if after and CUSTOM in difference.settings else ""
     if after is None or is_empty:
-        return _replay(old, live, before, after)._replace(copy=copy)
+        # An old version is current until the last write, so a signal must wait for it.
+        mask = signal.pthread_sigmask(signal.SIG_BLOCK, (signal.SIGINT, signal.SIGTERM, signal.SIGHUP))
+        try:
+            return _replay(old, live, before, after)._replace(copy=copy)
+        finally:
+            signal.pthread_sigmask(signal.SIG_SETMASK, mask)
     return _update(live, after, before["settings"], hidden, value)._replace(copy=copy)
 
 
@@ -175,15 +182,22 @@ def _replay(old: Secret, live: Secret, before: State, after: Optional[State]) ->
     marked = {**settings, "max_versions": max(len(kept), live.count_kept(settings)), CUSTOM: {RESTORE_MARK: "true"}}
     live.configure({**marked, "delete_version_after": "0s"})
     try:
+        # An earlier run has deleted these when it failed.
+        for number in sorted(expiries.keys() & values.keys() & set((after or {}).get("deleted", ()))):
+            live.configure({**marked, "delete_version_after": _format_lifetime(expiries[number])})
+            live.change("undelete", [number])
         for number in range(written + 1, last - shift + 1):
             if number in values or number - 1 in values:
                 live.configure({**marked, "delete_version_after": _format_lifetime(expiries.get(number, 0))})
             live.write(number, values.get(number, {}))
         # A higher number is a client's.
-        ours = [number for number in (live.describe() or {}).get("live", ()) if number <= last - shift]
+        state = live.describe() or {"live": (), "deleted": ()}
+        ours = [number for number in (*state["live"], *state["deleted"]) if number <= last - shift]
         point = _hide(live, {"delete": deleted, "destroy": [number for number in ours if number not in values]})
-    except CustodesError as error:
-        error.args = (f"{_HALF_DONE} {error}",)
+    except BaseException as error:
+        is_hidden = _hide_current(live, values, last - shift + (last not in before["live"]))
+        if isinstance(error, CustodesError):
+            error.args = (f"{_HIDDEN if is_hidden else _HALF_DONE} {error}",)
         raise
     live.configure(settings)
     lost = [str(number) for number in (*before["live"], *before["deleted"]) if number - shift not in values]
@@ -191,6 +205,16 @@ def _replay(old: Secret, live: Secret, before: State, after: Optional[State]) ->
     if lost:
         advice.append(f"Version {', '.join(lost)} was deleted or has expired, and has returned without its value.")
     return Outcome(RESTORED, last - shift, Fix(" ".join(advice)), open_point=point)
+
+
+def _hide_current(live: Secret, values: Mapping[int, Any], first_valid: int) -> bool:
+    """Delete the current version if it is an old one from the replay, and not a client's. Return whether it was."""
+    with suppress(CustodesError):
+        number = (live.describe() or {}).get("version", 0)
+        if 0 < number < first_valid and live.has(number, values.get(number, {})):
+            live.change("delete", [number])
+            return True
+    return False
 
 
 def _format_lifetime(expiry: int) -> str:

@@ -21,6 +21,13 @@ def confirm(*answers, **variables):
     return tuple(obtain_confirmation(COMPARISON, consent))
 
 
+def test_the_question_names_the_objects_without_check_and_set():
+    questions = []
+    consent = Consent(ask=lambda question: questions.append(question) or "yes")
+    obtain_confirmation({**COMPARISON, "unguarded": ["kv1/db"]}, consent)
+    assert "Stop the clients that write kv1/db" in questions[0]
+
+
 def test_the_operator_answers_for_the_restore_and_for_each_grant():
     assert confirm("yes", "no", "yes") == ("3 prod", ["role/b,c"])
     with pytest.raises(RiskError):

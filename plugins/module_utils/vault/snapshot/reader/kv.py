@@ -22,7 +22,7 @@ RESTORE_MARK = "custodes_restore_unfinished"
 """A secret has this key in its custom metadata while a restore writes its versions."""
 
 _KEY, _VERSIONS, _CURRENT_VERSION = 1, 2, 3
-_MAX_VERSIONS, _CAS_REQUIRED, _DELETE_VERSION_AFTER = 7, 8, 9
+_KEY_CREATED, _MAX_VERSIONS, _CAS_REQUIRED, _DELETE_VERSION_AFTER = 5, 7, 8, 9
 """The fields of KeyMetadata."""
 _CREATED_TIME, _DELETION_TIME, _DESTROYED = 1, 2, 3
 """The fields of VersionMetadata."""
@@ -108,7 +108,7 @@ def compare_secret(change: Change) -> tuple[str, Mark, Mark] | None:
 def iter_lost(change: Change, *, has_key: bool) -> Iterator[tuple[str, int]]:
     """Yield the path of a secret with 0 if it has lost its value, and with each version that was deleted.
 
-    A secret that had only metadata, and has lost that, comes with -1.
+    A secret that had only metadata, and has lost that, comes with -1. So does one that was created again.
     Without a key, each change of KV version 2 may be a loss, and its path is "". Raises SnapshotError.
     """
     part = _OF_VERSION_2.match(change.place.name)
@@ -126,6 +126,8 @@ def iter_lost(change: Change, *, has_key: bool) -> Iterator[tuple[str, int]]:
         if _find_live_version(old) and not _find_live_version(new):
             yield path, 0
         elif old.get_text(_KEY) and not (old.get_number(_CURRENT_VERSION) or new.get_text(_KEY)):
+            yield path, -1
+        elif _find_live_version(old) and [*old.list_bytes(_KEY_CREATED)] != [*new.list_bytes(_KEY_CREATED)]:
             yield path, -1
         for number, version in _read_versions(old).items():
             later = versions.get(number)
