@@ -64,6 +64,7 @@ class Site:
             "vault_recovery_snapshot": f"{snapshots}/",
             "vault_snapshot_dest": f"{snapshots}/",
             "vault_recovery_canaries": [CANARY],
+            "custodes_accept_risks": ["unseen_source"],
             "vault_recovery_auth": {"token": self.pods.root_token},
             "vault_key_shares": self.pods.keys,
             "vault_recovery_directory": str(directory),

@@ -162,6 +162,11 @@ BY_JOB = {
             variable="vault_recovery_origin_isolated",
         ),
         Kind(
+            "unseen_source",
+            "A recovery in pods cannot see whether the source cluster runs. If it does, a copy revokes its leases.",
+            "Make sure that the source cluster is down. For a rehearsal, isolate the pods from it and its databases.",
+        ),
+        Kind(
             "older_state",
             "A newer state exists, but is flagged. Its writes are lost.",
             "To restore the newer state, choose it on a terminal.",
@@ -304,6 +309,11 @@ BY_JOB = {
             subject="site-SITE",
             rule=Rule.PURPOSE,
             variable="vault_failover_confirm",
+        ),
+        Kind(
+            "open_fence",
+            "The old site uses addresses that the fence does not block, as with NAT. It can then reach the new site.",
+            "Have the lost hosts switched off, or block their outgoing address on the new site.",
         ),
         Kind(
             "dead_mounts",

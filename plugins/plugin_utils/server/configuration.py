@@ -18,7 +18,7 @@ from ansible.errors import AnsibleError
 
 from ...filter.controller_path import controller_path
 from ...module_utils.base.disk.files import new_file, read_regular
-from ...module_utils.base.disk.paths import make_directory
+from ...module_utils.base.disk.paths import make_directory, remove_tree
 from ...module_utils.base.door.marks import Private, on_controller
 from ...module_utils.base.errors import ConfigurationError, CustodesError, TlsError
 from ...module_utils.base.untrusted import MAX_BYTES
@@ -42,7 +42,7 @@ from ..terminal.prompts import ask
 from .node_certificates import read_operator_certificate
 
 _WORK_DIRECTORY = Path(constants.DEFAULT_LOCAL_TMP, "custodes-rebuild")
-"""The decrypted files can contain secrets. Ansible removes this directory, however the run ends."""
+"""The decrypted files can contain secrets. Ansible removes this directory, unless it is killed."""
 _CERTIFICATE, _KEY, _CA = (f"vault_server_{name}" for name in ("tls_cert", "tls_key", "ca_cert"))
 _PAIR = (_CERTIFICATE, _KEY)
 _OF_CLUSTER = [f"vault_server_{name}" for name in ("product", "cluster_name", "seal_type")]
@@ -92,6 +92,7 @@ def choose(task: Task) -> Plan:
 
 def _choose(task: Task, reader: Reader) -> Plan:
     names = get_active_hosts(task.variables)
+    _remove_leftovers()
     fetched, identity = _fetch(task, reader)
     nodes = {name: host for name, host in fetched["hosts"].items() if host["variables"]}
     clusters = {str([node["variables"].get(name) for name in _OF_CLUSTER]) for node in nodes.values()}
@@ -117,6 +118,15 @@ def _choose(task: Task, reader: Reader) -> Plan:
     others = f"To use another one, set configuration_snapshot: {', '.join(fetched['names'])}"
     unset = {name: value for name, value in variables.items() if not reader.get(name)}
     return Plan(hosts, unset, [f"{fetched['name']} from {fetched['store']}", *fetched["problems"], others])
+
+
+def _remove_leftovers() -> None:
+    """Remove the decrypted files of killed runs. Ansible names a directory with its PID and 8 random characters."""
+    for path in _WORK_DIRECTORY.parents[1].glob(f"ansible-local-*/{_WORK_DIRECTORY.name}"):
+        try:
+            os.kill(int(path.parent.name.removeprefix("ansible-local-")[:-8]), 0)
+        except (ProcessLookupError, PermissionError):
+            remove_tree(path)
 
 
 def _refuse(problem: str) -> ConfigurationError:

@@ -19,12 +19,12 @@ _IPV6_SUBNET = 64
 
 def list_own_addresses() -> list[str]:
     """Return each address of this host that is also the source of a connection to it. A secondary address is not."""
-    return sorted(filter(_is_own_source, _list_addresses()))
+    return sorted(address for address in _list_addresses() if find_source(address) == address)
 
 
 def is_own(address: str) -> bool:
     """Return whether this host has the IP address."""
-    return ipaddress.ip_address(address).is_loopback or _is_own_source(address)
+    return ipaddress.ip_address(address).is_loopback or find_source(address) == address
 
 
 def list_source_networks(url: str) -> list[str]:
@@ -73,10 +73,11 @@ def _read(name: str) -> str:
     return ""
 
 
-def _is_own_source(address: str) -> bool:
+def find_source(address: str) -> str:
+    """Return the address from which this host sends to an IP address, or "" if it has no route."""
     family = socket.AF_INET6 if ":" in address else socket.AF_INET
     with suppress(OSError), socket.socket(family, socket.SOCK_DGRAM) as probe:
         # Connecting a UDP socket selects the source address, but sends nothing.
         probe.connect((address, 8200))
-        return bool(probe.getsockname()[0] == address)
-    return False
+        return str(probe.getsockname()[0])
+    return ""

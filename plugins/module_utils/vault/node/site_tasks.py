@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -32,7 +33,7 @@ from ...vault_api.sites.record import SiteRecord, read_site, write_site
 from . import export, firewall
 from .lock import RECOVERY_LOCK, lock_node
 from .origin_query import query_nodes
-from .own_addresses import is_own
+from .own_addresses import find_source, is_own
 from .peers_json import write_peers
 from .raft_data import DATABASE, back_up_data, is_in_use, read_peers, wait_until_closed
 from .server.config import read_configuration
@@ -76,6 +77,7 @@ class Work:
         holder: the identity of the failover, for the lock that ``inspect`` takes.
         force_unlock: the ID of another recovery whose lock is taken over.
         old_nodes: the ``host`` and ``url`` of each node that ``inspect`` tries to reach.
+        new_urls: the API addresses of the target site, with which ``inspect`` tests the fence from an old host.
         token: the token for the snapshot of ``export_last``.
         snapshot: the name of the snapshot that ``export_staged`` copies.
         uid: the user who gets the exported files.
@@ -94,6 +96,7 @@ class Work:
     lock_path: FilePath = RECOVERY_LOCK
     force_unlock: str = ""
     old_nodes: Sequence[dict[str, Any]] = ()
+    new_urls: Sequence[str] = ()
     ca_certificates: str | None = None
     tls_server_name: str | None = None
     token: Secret[str] = ""
@@ -189,7 +192,20 @@ class SiteNode:
             found = [*self.result["addresses"].values(), *self.result["peer_addresses"].values()]
             every = {address for one in found for address in one}
             self.result["own_addresses"] = [address for address in every if is_own(address)]
+            self.result["callers"] = self._list_callers()
+        if new := [(url.hostname or "", url.port or 443) for url in map(urlsplit, work.new_urls)]:
+            self.result["reaches_target"] = any(probe_ports(new, _PROBE_SECONDS))
+            sources = {find_source(address) for name, _port in new for address in resolve_name(name)}
+            self.result["sources"] = sorted(sources - {""})
         return bool(lock["changed"])
+
+    def _list_callers(self) -> list[str]:
+        """Return the addresses that are connected to the Raft port. Those of a lost host remain for some minutes."""
+        port = _split(self.result["cluster_address"].rpartition("/")[2])[1]
+        # A line is "0 0 [::ffff:192.0.2.1]:8201 [::ffff:192.0.2.2]:40000".
+        lines = self.run(["ss", "-Htn", "state", "established", f"sport = :{port}"]).stdout.splitlines()
+        peers = {re.sub(r"^\[(::ffff:)?|[]%].*|:\d+$", "", line.split()[3]) for line in lines}
+        return sorted(peer for peer in peers if not is_own(peer))
 
     def _read_peers(self) -> list[dict[str, Any]]:
         return read_peers(self.data_path / DATABASE)[1] if (self.data_path / DATABASE).exists() else []

@@ -28,6 +28,7 @@ from .rebuild.progress import KitRun, NamespaceRun, RebuildRun
 from .rebuild.questions import is_converted
 from .replace import survey as replace_survey
 from .replace.progress import ReplaceRun
+from .restore.progress import RestoreRun
 
 _HAS_PROGRAM = "Each host without data has got the server's program, and the rotation of its audit log."
 
@@ -179,6 +180,9 @@ def _open(context: Context) -> None:
     opened = opening.start(context.settings, context.terminal, context.run.check_mode, missing_pods)
     for kind in (KitRun, NamespaceRun, RebuildRun, ReplaceRun):
         opened.journal.put(context.journal.get(kind))
+    if (pods := context.journal.get(NamespaceRun)).kit:
+        restore = opened.journal.get(RestoreRun)
+        restore.living_pods, restore.unseen_pods = pods.living_source, pods.unseen_source
     context.settings, context.journal = opened.settings, opened.journal
 
 

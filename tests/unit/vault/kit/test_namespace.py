@@ -196,8 +196,8 @@ def test_installs_in_the_current_context_if_that_of_the_kit_is_lost(kit, cluster
     del cluster.objects["statefulset/vault"]
     cluster.output["get-contexts"] = "new"
     with pytest.raises(CustodesError, match="other_context:new"):
-        recover(kit, takeover=True)
-    recover(kit, **consent)
+        recover(kit, takeover=True, accept_risks=["unseen_source"])
+    recover(kit, accept_risks=["unseen_source"], **consent)
     [(command, values, template)] = cluster.installs
     assert (values, template) == (VALUES, b"A")
     assert "--kube-context=new --namespace=prod" in command
@@ -220,6 +220,17 @@ def test_refuses_before_the_installation(kit, cluster, lost, options, message):
     cluster.objects.update(dict.fromkeys(lost))
     with pytest.raises(CustodesError, match=message):
         recover(kit, **options)
+    assert not cluster.installs
+
+
+def test_a_source_that_cannot_be_asked_is_a_risk(kit, cluster):
+    cluster.objects["statefulset/vault"] = KubectlError("No route.", "")
+    with pytest.raises(CustodesError, match=r"(?s)No route.*unseen_source"):
+        recover(kit, takeover=True, pods={"namespace": "next"})
+    del cluster.objects["statefulset/vault"]
+    cluster.output["get-contexts"] = "new"
+    with pytest.raises(CustodesError, match=r"(?s)context old.*unseen_source"):
+        recover(kit, takeover=True, pods={"context": "new"})
     assert not cluster.installs
 
 

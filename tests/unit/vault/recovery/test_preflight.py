@@ -217,6 +217,10 @@ def test_compares_versions_as_numbers(version: str | None, wanted: str, passes: 
     assert (decide([fresh_node(version=version)], snapshot=snapshot).action is not None) is passes
 
 
+def test_an_origin_that_pods_cannot_see_is_a_risk() -> None:
+    assert [risk.name for risk in decide([fresh_node()], origin=("unseen", "No kit.")).risks] == ["unseen_source"]
+
+
 def test_a_running_origin_is_a_risk() -> None:
     alive = decide([fresh_node()], origin=("failed", "It is alive."))
     (risk,) = alive.risks

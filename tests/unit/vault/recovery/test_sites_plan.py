@@ -23,6 +23,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.failover.plan import make_plan
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.failover.plan_summary import describe
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.failover.progress import FailoverRun
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.failover.refusals import (
+    find_fence_risks,
+    list_unfenced,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.failover.sites import Member
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.failover.sites import Sites as View
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.failover.steps import Step
@@ -137,6 +141,29 @@ def test_reachable_old_hosts_are_stopped_and_the_others_are_blocked(sites):
     assert type(plan.case) is (Promote if plan.follows else RestoreStaged)
     assert "database passwords" in describe(plan, "b", "1 min")[-1].text
     assert "Risk: site B will have 2 voters" in " ".join(map(": ".join, describe(plan, "b", "1 min")))
+
+
+@pytest.mark.parametrize(
+    ("lost", "host", "seen", "count"),
+    [
+        (A, "b1", {}, 0),
+        (A, "b1", {"callers": ["192.0.2.1"]}, 0),
+        (A, "b1", {"callers": ["198.51.100.7"]}, 1),
+        (["a1"], "a2", {"sources": ["192.0.2.2"]}, 0),
+        (["a1"], "a2", {"sources": ["10.0.0.2"]}, 1),
+        ([], "a2", {"sources": ["10.0.0.2"]}, 0),
+    ],
+)
+def test_a_sign_of_nat_is_a_risk_if_a_host_must_be_blocked(sites, lost, host, seen, count):
+    case = sites.kill(lost).report([host], **seen).plan(lost=lost).case
+    risks = find_fence_risks(View(list(sites.members.values()), "b", lost, {}), case)
+    assert [risk.name for risk in risks] == ["open_fence"] * count
+
+
+@pytest.mark.parametrize(("reaches", "held", "hosts"), [(True, False, A), (False, False, []), (True, True, [])])
+def test_a_returned_host_tests_the_fence(sites, reaches, held, hosts):
+    sites.fail_over().report(A, reaches_target=reaches, held=held)
+    assert list_unfenced(View(list(sites.members.values()), "b", [], {})) == hosts
 
 
 def test_the_newest_staged_snapshot_is_chosen():

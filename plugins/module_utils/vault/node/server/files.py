@@ -89,7 +89,7 @@ class DesiredState:
         config_file, config: configuration of Vault.
         validation_config: configuration for the validation, with `STAGE` as the path of the temporary directory.
         unit_file, unit: systemd unit.
-        backup_directory: gets a private copy of each replaced file, unless it is empty.
+        backup_directory: gets a private copy of each replaced file, unless it is empty. systemd-creds encrypts it.
         former_environment_file: the environment file of a package or of an earlier release. It describes the installed
             server until `environment_file` exists, and is removed if the role has written it.
     """
@@ -193,7 +193,13 @@ class ServerFiles:
                 "cause, then run this again."
             ) from error
         for path, data in replaced.items():
-            put(os.path.join(directory, path.strip("/").replace("/", "_")), Content(data, 0o600, *self._root))
+            copy = os.path.join(directory, path.strip("/").replace("/", "_"))
+            put(copy, Content(data, 0o600, *self._root))
+            # Before systemd 250, the copy stays plain.
+            encrypted = self._run(["systemd-creds", "encrypt", "--name=", copy, "-"])
+            if encrypted.status == 0:
+                put(f"{copy}.cred", Content(encrypted.stdout.encode(), 0o600, *self._root))
+                put(copy, None)
 
     def newer_than(self, started_file: str) -> bool:
         """Return whether the program, or a file that it reads only at startup, is newer than `started_file`.

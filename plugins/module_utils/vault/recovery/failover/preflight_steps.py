@@ -10,7 +10,7 @@ from typing import Any
 
 from ....base.disk.paths import make_directory
 from ....base.errors import RecoveryError
-from ....report.model import Fact
+from ....report.model import Fact, Fix, OpenPoint
 from ....report.risks import Risk
 from ....vault_api.nodes.health import read_autopilot
 from ....vault_api.products import OPENBAO, VAULT
@@ -30,22 +30,20 @@ from .cases import AlreadyActive, MoveVotes, Promote, promotes_copy, takes_last_
 from .observation import note_silent_hosts, observe_sites
 from .plan import SitePlan, make_plan
 from .plan_summary import describe
-from .progress import get_facts, get_node_ids, get_plan, get_progress, list_others, list_target
-from .refusals import find_seal_risks
+from .progress import get_facts, get_node_ids, get_plan, get_progress, get_urls, list_others, list_target
+from .refusals import find_fence_risks, find_seal_risks, list_unfenced
 from .site_requests import on_host
 from .sites import Sites, name_site
 from .snapshot_steps import asks_for_age_key, describe_choice, get_staged_age
 
 
 def request_inspection(context: Context) -> list[Operation]:
-    """Ask every host to lock itself and to report. Those of the target site also try to reach the others."""
+    """Ask every host to lock itself and to report. Each site also tries to reach the other one."""
     settings = context.settings
     others = list_others(context)
     options: dict[str, Any] = {"discover": True, "holder": context.run.holder, "force_unlock": settings.force_unlock}
-    operations = [
-        on_host(context, host, ["inspect"], lost=host in settings.get(FailoverOptions).lost, **options)
-        for host in others
-    ]
+    lost, new_urls = settings.get(FailoverOptions).lost, get_urls(context, list_target(context))
+    operations = [on_host(context, one, ["inspect"], lost=one in lost, new_urls=new_urls, **options) for one in others]
     options["old_nodes"] = [{"host": host.name, "url": host.url} for host in settings.production if host.name in others]
     options["ca_certificates"] = read_ca(context)
     return operations + [on_host(context, host, ["inspect"], **options) for host in list_target(context)]
@@ -93,6 +91,9 @@ def plan(context: Context) -> None:
     if problems := login_problems(settings.auth.get("auth_method") or "token", settings.login):
         raise RecoveryError(" ".join(problems))
     context.save({"product": OPENBAO if found.follows else VAULT})
+    if unfenced := ", ".join(list_unfenced(sites)):
+        text = f"The fence does not hold: {sites.site} accepts connections from {unfenced}, for example through NAT."
+        context.report(OpenPoint(text, Fix("Keep the old hosts stopped or switched off, and check the data.")))
     has_votes = _check_cluster(context)
     if has_votes and _needs_no_repair(sites, found):
         progress.is_in_order = True
@@ -110,7 +111,7 @@ def plan(context: Context) -> None:
         facts.append(Fact(label, f"Seal key on {member.name}: {seal['result']}. {seal['detail']}"))
     one_plan.show(context, f"Make {sites.site} the active site", facts)
     one_plan.add_key_shares(context)
-    context.require(*find_seal_risks(sites, found.case))
+    context.require(*find_seal_risks(sites, found.case), *find_fence_risks(sites, found.case))
 
 
 def _check_cluster(context: Context) -> bool:
@@ -158,7 +159,7 @@ def confirm(context: Context) -> None:
     found = _make_plan(context, sites)
     if not found.changes_the_same(get_plan(context)):
         raise RecoveryError("The sites have changed since the plan. Run the playbook again to see the new plan.")
-    context.require(*find_seal_risks(sites, found.case))
+    context.require(*find_seal_risks(sites, found.case), *find_fence_risks(sites, found.case))
     get_progress(context).leader = sites.leader.name if sites.leader else ""
     context.run.host_settings = {member.name: _describe_host(dict(member.report)) for member in sites.target}
     facts = _collect_facts(context, sites, found)

@@ -174,6 +174,31 @@ def _check_fence(sites: Sites, case: Case) -> Iterator[str]:
         yield f"{_join(lacking)} lack the program nft. Install the package nftables there."
 
 
+def find_fence_risks(sites: Sites, case: Case) -> Iterator[Risk]:
+    """Yield a risk if there is a sign that the hosts to block send from other addresses than the blocked ones."""
+    if not (case.fences and sites.unreachable):
+        return
+    known = {address for found in sites.find_addresses().values() for address in found}
+    for member in sites.target:
+        known.update(address for found in member.report["peer_addresses"].values() for address in found)
+    used = {address for member in sites.target for address in member.report.get("callers", ())}
+    used.update(address for member in sites.others for address in member.report.get("sources", ()))
+    if unknown := ", ".join(sorted(used - known)):
+        yield Risk(
+            "open_fence",
+            f"The fence may miss {_join(sites.unreachable)}, because {sites.site} is contacted from {unknown}, which "
+            "is no node's listed address. That is a sign of NAT, or of a second network.",
+        )
+
+
+def list_unfenced(sites: Sites) -> list[str]:
+    """Return the blocked hosts that reach the active site, unless every blocked host is kept stopped."""
+    blocked = [member for member in sites.others if member.name in sites.record["blocked"]]
+    if not sites.is_settled or all(member.report.get("held") for member in blocked):
+        return []
+    return [member.name for member in blocked if member.report.get("reaches_target")]
+
+
 def find_seal_risks(sites: Sites, case: Case) -> Iterator[Risk]:
     """Yield a risk for each host that is to become active, and would not start or unseal."""
     members = () if isinstance(case, AlreadyActive) else sites.target

@@ -28,7 +28,7 @@ from ..common import one_plan
 from ..common.one_plan import label
 from ..engine.context import Context
 from ..engine.settings import Settings
-from ..restore.origin import describe_living_source
+from ..restore.origin import describe_living_source, describe_unseen_source
 from . import plan_steps, questions
 from .moved_release import MovedRelease
 from .progress import NamespaceRun
@@ -53,8 +53,13 @@ def survey(settings: Settings, kit: Path, saved: SavedNamespace) -> tuple[Settin
         with suppress(KubectlError):
             progress.is_unfinished = helm.is_unfinished(kubectl, saved.release)
     source = replace(kubectl, namespace=saved.namespace, context=saved.context if saved.context in contexts else None)
+    if saved.context not in contexts and saved.context != (kubectl.context or ""):
+        progress.unseen_source = f"The kubeconfig lacks the source cluster's context {saved.context or 'of a pod'}."
     if (source, saved.statefulset) != (kubectl, name):
-        progress.living_source = _find_living_source(source, saved.statefulset, found)
+        try:
+            progress.living_source = _find_living_source(source, saved.statefulset, found)
+        except KubectlError as error:
+            progress.unseen_source = f"Cannot look for the source cluster in {_locate(source)}. {error}"
     return replace(settings, kubernetes={**settings.kubernetes, "context": kubectl.context}), progress
 
 
@@ -68,11 +73,10 @@ def _require_release(kubectl: Kubectl, name: str, saved: SavedNamespace) -> None
 
 
 def _find_living_source(kubectl: Kubectl, name: str, target: Mapping[str, Any] | None) -> str:
-    with suppress(KubectlError):
-        source = kubectl.get(f"statefulset/{name}", schema=dict)
-        is_target = get_field(source, "metadata", "uid") == get_field(target, "metadata", "uid")
-        if get_field(source, "status", "readyReplicas") and not is_target:
-            return f"The source cluster still has ready pods in {_locate(kubectl)}."
+    source = kubectl.get(f"statefulset/{name}", schema=dict)
+    is_target = get_field(source, "metadata", "uid") == get_field(target, "metadata", "uid")
+    if get_field(source, "status", "readyReplicas") and not is_target:
+        return f"The source cluster still has ready pods in {_locate(kubectl)}."
     return ""
 
 
@@ -102,6 +106,8 @@ def plan(context: Context) -> None:
     one_plan.add(context, label(one_plan.NOTE, gaps))
     if progress.living_source:
         context.require(describe_living_source(progress.living_source))
+    elif progress.unseen_source and not context.settings.origin_isolated:
+        context.require(describe_unseen_source(progress.unseen_source))
     if problems := " ".join(_iter_problems(context, moved)):
         if not context.run.check_mode:
             raise RecoveryError(f"Cannot install the release {progress.release}. {problems}")

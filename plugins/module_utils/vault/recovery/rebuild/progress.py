@@ -91,6 +91,7 @@ class NamespaceRun(Stored):
         missing_urls: the addresses of the pods, if their StatefulSet does not exist.
         lost_context: the kit's context, if the run uses the current one because the kubeconfig lacks it.
         living_source: a sentence, if the source cluster still runs in another place.
+        unseen_source: a sentence, if the run cannot ask that place.
         gaps: what protect_vault could not save of the release.
         is_unfinished: the StatefulSet exists, but Helm has not finished its release.
     """
@@ -103,6 +104,7 @@ class NamespaceRun(Stored):
     missing_urls: list[str] = field(default_factory=list)
     lost_context: str = ""
     living_source: str = ""
+    unseen_source: str = ""
     is_unfinished: bool = False
     creates_namespace: bool = False
     namespace: str = ""

@@ -16,6 +16,14 @@ from ....report.risks import Risk
 from ...node.check_results import FAILED, NOT_CHECKED, PASSED
 from ..engine.settings import LIVING_SOURCE
 
+UNSEEN = "unseen"
+"""The result for pods whose source may run in a place that the controller cannot ask."""
+
+
+def describe_unseen_source(reason: str) -> Risk:
+    """Return the risk of pods that may be a copy beside the source cluster."""
+    return Risk("unseen_source", f"{reason} If the source cluster still runs, the pods revoke leases that are in use.")
+
 
 def describe_living_source(finding: str) -> Risk:
     """Return the risk of a copy beside the source cluster. `finding` says where that cluster runs."""

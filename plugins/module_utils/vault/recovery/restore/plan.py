@@ -21,7 +21,7 @@ from ....vault_api.products import common_product, serves_reads_on_standby
 from ...node.check_results import FAILED, NOT_CHECKED
 from ...snapshot.manifest import known_product
 from ..common.login_check import login_problems
-from .origin import describe_living_source
+from .origin import UNSEEN, describe_living_source, describe_unseen_source
 from .planning import action_facts, requirements
 from .planning.action import CONTINUE, INITIALIZE, NOTHING, REPLACE, VERIFY, Action, Refusal, choose_action
 from .planning.method import Method, WrittenNode, choose_method, find_log_problems
@@ -159,7 +159,9 @@ def _check_origin(inputs: PlanInputs, outcome: Action | Refusal) -> Check:
     if result == FAILED and not _is_origin_the_target(inputs, outcome):
         accepted = f"{detail} The operator has stated that the nodes are isolated from it"
         return Check(name, detail=accepted, risk=describe_living_source(detail))
-    if result in (FAILED, NOT_CHECKED):
+    if result == UNSEEN and not _is_origin_the_target(inputs, outcome):
+        return Check(name, skip_reason=detail, risk=describe_unseen_source(detail))
+    if result in (FAILED, NOT_CHECKED, UNSEEN):
         return Check(name, skip_reason=detail)
     return Check(name, detail=detail)
 

@@ -30,6 +30,7 @@ from ...catalog.copies import Copy
 from ...catalog.fetch import FetchResult
 from ...catalog.trials.evidence import read_trials, summarize_found
 from ...catalog.trials.proven import judge, list_writable_programs
+from ...node.check_results import FAILED
 from ...node.new_host.isolation import LIFT_COMMAND
 from ...node.origin_query import query_nodes
 from ...snapshot.chosen import ChosenSnapshot
@@ -51,7 +52,7 @@ from .host_steps import note_inspection, refuse_without_restart
 from .identity import identify
 from .nodes import needs_restart
 from .observation import plan_recovery
-from .origin import check_origin, describe_living_source
+from .origin import UNSEEN, check_origin, describe_living_source
 from .origin_addresses import derive_urls, get_cluster_address, read_node_url
 from .plan import NOTHING, REPLACE, VERIFY
 from .planning import plan_summary
@@ -312,6 +313,11 @@ def _make_plan(context: Context, chosen: ChosenSnapshot, *, is_preview: bool = F
     recovered = _list_recovered_members(context)
     unasked = [member for member, urls in progress.origin_members.items() if not urls and member not in recovered]
     origin_urls = [url for url in progress.origin_urls if url not in _list_own_urls(context)]
+    origin = check_origin(responses, origin_urls, _get_origin_id(context), settings.is_drill, unasked)
+    if run.kubernetes and progress.living_pods:
+        origin = FAILED, progress.living_pods
+    elif run.kubernetes and progress.unseen_pods and origin[0] != FAILED and not settings.origin_isolated:
+        origin = UNSEEN, progress.unseen_pods
     free_bytes = {lock["item"]: lock["free_bytes"] for lock in run.locks if lock.get("free_bytes", -1) >= 0}
     with_directory = {url for url, host in run.hosts.items() if progress.reports[host]["data_directory"]}
     return plan_recovery(
@@ -323,7 +329,7 @@ def _make_plan(context: Context, chosen: ChosenSnapshot, *, is_preview: bool = F
         free_bytes,
         settle_timeout=30.0,
         writes=not (run.check_mode or is_preview),
-        origin=check_origin(responses, origin_urls, _get_origin_id(context), settings.is_drill, unasked),
+        origin=origin,
         login_options=settings.login,
         login_method=settings.auth.get("auth_method") or "token",
         verify_with_key_shares=not (settings.login or is_preview),

@@ -64,6 +64,8 @@ class RestoreRun(Stored):
         origin_urls: addresses at which the source cluster may still run.
         origin_members: the addresses that were derived for each member in the snapshot. Without one, it is not asked.
         origin_responses: what hosts have just got from those addresses, by host. The next inspection takes them.
+        living_pods: a sentence, if Kubernetes shows that the source cluster runs in another place.
+        unseen_pods: why Kubernetes cannot show that, or "". Only a kit knows that place.
         locks_store, shows_plan: a failover turns these parts of the preflight off.
         reports: answers to the operation ``inspect``, by host.
         controls: whether the playbook can stop and start every node on its own.
@@ -90,6 +92,8 @@ class RestoreRun(Stored):
     origin_urls: list[str] = field(default_factory=list)
     origin_responses: dict[str, list[dict[str, Any]]] = field(default_factory=dict)
     origin_members: dict[str, list[str]] = field(default_factory=dict)
+    living_pods: str = ""
+    unseen_pods: str = "Without a recovery kit, the run does not know where the source cluster ran."
     locks_store: bool = True
     shows_plan: bool = True
     reports: dict[str, dict[str, Any]] = field(default_factory=dict)

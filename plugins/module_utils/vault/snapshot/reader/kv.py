@@ -125,9 +125,9 @@ def iter_lost(change: Change, *, has_key: bool) -> Iterator[tuple[str, int]]:
         path, versions = change.place.path + old.get_text(_KEY), _read_versions(new)
         if _find_live_version(old) and not _find_live_version(new):
             yield path, 0
-        elif old.get_text(_KEY) and not (old.get_number(_CURRENT_VERSION) or new.get_text(_KEY)):
-            yield path, -1
-        elif _find_live_version(old) and [*old.list_bytes(_KEY_CREATED)] != [*new.list_bytes(_KEY_CREATED)]:
+        elif (old.get_text(_KEY) and not (old.get_number(_CURRENT_VERSION) or new.get_text(_KEY))) or (
+            _find_live_version(old) and [*old.list_bytes(_KEY_CREATED)] != [*new.list_bytes(_KEY_CREATED)]
+        ):
             yield path, -1
         for number, version in _read_versions(old).items():
             later = versions.get(number)

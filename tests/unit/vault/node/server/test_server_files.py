@@ -38,7 +38,7 @@ class Host(FakeSystemd):
     def __init__(self, root: Path) -> None:
         self.root = root
         self.outcome, self.scopes = start.Outcome("passed", ""), []
-        self.verified = (0, "", "")
+        self.verified, self.has_creds = (0, "", ""), False
         super().__init__()
         self.staged: dict[str, tuple[str, int]] = {}
         (root / "vault").touch()
@@ -48,6 +48,8 @@ class Host(FakeSystemd):
         return str(self.root / name)
 
     def run_other(self, command: Sequence[str], _environment: object) -> Completed:
+        if command[0] == "systemd-creds":
+            return Completed(0, Path(command[-2]).read_bytes().hex()) if self.has_creds else Completed(127)
         assert Path(command[-1]).read_text() == "[Unit]\n"
         return Completed(*self.verified)
 
@@ -184,6 +186,14 @@ def test_keeps_a_private_copy_of_each_replaced_file(host, tmp_path):
     (directory,) = backups.iterdir()
     assert {file.read_text() for file in directory.iterdir()} == {"ui = false\n", KEY}
     assert {stat.S_IMODE(path.stat().st_mode) for path in (directory, *directory.iterdir())} == {0o700, 0o600}
+
+
+def test_a_replaced_key_stays_only_encrypted_if_the_host_can_do_that(host, tmp_path):
+    host.has_creds = True
+    for key in (KEY, "another key\n"):
+        host.apply(backups=str(tmp_path / "backups"), key=key)
+    (copy,) = tmp_path.glob("backups/*/*")
+    assert (copy.suffix, copy.read_text()) == (".cred", KEY.encode().hex())
 
 
 def test_does_not_write_a_unit_that_systemd_refuses(host: Host) -> None:
