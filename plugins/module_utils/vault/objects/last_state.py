@@ -23,6 +23,7 @@ from ..catalog import passed_over
 from ..catalog.fetch import FetchResult
 from ..catalog.request import Kind, Request
 from ..sandbox.workspace import remove_directory, workspace
+from ..snapshot.reader.kv import RECREATED
 from ..snapshot.reader.storage import Storage
 from ..state.download import download, refuse_forged
 from . import undated
@@ -197,6 +198,8 @@ class _Comparison:
             search = Search(job, self._snapshot, selection.since, read)
             reads = min(max(MAX_BYTES // self._snapshot.copy.entry.size, MIN_READS), MAX_FILES)
             traces = search.run([Clue("")], reads)
+            # A restored secret looks as if it was created again, and must not take the place of a lost one.
+            traces.sort(key=lambda trace: all(clue.part == str(RECREATED) for clue in trace.clues))
             return search, [*map(search.narrow, traces[:MAX_STATES]), *traces[MAX_STATES:]]
 
     def _has_vanished(self, one: Difference) -> bool:
@@ -247,12 +250,13 @@ class _Comparison:
 
 
 def _recognize_restored(sides: Sides, one: Difference) -> Difference:
-    """A restore also creates a secret again, but the version has its old value."""
+    """A restore also creates a secret again, but that version or the current one has the old value."""
     if one.is_recreated and one.source and one.target and one.snapshot_version:
         name = one.path.removeprefix(one.target.path)
         with suppress(*ITEM_ERRORS):
             value = Secret(sides.snapshot, one.source, name).read(one.snapshot_version)
-            return one._replace(is_recreated=not Secret(sides.live, one.target, name).has(one.snapshot_version, value))
+            live, numbers = Secret(sides.live, one.target, name), (one.snapshot_version, one.live_version or 0)
+            return one._replace(is_recreated=not any(live.has(number, value) for number in numbers))
     return one
 
 

@@ -76,7 +76,7 @@ def cluster(monkeypatch):
     simulated.rendered, simulated.commands = MANIFEST, []
 
     def get(kubectl, name, *_arguments, **_options):
-        if isinstance(objects.get(name), Exception):
+        if isinstance(objects.get(name), Exception) and (kubectl.namespace == "prod" or "statefulset" not in name):
             raise objects[name]
         return objects.get(name) if kubectl.namespace == "prod" or name.startswith(("Cluster", "Secret/")) else None
 

@@ -20,6 +20,7 @@ from .storage import Storage, naming_format, parse_fields
 
 RESTORE_MARK = "custodes_restore_unfinished"
 """A secret has this key in its custom metadata while a restore writes its versions."""
+RECREATED = -2
 
 _KEY, _VERSIONS, _CURRENT_VERSION = 1, 2, 3
 _KEY_CREATED, _MAX_VERSIONS, _CAS_REQUIRED, _DELETE_VERSION_AFTER = 5, 7, 8, 9
@@ -108,7 +109,7 @@ def compare_secret(change: Change) -> tuple[str, Mark, Mark] | None:
 def iter_lost(change: Change, *, has_key: bool) -> Iterator[tuple[str, int]]:
     """Yield the path of a secret with 0 if it has lost its value, and with each version that was deleted.
 
-    A secret that had only metadata, and has lost that, comes with -1. So does one that was created again.
+    A secret that had only metadata, and has lost that, comes with -1. One that was created again has RECREATED.
     Without a key, each change of KV version 2 may be a loss, and its path is "". Raises SnapshotError.
     """
     part = _OF_VERSION_2.match(change.place.name)
@@ -125,10 +126,10 @@ def iter_lost(change: Change, *, has_key: bool) -> Iterator[tuple[str, int]]:
         path, versions = change.place.path + old.get_text(_KEY), _read_versions(new)
         if _find_live_version(old) and not _find_live_version(new):
             yield path, 0
-        elif (old.get_text(_KEY) and not (old.get_number(_CURRENT_VERSION) or new.get_text(_KEY))) or (
-            _find_live_version(old) and [*old.list_bytes(_KEY_CREATED)] != [*new.list_bytes(_KEY_CREATED)]
-        ):
+        elif old.get_text(_KEY) and not (old.get_number(_CURRENT_VERSION) or new.get_text(_KEY)):
             yield path, -1
+        elif _find_live_version(old) and [*old.list_bytes(_KEY_CREATED)] != [*new.list_bytes(_KEY_CREATED)]:
+            yield path, RECREATED
         for number, version in _read_versions(old).items():
             later = versions.get(number)
             if later and _is_live(version) and not (_is_live(later) or later.get_number(_DESTROYED)):
