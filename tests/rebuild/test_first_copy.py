@@ -10,7 +10,7 @@ from lab.sites import check
 from lab.total_loss import RECOVER, start_world
 from rebuild import checks
 
-LATER = "# A later change"
+LATER = 'default_max_request_duration = "91s"'
 
 
 @pytest.fixture(scope="module")

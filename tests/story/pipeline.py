@@ -10,7 +10,7 @@ from lab.handmade import CONFIG
 from lab.pki import Authority
 from story.clock import DAYS
 
-MARK = "# Deployment"
+MARK = "default_max_request_duration"
 
 
 def run_pipeline(year):
@@ -20,8 +20,8 @@ def run_pipeline(year):
 
 
 def deployment(year):
-    """The change is a line in the servers' configuration, which no copy of the kit has."""
-    year.last_deployment = f"{MARK} of day {year.estate.clock.day}"
+    """The change is a setting in the servers' configuration, which no copy of the kit has."""
+    year.last_deployment = f'{MARK} = "{90 + year.estate.clock.day}s"'
     for host in year.estate.hosts:
         year.estate.run(host, f"""sed -i '/^{MARK}/d' {CONFIG}; echo "$1" >> {CONFIG}""", year.last_deployment)
     run_pipeline(year)
