@@ -152,7 +152,7 @@
     - role: custodes.security_dr.watchdog
   post_tasks: *end
 
-# Only now do all clients have the login. Prometheus restarts first, so that Alertmanager lacks the heartbeat for a shorter time.
+# Only now do all clients have the login and the CA. Prometheus restarts first, so that Alertmanager lacks the heartbeat for a shorter time.
 - name: Let each Prometheus demand the login
   hosts: "{{ __monitoring_patterns.prometheus | custodes.security_dr._call('inputs.hosts.patterns') }}"
   strategy: ansible.builtin.linear
@@ -179,7 +179,7 @@
       ansible.builtin.include_role:
         name: custodes.security_dr.alertmanager_routes
         tasks_from: arguments
-      when: not __alertmanager_routes_login.demands | default(true)
+      when: not __alertmanager_routes_login.demands | default(true) or __alertmanager_routes_login.awaits_tls | default(false)
 
 - name: Write the alerts for the Prometheus Operator
   hosts: "{{ ('localhost' if __monitoring_pods or monitoring_kubernetes | default('') else '!all') | custodes.security_dr._call('inputs.hosts.patterns') }}"

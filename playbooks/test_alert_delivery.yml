@@ -52,6 +52,7 @@
     __alert_delivery_arguments:
       kubernetes: "{{ __alert_delivery_pods.kubernetes | default(omit) }}"
       ca_cert: "{{ __alert_delivery_found.ca_cert | default('') or alertmanager_routes_ca_cert | default('') or __alert_delivery_pods_ca or omit }}"
+      ca_pem: "{{ __alert_delivery_found.ca_pem | default('') }}"
       url_username: "{{ __alert_delivery_login.url_username | default(omit) }}"
       url_password: "{{ __alert_delivery_login.url_password | default(omit) }}"
       receivers: "{{ alert_delivery_receivers | default([]) }}"

@@ -1,6 +1,11 @@
 ---
 breaking_changes:
   - >-
+    Monitoring - The servers that ``deploy_monitoring`` installs serve only HTTPS, with a CA of their own, and a new node_exporter has TLS and a login.
+    Run ``deploy_host_detection`` first if it checks these servers. Then run ``deploy_monitoring`` without ``--limit``, which moves the collection's clients.
+    Give ``https://`` and ``/etc/custodes/monitoring/ca.pem`` to your other clients, such as Grafana or a Prometheus outside of the inventory.
+    Remove ``clear_text_login`` from ``custodes_accept_risks``, and replace the password, which has crossed the network in clear text.
+  - >-
     Monitoring - An alert that reaches only a mail or a chat has the new verdict ``notified``, and no longer ``paged`` or ``late``.
     ``monitoring_assess_fail_on=late`` fails on it. Route the alert to a pager, or omit its row with ``monitoring_assess_skip``.
   - >-

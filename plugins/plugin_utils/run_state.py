@@ -164,6 +164,14 @@ def get_secret(purpose: str, size: int) -> str:
         return hmac.digest(state.secret.encode(), purpose.encode(), "sha256")[:size].hex()
 
 
+def keep_file(name: str, text: str) -> str:
+    """Return the path of a private file on the controller with this text. It ends with the run."""
+    with _open(name) as file:
+        file.truncate(0)
+        file.write(text.encode())
+    return str(_locate(name))
+
+
 def show_lines(lines: Iterable[Line]) -> None:
     """Print rendered lines."""
     for line in lines:

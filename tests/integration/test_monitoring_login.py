@@ -30,7 +30,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.al
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.stack import Access, Stack
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.login import clients, files
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import api
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring.login import derive_cluster_key
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring.certificates import derive_cluster_key
 from lab.alertmanager import Alertmanager
 from lab.playbook import Playbook
 from lab.processes import free_port, wait_for
@@ -45,7 +45,7 @@ LOGIN = (files.USERNAME, PASSWORD)
 def directory(tmp_path, monkeypatch):
     """Write the files of the login to a temporary directory."""
     place = tmp_path / "login"
-    for name in ("DIRECTORY", "PASSWORD_FILE", "WEB_CONFIG", "GOSSIP_CONFIG", "_GOSSIP_KEY"):
+    for name in ("DIRECTORY", "PASSWORD_FILE", "WEB_CONFIG", "TLS_WEB_CONFIG", "GOSSIP_CONFIG", "_GOSSIP_KEY"):
         monkeypatch.setattr(files, name, getattr(files, name).replace("/etc/custodes/monitoring", str(place)))
     monkeypatch.setattr(files, "_GROUP", grp.getgrgid(os.getgid()).gr_name)
     assert files.store_password(PASSWORD, check_mode=False)

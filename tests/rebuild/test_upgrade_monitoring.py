@@ -12,10 +12,11 @@ import re
 import subprocess
 import sys
 import time
+from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
-from lab.hosts import Hosts
+from lab.hosts import Hosts, debs
 from lab.lab import Lab
 from lab.molecule import SCENARIOS
 from lab.playbook import TIMEOUT
@@ -25,19 +26,23 @@ from tools import dist
 from tools.checkout import ROOT
 
 SCENARIO = ROOT / "molecule" / "monitoring"
+CHECKOUT = ROOT / ".venv" / "collections"
 MONITORS = ("mon-1", "mon-2")
+CA = "/etc/custodes/monitoring/ca.pem"
 CURL = "curl -s --netrc-optional --netrc-file /etc/custodes/monitoring/netrc"
+PACKAGES = ("prometheus", "prometheus-alertmanager", "prometheus-node-exporter", "prometheus-blackbox-exporter")
 WEBHOOKS = ("first", "second", "emergency")
 
 
 class Estate:
     def __init__(self, directory, hosts, lab):
         self.directory, self.hosts, self.receiver = directory, hosts, lab.receiver
-        self.collections = directory / "previous"
+        self.collections, self.variables = CHECKOUT, SCENARIO / "inventory" / "hosts.yml"
+        self.curl = f"{CURL} --cacert {CA} --proto-default https"
         (directory / "inventory.json").write_text(json.dumps(SCENARIOS["monitoring"].inventory(hosts, lab, directory)))
 
     def play(self, name, *options, rc=0):
-        inventories = ["-i", SCENARIO / "inventory" / "hosts.yml", "-i", "inventory.json"]
+        inventories = ["-i", self.variables, "-i", "inventory.json"]
         environment = {
             **{name: os.environ[name] for name in ("PATH", "HOME")},
             "LC_ALL": "C.UTF-8",
@@ -63,8 +68,18 @@ class Estate:
     def run(self, host, script):
         return self.hosts.run(host, "sh", "-c", script).strip()
 
-    def list_anonymous_statuses(self):
-        request = "curl -s -o /dev/null -w '%{{http_code}}' {}:{}/-/ready"
+    def install_release(self, commit):
+        """Deploy an earlier release, which has no TLS, and wait until it is quiet."""
+        self.collections, secure = self.directory / "previous", self.curl
+        (namespace := self.collections / "ansible_collections" / "custodes").mkdir(parents=True)
+        dist.export_commit(namespace / "security_dr", commit)
+        self.play("deploy_monitoring", "-e", '{"custodes_accept_risks": ["clear_text_login"]}')
+        self.curl = CURL
+        wait_for("the end of the installation's alerts", self.is_quiet, 600)
+        self.collections, self.curl, self.upgraded_at = CHECKOUT, secure, time.time()
+
+    def list_anonymous_statuses(self, options=f"--cacert {CA} --proto-default https"):
+        request = f"curl -s -o /dev/null {options} " + "-w '%{{http_code}}' {}:{}/-/ready"
         return {self.run("mon-1", request.format(host, port)) for host in MONITORS for port in (9090, 9093)}
 
     def list_pages(self, since):
@@ -75,8 +90,8 @@ class Estate:
     def is_quiet(self):
         """Return whether each Alertmanager has only both heartbeats, no alert is pending, and the watchdog agrees."""
         for host in MONITORS:
-            alerts = json.loads(self.run(host, f"{CURL} localhost:9093/api/v2/alerts"))
-            alerts += json.loads(self.run(host, f"{CURL} localhost:9090/api/v1/alerts"))["data"]["alerts"]
+            alerts = json.loads(self.run(host, f"{self.curl} localhost:9093/api/v2/alerts"))
+            alerts += json.loads(self.run(host, f"{self.curl} localhost:9090/api/v1/alerts"))["data"]["alerts"]
             if [alert["labels"]["alertname"] for alert in alerts] != ["Watchdog"] * 3:
                 return False
         self.run("bastion", "systemctl start custodes-watchdog.service")
@@ -84,27 +99,28 @@ class Estate:
         return not any(report["failure_seconds"].values())
 
 
+@contextmanager
+def start_estate(directory):
+    names, mounts = SCENARIOS["monitoring"].names, {debs(*PACKAGES): "/srv/debs"}
+    with Hosts(directory, names, mounts) as hosts, Lab(address=hosts.gateway) as lab:
+        estate = Estate(directory, hosts, lab)
+        estate.play(SCENARIO / "prepare.yml")
+        yield estate
+
+
 @pytest.fixture(scope="module")
 def estate(tmp_path_factory):
-    directory, scenario = tmp_path_factory.mktemp("estate"), SCENARIOS["monitoring"]
-    with Hosts(directory, scenario.names, scenario.mounts(directory)) as hosts, Lab(address=hosts.gateway) as lab:
-        estate = Estate(directory, hosts, lab)
-        namespace = estate.collections / "ansible_collections" / "custodes"
-        namespace.mkdir(parents=True)
-        dist.export_commit(namespace / "security_dr", PREVIOUS_COMMIT)
-        estate.play(SCENARIO / "prepare.yml")
-        estate.play("deploy_monitoring")
-        wait_for("the end of the installation's alerts", estate.is_quiet, 600)
-        estate.collections, estate.upgraded_at = ROOT / ".venv" / "collections", time.time()
+    with start_estate(tmp_path_factory.mktemp("estate")) as estate:
+        estate.install_release(PREVIOUS_COMMIT)
         yield estate
 
 
 def test_the_servers_stay_open_while_a_client_lacks_the_login(estate):
-    assert estate.list_anonymous_statuses() == {"200"}
+    assert estate.list_anonymous_statuses("") == {"200"}
     output = estate.play("deploy_monitoring", "--limit", "mon-1,mon-2,localhost", rc=2)
     assert "Alertmanager demands no login yet: the watchdog on bastion does not have it" in output
     assert "needs no login, so anyone who reaches it can silence every alert" in output
-    assert estate.list_anonymous_statuses() == {"200"}
+    assert estate.list_anonymous_statuses("") == {"200"}
 
 
 def test_a_whole_run_makes_the_servers_demand_the_login(estate):
@@ -112,7 +128,9 @@ def test_a_whole_run_makes_the_servers_demand_the_login(estate):
     assert estate.list_anonymous_statuses() == {"401"}
     assert "needs no login" not in output
     (password,) = {estate.run(host, "cat /etc/custodes/monitoring/password") for host in MONITORS}
-    shown = estate.run("mon-1", f"{CURL} localhost:9090/api/v1/status/config localhost:9093/api/v2/status; journalctl")
+    shown = estate.run(
+        "mon-1", f"{estate.curl} localhost:9090/api/v1/status/config localhost:9093/api/v2/status; journalctl"
+    )
     assert "password_file" in shown
     assert password not in output + shown
 

@@ -18,7 +18,9 @@ from lab.total_loss import BESIDE_KIT
 from story.estate import PAGER, TICKETS
 
 _SETUP = "vault-bucket-setup"
-_QUERY = 'curl -sf --netrc-file /etc/custodes/monitoring/netrc "localhost:9090/api/v1/query?$1"'
+_QUERY = (
+    'cd /etc/custodes/monitoring; curl -sf --netrc-file netrc --cacert ca.pem "https://localhost:9090/api/v1/query?$1"'
+)
 _OLDEST_SCRAPE = 'min(timestamp(up{job="node"}))'
 _LAST_EVALUATION = "min(prometheus_rule_group_last_evaluation_timestamp_seconds)"
 _FIRING = 'ALERTS{alertstate="firing", alertname!="Watchdog"}'

@@ -3,9 +3,8 @@
 # The groups give the Alertmanagers, their peers and the watchdog's servers.
 all:
   vars:
-    custodes_accept_risks: [clear_text_login]
     lab_ca_on_host: /etc/ssl/lab-ca.pem
-    lab_curl: curl --silent --netrc-optional --netrc-file /etc/custodes/monitoring/netrc
+    lab_curl: curl --silent --netrc-optional --netrc-file /etc/custodes/monitoring/netrc --cacert /etc/custodes/monitoring/ca.pem
 prometheus:
   vars:
     monitoring_rules_install: true

@@ -11,14 +11,16 @@
     - name: Wait until the Alertmanagers form a cluster
       ansible.builtin.raw: |
         for attempt in $(seq 60); do
-          if [ "$({{ lab_curl }} http://localhost:9093/api/v2/status | grep --only-matching '"address":' | wc -l)" = 2 ]; then exit 0; fi
+          if [ "$({{ lab_curl }} https://localhost:9093/api/v2/status | grep --only-matching '"address":' | wc -l)" = 2 ]; then exit 0; fi
           sleep 0.5
         done
         exit 1
       changed_when: false
 
     - name: Check that both servers refuse a request without the login
-      ansible.builtin.raw: curl --silent --write-out '%{http_code}' localhost:9090/api/v1/status/config localhost:9093/api/v2/status
+      ansible.builtin.raw: >-
+        curl --silent --cacert /etc/custodes/monitoring/ca.pem --write-out '%{http_code}'
+        https://localhost:9090/api/v1/status/config https://localhost:9093/api/v2/status
       changed_when: false
       register: __anonymous
       failed_when: __anonymous.stdout.count('401') != 2
@@ -42,7 +44,7 @@
 
     - name: Check that Prometheus has never scraped the targets of the package's configuration
       ansible.builtin.raw: >-
-        {{ lab_curl }} --fail http://localhost:9090/api/v1/label/instance/values
+        {{ lab_curl }} --fail https://localhost:9090/api/v1/label/instance/values
       changed_when: false
       register: __instances
       failed_when: __instances.rc != 0 or 'localhost:' in __instances.stdout

@@ -20,7 +20,7 @@
       failed_when: (__rules.stdout | from_json).data.groups | length > 0
 
     - name: Check that Alertmanager runs without the receivers
-      ansible.builtin.raw: "{{ lab_curl }} http://localhost:9093/api/v2/receivers"
+      ansible.builtin.raw: "{{ lab_curl }} https://localhost:9093/api/v2/receivers"
       changed_when: false
       register: __receivers
       failed_when: "'first' in __receivers.stdout | from_json | map(attribute='name')"

@@ -9,10 +9,12 @@ from typing import Any
 
 from ..base.door.marks import on_host
 from ..base.door.tasks import HostTask
+from ..monitoring.login import exporter
 from . import node_exporter, servers
 
 
 @on_host
 def observe(task: HostTask) -> dict[str, Any]:
     """Return the state of node_exporter, and the servers that the host has already."""
-    return {"observation": node_exporter.observe()._asdict(), "servers": servers.observe(task.run_program)}
+    facts = {**servers.observe(task.run_program), "is_own_exporter": exporter.is_ours()}
+    return {"observation": node_exporter.observe()._asdict(), "servers": facts}

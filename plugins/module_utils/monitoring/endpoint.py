@@ -10,6 +10,7 @@ from typing import Any
 
 from ..base.door.marks import FilePath, Seconds, Secret
 from .login.files import USERNAME, read_password
+from .login.units import reach_locally
 from .prometheus.api import Http
 
 
@@ -26,7 +27,7 @@ class Endpoint:
     def open(self, **options: Any) -> Http:
         """Return a client, which also gets the `options`. Raises AlertingError."""
         login = (self.url_username or "", self.url_password or "")
-        return Http(self.url, self.ca_cert or "", *login, self.timeout, **options)
+        return Http(*reach_locally(self.url, self.ca_cert), *login, self.timeout, **options)
 
     def open_locally(self, **options: Any) -> Http:
         """Return a client for this host's own server. Without a user name, it sends the host's generated login."""

@@ -15,6 +15,7 @@ from ansible import constants
 
 from ...filter.controller_path import controller_path
 from ...module_utils.base.errors import CustodesError, LogsError
+from ...module_utils.drill.faults.fault_options import read_ca
 from ...module_utils.drill.plan.values import apply_plan
 from ...module_utils.drill.settings import Json, Settings, VaultConnection
 from ...module_utils.monitoring.login.files import PASSWORD_BYTES, USERNAME
@@ -28,6 +29,7 @@ from ..inputs.paths import operator_path
 from ..inputs.texts import merged_default
 from ..inputs.variables import Reader
 from ..logs.searches import find_shared_search
+from ..monitoring import tls
 from ..monitoring.login import find_drill_password, list_lenders
 from ..values import hide
 
@@ -79,7 +81,7 @@ def _read(task: Task) -> Settings:
         hostvars=variables["hostvars"],
         estate=to_plain(controller.get("__dr_drill_surveyed", {}).get("estate", {})),
     )
-    return _add_password(apply_plan(own))
+    return _add_password(_add_tls(apply_plan(own)))
 
 
 def _read_connection(reader: Reader, resolve: Callable[[Any], Any]) -> VaultConnection:
@@ -108,6 +110,17 @@ def _locate_files(plan: Any, controller: Variables) -> Any:
         return plan
     with_file = {name: entry for name, entry in plan.items() if isinstance(entry, dict) and "ca_cert" in entry}
     return plan | {name: operator_path(entry, variables=controller) for name, entry in with_file.items()}
+
+
+def _add_tls(settings: Settings) -> Settings:
+    """The servers have their CA too, so a plan from the time before their TLS keeps working."""
+    controller = settings.hostvars["localhost"]
+    if not any(tls.is_own(url, controller) for url in settings.alertmanagers):
+        return settings
+    given = read_ca(settings.alertmanager_ca_cert) if settings.alertmanager_ca_cert else ""
+    ca_file = run_state.keep_file("monitoring-ca.pem", f"{given}\n{tls.find_ca(variables=controller)}")
+    urls = [tls.secure_url(url, controller) for url in settings.alertmanagers]
+    return replace(settings, alertmanagers=urls, alertmanager_ca_cert=ca_file)
 
 
 def _add_password(settings: Settings) -> Settings:

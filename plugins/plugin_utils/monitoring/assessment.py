@@ -32,6 +32,7 @@ from ..door.task import Task
 from ..inputs.inventory import open_inventory
 from ..inputs.variables import Reader
 from ..terminal.reports import conclude, list_inventories
+from . import tls
 from .login import list_holders, locate_servers
 from .settings import build_location, choose_host, read_place, read_settings, read_stack
 
@@ -124,20 +125,28 @@ def _list_vault_nodes(task: Task) -> list[VaultNode]:
 
 @on_controller
 def list_alertmanagers(task: Task) -> Result:
-    """Return the addresses for the delivery test, the ``holders`` of the generated login, and the host's CA file."""
+    """Return the addresses for the delivery test, the ``holders`` of the generated login, and their CAs."""
     try:
         settings = read_settings(task.templar, task.variables)
         ca_cert = controller_path(settings.ca_cert) if is_controller(task.variables) else settings.rules_ca_cert
+        ca_pem = tls.find_ca("alertmanager", variables=task.variables)
         if settings.alertmanager:
             # The playbook shows the addresses. The client refuses one that contains a password.
             urls = [Http(url, server_name="Alertmanager").url for url in settings.alertmanager]
+            urls = [tls.secure_url(url, task.variables) for url in urls]
             holders = list_holders(urls, task.variables)
-            return {"urls": urls, "ca_cert": ca_cert, "holders": holders, "username": settings.username}
+            return {
+                "urls": urls,
+                "ca_cert": ca_cert,
+                "ca_pem": ca_pem,
+                "holders": holders,
+                "username": settings.username,
+            }
         # A discovered address does not get the operator's login.
         result = read_stack(task, "monitoring.assessment.tasks.list_alertmanagers", settings)
     except CustodesError as error:
         raise AlertingError(f"Cannot find the Alertmanagers. {error}") from error
-    return {"urls": result["urls"], "ca_cert": ca_cert, "holders": result["holders"]}
+    return {"urls": result["urls"], "ca_cert": ca_cert, "ca_pem": ca_pem, "holders": result["holders"]}
 
 
 def _describe_access(settings: AssessmentSettings) -> dict[str, str]:

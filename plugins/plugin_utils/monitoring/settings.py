@@ -24,6 +24,7 @@ from ..door.task import Task
 from ..inputs.inventory import open_inventory, read_certificates
 from ..inputs.paths import controller_kubeconfig
 from ..inputs.variables import Reader
+from . import tls
 from .login import find_password, is_holder, list_holders
 
 _PLAYBOOK = "assess_monitoring"
@@ -98,10 +99,12 @@ def read_forecast(task: Task, *, predicts: bool, assesses: bool) -> dict[str, An
 
 def read_stack(task: Task, function: str, settings: AssessmentSettings, **further: Any) -> dict[str, Any]:
     """Return the result of a function in assessment/tasks.py, which also gets `further`. Raises CustodesError."""
-    location = build_location(settings)
-    holders = list_holders([*settings.prometheus, *settings.alertmanager], task.variables)
+    location = {**build_location(settings), "generated_ca": tls.find_ca(variables=task.variables)}
+    for name in ("prometheus", "alertmanagers"):
+        location[name] = [tls.secure_url(url, task.variables) for url in location[name]]
+    holders = list_holders([*location["prometheus"], *location["alertmanagers"]], task.variables)
     if not settings.prometheus and is_holder(task.variables):
-        holders.append(settings.rules_url)
+        holders += location["prometheus"]
     arguments = {**location, "generated_password": find_password(variables=task.variables), "holders": holders}
     arguments.update(further)
     for _attempt in range(2):

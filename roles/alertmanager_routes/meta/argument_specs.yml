@@ -86,7 +86,8 @@ argument_specs:
         default: false
       alertmanager_routes_login:
         description:
-          - Whether the Alertmanager of O(alertmanager_routes_install) demands the generated login, once its clients have it. Its peers then use mutual TLS.
+          - Whether the Alertmanager of O(alertmanager_routes_install) demands the generated login and serves HTTPS, once its clients are ready.
+          - Its peers then use mutual TLS.
           - Set it to V(false) if you protect the server yourself, for example with a reverse proxy.
         type: bool
         default: true
@@ -121,7 +122,7 @@ argument_specs:
         type: bool
         default: true
       alertmanager_routes_url:
-        description: Address of Alertmanager as seen from its host.
+        description: Address of Alertmanager as seen from its host. The default stands for HTTPS if the role has given the server TLS.
         type: str
         default: http://127.0.0.1:9093
       alertmanager_routes_ca_cert:

@@ -5,7 +5,7 @@
   vars:
     __monitoring_login_kind: alertmanager
     __monitoring_login_reads_clients: true
-  when: lookup('custodes.security_dr._call', 'monitoring.login.is_open', 'alertmanager')
+  when: lookup('custodes.security_dr._call', 'monitoring.login.is_unfinished', 'alertmanager')
 
 - name: Decide whether Alertmanager demands the login
   custodes.security_dr._call:
@@ -23,4 +23,15 @@
     ca_cert: "{{ alertmanager_routes_ca_cert | default(omit, true) }}"
     peers: "{{ alertmanager_routes_peers if alertmanager_routes_state == 'present' else [] }}"
     password: "{{ __alertmanager_routes_demanded }}"
-    key: "{{ __alertmanager_routes_demanded | custodes.security_dr._call('monitoring.login.derive_cluster_key') }}"
+    key: "{{ __alertmanager_routes_demanded | custodes.security_dr._call('monitoring.certificates.derive_cluster_key') }}"
+    tls: "{{ __alertmanager_routes_login.tls }}"
+
+- name: Let the clients of Alertmanager follow it to TLS
+  custodes.security_dr._call:
+    on_host: monitoring.login.tasks.switch_clients
+    arguments: "{{ item.arguments }}"
+  delegate_to: "{{ item.host }}"
+  become: true
+  loop: "{{ __alertmanager_routes_login.switches }}"
+  loop_control:
+    label: "{{ item.host }}"

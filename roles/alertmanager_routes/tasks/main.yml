@@ -17,9 +17,15 @@
   vars:
     __alertmanager_routes_invalid_peers: "{{ alertmanager_routes_peers | reject('match', __alertmanager_routes_peer_pattern) }}"
 
+- name: Find the login of the monitoring
+  ansible.builtin.include_tasks: ../../../playbooks/tasks/read_monitoring_login.yml
+  vars:
+    __monitoring_login_kind: alertmanager
+  when: alertmanager_routes_install | bool and alertmanager_routes_service | length > 0
+
 - name: Ask before the login of Alertmanager crosses the network
   custodes.security_dr._call:
-    on_controller: monitoring.login.confirm_clear_text
+    on_controller: monitoring.tls.confirm_clear_text
     kind: alertmanager
   when: alertmanager_routes_install | bool
 
@@ -35,15 +41,11 @@
 - name: Set up the login and the peers
   when: alertmanager_routes_install | bool and alertmanager_routes_service | length > 0
   block:
-    - name: Find the login of the monitoring
-      ansible.builtin.include_tasks: ../../../playbooks/tasks/read_monitoring_login.yml
-      vars:
-        __monitoring_login_kind: alertmanager
-
     - name: Store the login on the host of Alertmanager
       custodes.security_dr._call:
         on_host: monitoring.login.tasks.store
         password: "{{ __alertmanager_routes_password }}"
+        tls_files: "{{ lookup('custodes.security_dr._call', 'monitoring.tls.issue_for_server') }}"
       when: __alertmanager_routes_password | length > 0 and alertmanager_routes_state == 'present'
 
     - name: Set the arguments of Alertmanager

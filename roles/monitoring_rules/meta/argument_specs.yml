@@ -19,7 +19,7 @@ argument_specs:
         default: false
       monitoring_rules_login:
         description:
-          - Whether the Prometheus of O(monitoring_rules_install) demands the generated login, once its clients have it.
+          - Whether the Prometheus of O(monitoring_rules_install) demands the generated login and serves HTTPS, once its clients are ready.
           - Set it to V(false) if you protect the server yourself, for example with a reverse proxy.
         type: bool
         default: true
@@ -120,7 +120,7 @@ argument_specs:
         type: str
         default: prometheus
       monitoring_rules_url:
-        description: Address of Prometheus as seen from the host.
+        description: Address of Prometheus as seen from the host. The default stands for HTTPS if the role has given the server TLS.
         type: str
         default: http://127.0.0.1:9090
       monitoring_rules_ca_cert:

@@ -10,7 +10,9 @@
   custodes.security_dr._call:
     on_host: monitoring.login.tasks.store
     password: "{{ __monitoring_rules_password }}"
+    tls_files: "{{ lookup('custodes.security_dr._call', 'monitoring.tls.issue_for_server') }}"
   when: __monitoring_rules_logins | length > 0 and __monitoring_rules_present
+  register: __monitoring_rules_stored
 
 - name: Install blackbox_exporter
   ansible.builtin.include_tasks: blackbox.yml
@@ -29,9 +31,10 @@
     - name: Roll back to the previous files
       ansible.builtin.import_tasks: rollback.yml
 
+# A new server gets TLS immediately, so that the next one never sends it the login in clear text.
 - name: Set the arguments of Prometheus
   ansible.builtin.include_tasks: arguments.yml
-  when: monitoring_rules_install | bool and not __monitoring_rules_may_wait | default(false)
+  when: monitoring_rules_install | bool and not (__monitoring_rules_may_wait | default(false) and __monitoring_rules_program.stat.exists | default(true))
 
 - name: Install or remove the dashboard
   ansible.builtin.include_tasks: dashboard.yml

@@ -9,6 +9,10 @@
 - name: Provide node_exporter
   when: not __monitoring_rules_exporter.has_exporter
   block:
+    - name: Mark node_exporter as installed by the role
+      custodes.security_dr._call:
+        on_host: monitoring.login.exporter.claim
+
     - name: Install the package of node_exporter
       ansible.builtin.apt:
         name: prometheus-node-exporter
@@ -23,3 +27,13 @@
         state: started
         enabled: true
       when: not ansible_check_mode
+
+- name: Find the CA of the monitoring
+  ansible.builtin.import_tasks: ../../../playbooks/tasks/read_monitoring_login.yml
+  run_once: true # noqa: run-once[task]
+
+- name: Give TLS and a login to the role's own node_exporter
+  custodes.security_dr._call:
+    on_controller: monitoring.tls.secure_exporter
+  when: __monitoring_rules_exporter.is_own_exporter if __monitoring_rules_exporter.has_exporter else not ansible_check_mode
+  register: __monitoring_rules_secured_exporter

@@ -5,16 +5,16 @@
   register: __monitoring_rules_derived
   when: monitoring_rules_install | bool
 
-- name: Ask before the login of Prometheus crosses the network
-  custodes.security_dr._call:
-    on_controller: monitoring.login.confirm_clear_text
-    kind: prometheus
-  when: monitoring_rules_install | bool
-
 - name: Find the login of the monitoring
   ansible.builtin.import_tasks: ../../../playbooks/tasks/read_monitoring_login.yml
   vars:
     __monitoring_login_kind: prometheus
+
+- name: Ask before the login of Prometheus crosses the network
+  custodes.security_dr._call:
+    on_controller: monitoring.tls.confirm_clear_text
+    kind: prometheus
+  when: monitoring_rules_install | bool
 
 - name: Discover the jobs, the components and the paths of Prometheus
   custodes.security_dr._call:
@@ -26,6 +26,7 @@
     timeout: 30
     notifier_ca_cert: "{{ monitoring_rules_ca_cert | default(omit, true) }}"
     notifier_password: "{{ lookup('custodes.security_dr._call', 'monitoring.login.find_password', 'alertmanager') }}"
+    notifier_ca_pem: "{{ lookup('custodes.security_dr._call', 'monitoring.tls.find_ca', 'alertmanager') }}"
     directory: "{{ monitoring_rules_directory }}"
     components: "{{ monitoring_rules_components }}"
     planned_components: "{{ __monitoring_rules_planned_components | default([]) }}"

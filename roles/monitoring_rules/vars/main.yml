@@ -90,10 +90,13 @@ __monitoring_rules_config_unmanaged: "{{ __monitoring_rules_config_file in __mon
 # The diff is not shown if another user could rename a file with secrets to one of these paths.
 __monitoring_rules_show_diff: "{{ ansible_diff_mode and not __monitoring_rules_existing.exposed }}"
 # Without --syntax-only, promtool reads every file that the configuration names, as root, including the links of another user.
-__monitoring_rules_check_config: "{{ [monitoring_rules_promtool, 'check', 'config'] + (['--syntax-only'] if __monitoring_rules_existing.exposed else []) }}"
+# In check mode, the certificates may not exist yet.
+__monitoring_rules_check_config: >-
+  {{ [monitoring_rules_promtool, 'check', 'config']
+  + (['--syntax-only'] if __monitoring_rules_existing.exposed or (ansible_check_mode and __monitoring_rules_stored.changed | default(false)) else []) }}
 __monitoring_rules_password: "{{ lookup('custodes.security_dr._call', 'monitoring.login.provide_password') }}"
-# The options with the generated login, by kind of server. Only a Prometheus that the role installs has the file with the password.
-__monitoring_rules_logins: "{{ lookup('custodes.security_dr._call', 'monitoring.login.describe_clients') if monitoring_rules_install | bool else {} }}"
+# The options with the generated login and TLS, by job. Only a Prometheus that the role installs has the file with the password.
+__monitoring_rules_logins: "{{ lookup('custodes.security_dr._call', 'monitoring.tls.describe_clients') if monitoring_rules_install | bool else {} }}"
 __monitoring_rules_base_config:
   global:
     scrape_interval: "{{ __monitoring_rules_scrape_interval }}"

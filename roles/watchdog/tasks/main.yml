@@ -13,6 +13,13 @@
   ansible.builtin.include_tasks: ../../../playbooks/tasks/read_monitoring_login.yml
   when: watchdog_state == 'present'
 
+- name: Store the CA of the monitoring
+  custodes.security_dr._call:
+    on_host: estate.host.write_certificates
+    certificates: "{{ {__watchdog_ca_file: __watchdog_ca} }}"
+  when: watchdog_state == 'present' and __watchdog_ca | length > 0
+  register: __watchdog_stored
+
 # A single call checks the host, installs and configures the agent, and verifies the service with a test run.
 - name: Install or remove the watchdog
   custodes.security_dr._call:

@@ -2,6 +2,8 @@
 __watchdog_agent: /usr/local/bin/custodes
 __watchdog_config_file: /etc/custodes/watchdog.json
 __watchdog_credentials_directory: /etc/custodes/credentials
+__watchdog_ca_file: /etc/custodes/ca/monitoring.pem
+__watchdog_ca: "{{ lookup('custodes.security_dr._call', 'monitoring.tls.find_ca') }}"
 
 __watchdog_config: >-
   {{ {
@@ -16,4 +18,5 @@ __watchdog_config: >-
     'delivery': watchdog_delivery,
   } }}
 __watchdog_with_login: >-
-  {{ {'config': __watchdog_config, 'credentials': watchdog_credentials} | custodes.security_dr._call('monitoring.login.add_to_watchdog') }}
+  {{ {'config': __watchdog_config, 'credentials': watchdog_credentials}
+  | custodes.security_dr._call('monitoring.login.add_to_watchdog', __watchdog_ca_file if __watchdog_stored.missing | default(none) == [] else '') }}

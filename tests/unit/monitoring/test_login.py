@@ -6,12 +6,9 @@
 import json
 import os
 from dataclasses import replace
-from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
-from ansible.parsing.dataloader import DataLoader
-from ansible.template import Templar
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import Completed
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.api import Alertmanager
@@ -21,7 +18,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.al
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.delivery import DeliveryTest
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.login import clients, order, units
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.login.order import Host
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring import login
 from unit.fake_systemd import FakeSystemd, answer
 
@@ -127,33 +123,9 @@ def test_alerts_without_a_known_prometheus_have_an_unknown_sender():
 
 
 @pytest.mark.parametrize(
-    ("kind", "groups", "settings", "is_risk"),
-    [
-        ("prometheus", {}, {}, False),
-        ("alertmanager", {"alertmanager": ["m1", "m2"]}, {}, False),
-        ("prometheus", {"prometheus": ["m1", "m2"]}, {}, True),
-        ("alertmanager", {"prometheus": ["m2"]}, {}, True),
-        ("alertmanager", {"watchdog": ["dog"]}, {}, True),
-        ("alertmanager", {"watchdog": ["dog"]}, {"alertmanager_routes_login": False}, False),
-        ("alertmanager", {"watchdog": ["dog"]}, {"alertmanager_routes_state": "absent"}, False),
-        ("prometheus", {"watchdog": ["dog"]}, {"monitoring_rules_username": "ada"}, False),
-    ],
+    ("agent", "kinds"),
+    [("custodes 1.5.0", ["alertmanager"]), ("custodes 2.0.0", ["alertmanager"]), ("custodes 2.1.0", [])],
 )
-def test_a_login_that_another_host_sends_is_a_risk(monkeypatch, kind, groups, settings, is_risk):
-    groups = {"prometheus": ["m1"], "alertmanager": ["m1"], **groups}
-    inventory = SimpleNamespace(
-        prometheus_hosts=groups["prometheus"], select=lambda _name, group: groups.get(group, []), read=lambda *_: None
-    )
-    monkeypatch.setattr(login, "open_inventory", lambda *_: inventory)
-    variables = {"inventory_hostname": "m1", "ansible_play_hosts_all": ["m1"], **settings}
-    variables.update(monitoring_rules_install=True, alertmanager_routes_install=True)
-    consent = Mock(Consent)
-    task = SimpleNamespace(templar=Templar(DataLoader(), variables), variables=variables, consent=consent)
-    login.confirm_clear_text(task, kind)
-    assert [call.args[0].name for call in consent.require.call_args_list] == ["clear_text_login"] * is_risk
-
-
-@pytest.mark.parametrize(("agent", "kinds"), [("custodes 1.5.0", ["alertmanager"]), ("custodes 2.0.0", [])])
 def test_an_old_scanner_counts_as_a_client(tmp_path, monkeypatch, agent, kinds):
     config = tmp_path / "detect.json"
     config.write_text(json.dumps({"infrastructure": {"alertmanager": [{"name": "a"}], "prometheus": []}}))

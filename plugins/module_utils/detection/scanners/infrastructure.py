@@ -269,7 +269,9 @@ def _evaluate_response(probe: Probe, response: transport.Response) -> Outcome:
     status = response.status
     accepted = {"vault": status in _VAULT_HEALTHY_STATUSES, "http": 200 <= status < 300}
     # Their login can silence alerts, so a scanned host does not get it. A refusal shows that the server runs.
-    accepted.update(dict.fromkeys(("prometheus", "alertmanager"), status in (200, 401)))
+    # A server that has got TLS refuses HTTP with 400.
+    is_refused = status == 401 or (status == 400 and probe.url.startswith("http://"))
+    accepted.update(dict.fromkeys(("prometheus", "alertmanager"), status == 200 or is_refused))
     if accepted.get(probe.type, status == 200):
         return Outcome("ready")
     problem = _VAULT_PROBLEM_BY_STATUS.get(status) if probe.type == "vault" else None

@@ -15,6 +15,7 @@ from ...base.door.tasks import HostTask
 from ...base.durations import WHOLE_SECONDS
 from ...base.errors import AlertingError
 from ...base.hiding.redaction import hide_url
+from ...net.tls import create_tls_context
 from ...report.model import Note
 from ..endpoint import Endpoint
 from ..pods.servers import Servers
@@ -73,6 +74,7 @@ def verify_delivery(
     verify: Sequence[ReceiverApi] = (),
     wait: Seconds = 60.0,
     peer_timeout: Seconds = 15.0,
+    ca_pem: str = "",
 ) -> dict[str, Any]:
     """Send an alert to each receiver, and fail unless each accepts it. Check mode only lists the receivers.
 
@@ -81,9 +83,12 @@ def verify_delivery(
         receivers: the receivers to test, or none for all.
         wait: the time until an API in `verify` must list the alert.
         peer_timeout: Alertmanager's --cluster.peer-timeout. The results are valid only if the value is right.
+        ca_pem: the CA of a server to which the roles have given TLS.
     """
     connect = Servers(asdict(kubernetes)).connect if kubernetes else None
-    test = DeliveryTest(endpoint.open(server_name="Alertmanager", connect=connect), endpoint.url, peer_timeout)
+    context = create_tls_context(pem=ca_pem) if ca_pem else None
+    http = endpoint.open(server_name="Alertmanager", connect=connect, context=context)
+    test = DeliveryTest(http, http.url, peer_timeout)
     plan = test.plan(receivers, skip)
     if unknown := {api.receiver for api in verify} - {item["name"] for item in plan}:
         raise AlertingError(f"'verify' refers to the unknown receiver {min(unknown)}. No alert was sent.")

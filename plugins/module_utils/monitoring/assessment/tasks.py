@@ -11,7 +11,6 @@ from __future__ import annotations
 import os
 import ssl
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
@@ -19,6 +18,7 @@ from ...base.door.marks import EMPTY, Flat, Secret, on_host
 from ...base.errors import AlertingError
 from ...base.host.programs import find_installed
 from ...net.tls import collect_certificates, create_tls_context
+from ...net.transport import HttpError
 from ..alertmanager.routing import HAS_YAML, parse_config
 from ..login import files
 from ..pods.servers import Servers
@@ -38,6 +38,7 @@ class Location:
 
     Attributes:
         generated_password: the password of the login that the roles generate.
+        generated_ca: the CA of the servers to which the roles have given TLS.
         holders: the addresses whose hosts have that password.
         ca_pem: CA certificates from the controller.
         ca_file: CA certificates on this host.
@@ -49,6 +50,7 @@ class Location:
     username: str = ""
     password: Secret[str] = ""
     generated_password: Secret[str] = ""
+    generated_ca: str = ""
     holders: Sequence[str] = ()
     ca_pem: str = ""
     ca_file: str = ""
@@ -57,9 +59,12 @@ class Location:
     def create_context(self) -> ssl.SSLContext:
         """Return the TLS context for all servers. Raises AlertingError."""
         try:
-            return create_tls_context(self.ca_file, pem=self.ca_pem)
+            context = create_tls_context(self.ca_file, pem=self.ca_pem)
+            if self.generated_ca:
+                context.load_verify_locations(cadata=self.generated_ca)
         except OSError as error:
             raise AlertingError(f"Cannot use the CA certificates: {error.strerror or error}.") from error
+        return context
 
     def read_stack(self) -> Stack:
         """Connect to the servers. Raises AlertingError."""
@@ -73,7 +78,7 @@ class Location:
 def probe_login(location: Flat[Location], own_alertmanager: str = "") -> dict[str, Any]:
     """Return whether a job ``needs_login``: a server refuses it, or Prometheus sends the generated login to another.
 
-    This needs no root. A server that is down needs no login.
+    This needs no root. A server that is down needs no login. The CA of the roles comes with the login.
 
     Args:
         own_alertmanager: the address of the Alertmanager on this host.
@@ -83,11 +88,15 @@ def probe_login(location: Flat[Location], own_alertmanager: str = "") -> dict[st
     if own_alertmanager and os.path.lexists(files.PASSWORD_FILE):
         logins.setdefault(own_alertmanager, ("", ""))
     for url, login in logins.items():
-        with suppress(AlertingError):
+        try:
             http = Http(url, "", *login, _PROBE_SECONDS, context=context)
-            if http("GET", "/-/ready")[0] == 401:
+            # Go answers HTTP on a port with TLS with the status 400.
+            if http("GET", "/-/ready")[0] in (400, 401):
                 return {"needs_login": True}
             if url in location.prometheus and has_generated_login(Prometheus(http, url).get_config_text()):
+                return {"needs_login": True}
+        except AlertingError as error:
+            if isinstance(error.__cause__, HttpError) and error.__cause__.certificate:
                 return {"needs_login": True}
     return {"needs_login": False}
 

@@ -28,6 +28,16 @@ PASSWORD_BYTES = 24
 DIRECTORY = "/etc/custodes/monitoring"
 PASSWORD_FILE = f"{DIRECTORY}/password"
 WEB_CONFIG = f"{DIRECTORY}/web.yml"
+TLS_WEB_CONFIG = f"{DIRECTORY}/web-tls.yml"
+CA_FILE = f"{DIRECTORY}/ca.pem"
+CA_SECRET_FILE = f"{DIRECTORY}/ca-secret"
+"""The keys of the CA and of its certificates follow from this text. Unlike the password, it goes to no client."""
+SERVER_FILE = f"{DIRECTORY}/server.pem"
+SCRAPER_FILE = f"{DIRECTORY}/scraper.pem"
+"""The key and the certificate with which Prometheus logs in to node_exporter."""
+PORTS = {"prometheus": 9090, "alertmanager": 9093}
+LOCAL_URLS = {kind: f"http://127.0.0.1:{port}" for kind, port in PORTS.items()}
+"""The defaults of the roles. They stand for HTTPS if the role has given the server TLS."""
 GOSSIP_CONFIG = f"{DIRECTORY}/gossip.yml"
 GOSSIP_NAME = "alertmanager-cluster.invalid"
 """The name in the certificate that all peers share. They dial each other by IP address."""
@@ -68,9 +78,12 @@ def read_password() -> str:
 
 def store_password(password: str, *, check_mode: bool) -> bool:
     """Write the password in each form that a server or a client reads. Return whether a file differs."""
+    config = {"basic_auth_users": {USERNAME: hash_password(password)}}
+    tls = {"tls_server_config": {"cert_file": SERVER_FILE, "key_file": SERVER_FILE}}
     secrets = {
         PASSWORD_FILE: f"{password}\n",
-        WEB_CONFIG: _serialize({"basic_auth_users": {USERNAME: hash_password(password)}}),
+        WEB_CONFIG: _serialize(config),
+        TLS_WEB_CONFIG: _serialize({**config, **tls}),
         f"{DIRECTORY}/netrc": f"machine localhost login {USERNAME} password {password}\n",
     }
     return _write(secrets, 0o640, check_mode)
@@ -78,14 +91,28 @@ def store_password(password: str, *, check_mode: bool) -> bool:
 
 def add_drill_user(password: str) -> None:
     """Add the user of loan.py. It comes first, so that the JSON stays valid without its line."""
-    config = load_json(read_text(WEB_CONFIG), dict)
-    users = {DRILL_USERNAME: hash_password(password), USERNAME: config["basic_auth_users"][USERNAME]}
-    _write({WEB_CONFIG: _serialize({**config, "basic_auth_users": users})}, 0o640, check_mode=False)
+    for path in filter(os.path.exists, (WEB_CONFIG, TLS_WEB_CONFIG)):
+        config = load_json(read_text(path), dict)
+        users = {DRILL_USERNAME: hash_password(password), USERNAME: config["basic_auth_users"][USERNAME]}
+        _write({path: _serialize({**config, "basic_auth_users": users})}, 0o640, check_mode=False)
 
 
 def build_revocation() -> list[str]:
     """Return the command that removes the user of loan.py."""
-    return ["/bin/sed", "-i", f"/{DRILL_USERNAME}/d", WEB_CONFIG]
+    return ["/bin/sed", "-i", f"/{DRILL_USERNAME}/d", WEB_CONFIG, TLS_WEB_CONFIG]
+
+
+def store_tls_files(texts: Mapping[str, str], *, check_mode: bool) -> bool:
+    """Write keys, certificates and their settings, by their paths. Return whether a file differs."""
+    modes = {CA_SECRET_FILE: 0o600, CA_FILE: 0o644}
+    changes = []
+    for path, text in texts.items():
+        # Each signature differs, so a certificate stays while the hash of its content in the first line is the same.
+        stored = read_text(path)
+        is_same = text.startswith("#") and stored.partition("\n")[0] == text.partition("\n")[0]
+        is_whole = stored.endswith(text[-20:])
+        changes.append(_write({path: stored if is_same and is_whole else text}, modes.get(path, 0o640), check_mode))
+    return any(changes)
 
 
 def store_gossip_key(pem: str, *, check_mode: bool) -> bool:
@@ -102,11 +129,16 @@ def store_gossip_key(pem: str, *, check_mode: bool) -> bool:
     return _write({_GOSSIP_KEY: pem, GOSSIP_CONFIG: _serialize(config)}, 0o640, check_mode)
 
 
-def configure_amtool(*, check_mode: bool) -> bool:
+def configure_amtool(*, has_tls: bool, check_mode: bool) -> bool:
     """Let amtool use the login, unless the operator has configured amtool. Return whether a file differs."""
-    texts = {_CLIENT_CONFIG: _serialize(CLIENT_OPTIONS)}
-    if not os.path.lexists(_AMTOOL_CONFIG):
-        texts[_AMTOOL_CONFIG] = f"http.config.file: {_CLIENT_CONFIG}\n"
+    texts = {
+        _CLIENT_CONFIG: _serialize({**CLIENT_OPTIONS, **({"tls_config": {"ca_file": CA_FILE}} if has_tls else {})})
+    }
+    plain = f"http.config.file: {_CLIENT_CONFIG}\n"
+    secure = f"{plain}alertmanager.url: https://localhost:{PORTS['alertmanager']}\n"
+    with suppress(FileError):
+        if read_text(_AMTOOL_CONFIG) in ("", plain, secure):
+            texts[_AMTOOL_CONFIG] = secure if has_tls else plain
     return _write(texts, 0o644, check_mode)
 
 
@@ -135,7 +167,8 @@ def _write(texts: Mapping[str, str], mode: int, check_mode: bool) -> bool:
     wanted = {path: owned_files.Content(text.encode(), mode, os.geteuid(), gid) for path, text in texts.items()}
     changed = [path for path, content in wanted.items() if owned_files.read(path, MAX_BYTES) != content]
     if changed and not check_mode:
-        set_up_directory(DIRECTORY, 0o755)
         for path in changed:
+            if path.startswith(DIRECTORY):
+                set_up_directory(DIRECTORY, 0o755)
             owned_files.put(path, wanted[path])
     return bool(changed)

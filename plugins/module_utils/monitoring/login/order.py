@@ -30,7 +30,12 @@ class Host:
         is_sender: whether the host has a Prometheus.
         open_sections: the parts of its configuration that reach a kind of server without a login.
         watchdog_passwords: the watchdog's password for each server, or "". The operator's own logins are left out.
-        outdated_probes: the kinds that host detection checks with an agent that takes HTTP 401 for a failure.
+        outdated_probes: the kinds that host detection checks with an agent that is too old for the login or for TLS.
+        ca_secret, ca_pem: the secret and the certificate of the CA.
+        with_tls: the kinds of servers to which a role has given TLS.
+        with_own_web_config: those whose login and TLS the operator has configured.
+        plain_clients: for each kind, the clients on this host that could not follow a server to TLS.
+        tls_exporters: the patterns for the targets that this Prometheus knows as node_exporters with TLS.
     """
 
     problem: str = ""
@@ -42,6 +47,12 @@ class Host:
     open_sections: dict[str, list[str]] = field(default_factory=dict)
     watchdog_passwords: dict[str, list[str]] = field(default_factory=dict, repr=False)
     outdated_probes: list[str] = field(default_factory=list)
+    ca_secret: str = field(default="", repr=False)
+    ca_pem: str = ""
+    with_tls: list[str] = field(default_factory=list)
+    with_own_web_config: list[str] = field(default_factory=list)
+    plain_clients: dict[str, list[str]] = field(default_factory=dict)
+    tls_exporters: list[str] = field(default_factory=list)
 
 
 Obstacle = tuple[str, Fix]
@@ -61,6 +72,33 @@ def list_obstacles(kind: str, hosts: Mapping[str, Host], password: str, in_run: 
     obstacles = [one for name, host in hosts.items() for one in _iter_clients(kind, name, host, password)]
     if kind == "alertmanager":
         obstacles.extend(_iter_peers(hosts, in_run))
+    return obstacles
+
+
+def choose_authority(hosts: Mapping[str, Host]) -> Host:
+    """Return the host with the estate's CA, or an empty one. If the hosts disagree, one that serves TLS wins."""
+    holders = [hosts[name] for name in sorted(hosts) if hosts[name].ca_secret]
+    return min(holders, key=lambda host: not host.with_tls, default=Host())
+
+
+def list_plain_servers(kind: str, hosts: Mapping[str, Host]) -> list[str]:
+    """Return the hosts whose server has no TLS yet. A new server will have it, and a lost one is like its peers."""
+    plain = [name for name, host in hosts.items() if kind in host.is_guarded and kind not in host.with_tls]
+    lost = [name for name, host in hosts.items() if host.problem and not host.is_guarded]
+    return plain + lost if plain else []
+
+
+def list_tls_obstacles(kind: str, hosts: Mapping[str, Host]) -> list[Obstacle]:
+    """Return why the servers of a kind cannot change to TLS without losing a client. The others follow the first."""
+    if any(kind in host.with_tls for host in hosts.values()):
+        return []
+    obstacles = []
+    for name, host in hosts.items():
+        if host.problem:
+            obstacles.append((f"{name} cannot be read ({host.problem.rstrip('.')})", Fix(f"Repair that. {_RUN_ALL}")))
+        obstacles += [(f"{one} on {name} lacks the CA", Fix(_RUN_ALL)) for one in host.plain_clients.get(kind, ())]
+        if kind in host.outdated_probes:
+            obstacles.append(_describe_outdated_probe(name))
     return obstacles
 
 
@@ -84,8 +122,12 @@ def _iter_clients(kind: str, name: str, host: Host, password: str) -> Iterator[O
     if any(one != password for one in host.watchdog_passwords.get(kind, ())):
         yield f"the watchdog on {name} does not have it", Fix(_RUN_ALL)
     if kind in host.outdated_probes:
-        fix = Fix("Run deploy_host_detection, and then deploy_monitoring.")
-        yield f"host detection on {name} would report the server as failed", fix
+        yield _describe_outdated_probe(name)
+
+
+def _describe_outdated_probe(name: str) -> Obstacle:
+    fix = Fix("Run deploy_host_detection, and then deploy_monitoring.")
+    return f"host detection on {name} would report the server as failed", fix
 
 
 def _iter_peers(hosts: Mapping[str, Host], in_run: Sequence[str]) -> Iterator[Obstacle]:

@@ -14,6 +14,7 @@ from typing import Any, Literal
 from ...base.door.marks import EMPTY, FilePath, Flat, Secret, on_host
 from ...base.door.tasks import HostTask
 from ...base.errors import AlertingError, CustodesError
+from ...base.host.systemd import Systemd
 from ...base.untrusted import DataError, load_json
 from ...base.waiting import attempts
 from ...report.model import Fix, Note, OpenPoint
@@ -21,7 +22,7 @@ from ..endpoint import Endpoint
 from ..prometheus.api import Http, Prometheus
 from . import clients, files
 from .order import Host
-from .units import PACKAGES, WEB_OPTION, Unit
+from .units import PACKAGES, WEB_OPTION, Unit, has_tls, reach_locally
 
 _START_SECONDS = {"alertmanager": 30, "prometheus": 600}
 """Prometheus replays its write-ahead log before it is ready."""
@@ -41,7 +42,7 @@ class Server:
     def open(self, password: str) -> Http:
         """Return a client, which has no login without a password."""
         username = files.USERNAME if password else ""
-        return Http(self.url, self.ca_cert or "", username, password, server_name=self.kind.capitalize())
+        return Http(*reach_locally(self.url, self.ca_cert), username, password, server_name=self.kind.capitalize())
 
 
 @on_host
@@ -65,6 +66,11 @@ def observe(
     units = {kind: Unit(PACKAGES[kind], service, run) for kind, service in services.items()}
     host = Host(password=files.read_password())
     host.is_guarded = {kind: unit.is_guarded for kind, unit in units.items() if unit.exists}
+    host.with_tls = [kind for kind in PACKAGES if has_tls(kind)]
+    host.with_own_web_config = [kind for kind, unit in units.items() if unit.has_own_web_config]
+    host.ca_secret, host.ca_pem = files.read_text(files.CA_SECRET_FILE).strip(), files.read_text(files.CA_FILE)
+    if "prometheus" in host.is_guarded:
+        host.tls_exporters = clients.list_tls_exporters()
     if not version:
         return {"host": asdict(host)}
     if alertmanager and "alertmanager" in host.is_guarded:
@@ -77,6 +83,7 @@ def observe(
             host.is_sender = True
             http = prometheus.open_locally()
             host.open_sections = clients.list_open_sections(Prometheus(http, http.url))
+        host.plain_clients = clients.list_plain_clients(is_sender=host.is_sender)
     except (CustodesError, DataError) as error:
         host.problem = str(error)
     return {"host": asdict(host)}
@@ -92,25 +99,41 @@ def _read_cluster(endpoint: Endpoint, host: Host) -> None:
 
 
 @on_host
-def store(task: HostTask, password: Secret[str]) -> dict[str, Any]:
-    """Write the password, so that the clients on this host can send it."""
-    return {"changed": files.store_password(password, check_mode=task.check_mode)}
+def store(task: HostTask, password: Secret[str], tls_files: Secret[Mapping[str, str]]) -> dict[str, Any]:
+    """Write the password, so that the clients on this host can send it, and the keys and certificates by path."""
+    has_new_files = files.store_tls_files(tls_files, check_mode=task.check_mode)
+    return {"changed": files.store_password(password, check_mode=task.check_mode) or has_new_files}
+
+
+@on_host
+def switch_clients(task: HostTask, addresses: Sequence[str], service: str) -> dict[str, Any]:
+    """Let this host's clients follow a server that has just got TLS. `service` is that of the host's Prometheus."""
+    changed = [] if task.check_mode else clients.switch_to_tls(addresses)
+    if clients.PROMETHEUS_CONFIG in changed:
+        Systemd(task.run_program, AlertingError).require("reload", service)
+    return {"changed": bool(changed)}
 
 
 @on_host
 def set_arguments(
-    task: HostTask, server: Flat[Server], peers: Sequence[str] = (), password: Secret[str] = "", key: Secret[str] = ""
+    task: HostTask,
+    server: Flat[Server],
+    peers: Sequence[str] = (),
+    password: Secret[str] = "",
+    key: Secret[str] = "",
+    tls: bool = False,
 ) -> dict[str, Any]:
     """Restart the server if its arguments change, and restore the previous ones if it does not start.
 
     Args:
         password: the one that the server demands. Without it, the server is open.
         key: the certificate and the private key of an Alertmanager's cluster.
+        tls: whether the server has TLS.
     """
+    had_tls = has_tls(server.kind)
     unit = Unit(PACKAGES[server.kind], server.service, task.run_program)
-    guards = unit.list_guards() if password else []
+    guards = unit.list_guards(tls=tls) if password else []
     has_new_key = bool(key) and files.store_gossip_key(key, check_mode=task.check_mode)
-    has_new_client = bool(key) and files.configure_amtool(check_mode=task.check_mode)
     name = server.kind.capitalize()
     if guards and unit.has_own_command:
         text = f"{name} demands no login, because you have replaced ExecStart of {unit.name}."
@@ -120,7 +143,11 @@ def set_arguments(
     needs_restart = unit.differs(arguments) or (has_new_key and unit.is_guarded)
     if needs_restart and not task.check_mode:
         unit.apply(arguments, partial(wait_until_ready, server))
+    has_new_client = bool(key) and files.configure_amtool(has_tls=has_tls(server.kind), check_mode=task.check_mode)
     if any(guard.startswith(WEB_OPTION) for guard in guards):
+        if tls and not had_tls:
+            text = f"{name} serves only HTTPS from now on. Give its CA to your own clients, such as Grafana."
+            task.report(Note(text, Fix(f"The CA is {files.CA_FILE} on the server.")))
         if not unit.is_guarded:
             text = f"{name} demands a login from now on. Give it to your own clients, such as Grafana."
             task.report(Note(text, Fix(f"The user is {files.USERNAME}. For the password, run:", _SHOW_PASSWORD)))

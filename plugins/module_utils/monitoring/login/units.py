@@ -19,7 +19,16 @@ from ...base.disk.paths import set_up_directory
 from ...base.errors import AlertingError
 from ...base.host.commands import Runner
 from ...base.host.systemd import Systemd
-from .files import DIRECTORY, GOSSIP_CONFIG, WEB_CONFIG, build_revocation, read_text
+from .files import (
+    CA_FILE,
+    DIRECTORY,
+    GOSSIP_CONFIG,
+    LOCAL_URLS,
+    TLS_WEB_CONFIG,
+    WEB_CONFIG,
+    build_revocation,
+    read_text,
+)
 
 UNITS = "/etc/systemd/system"
 DEFAULTS = "/etc/default"
@@ -49,6 +58,19 @@ PACKAGES = {
 }
 
 
+def has_tls(kind: str) -> bool:
+    """Return whether a role has given TLS to this host's server of a kind. This needs no root."""
+    drop_ins = Path(UNITS).glob(f"*.service.d/{PACKAGES[kind].drop_in}")
+    return any(f"={TLS_WEB_CONFIG}" in read_text(str(path)) for path in drop_ins)
+
+
+def reach_locally(url: str, ca_cert: str | None) -> tuple[str, str]:
+    """Return the address and the CA file to use for an address, which may be the default for this host's server."""
+    if any(url == local and has_tls(kind) for kind, local in LOCAL_URLS.items()):
+        return url.replace("http://", "https://"), CA_FILE
+    return url, ca_cert or ""
+
+
 class Unit:
     """The service of a package, as it is when the object is created. Raises AlertingError and FileError."""
 
@@ -76,13 +98,19 @@ class Unit:
     @property
     def is_guarded(self) -> bool:
         """Whether the service has all options of the login, from the drop-in or from the operator."""
-        return all(guard in self._written for guard in self.list_guards())
+        return any(all(guard in self._written for guard in self.list_guards(tls=tls)) for tls in (False, True))
 
-    def list_guards(self) -> list[str]:
+    @property
+    def has_own_web_config(self) -> bool:
+        """Whether the operator decides about the login and TLS."""
+        return self.has_own_command or not any(guard.startswith(WEB_OPTION) for guard in self.list_guards())
+
+    def list_guards(self, *, tls: bool = False) -> list[str]:
         """Return the arguments of the login, except options that the operator sets: none may occur twice."""
         variables = re.sub(r"(?m)^\s*#.*", "", read_text(f"{DEFAULTS}/{self._package.name}"))
         own = " ".join([variables, *self._commands])
-        return [f"{option}={path}" for option, path in self._package.guards.items() if option not in own]
+        guards = {**self._package.guards, WEB_OPTION: TLS_WEB_CONFIG} if tls else self._package.guards
+        return [f"{option}={path}" for option, path in guards.items() if option not in own]
 
     def differs(self, arguments: Sequence[str]) -> bool:
         """Return whether the drop-in has other arguments, or an interrupted run has not restarted the service."""
@@ -92,7 +120,8 @@ class Unit:
         running = self._read_running_arguments()
         if not running or self.has_own_command:
             return False
-        has_old_guard = any(DIRECTORY in one and one in running for one in set(self.list_guards()) - set(arguments))
+        guards = {*self.list_guards(), *self.list_guards(tls=True)}
+        has_old_guard = any(DIRECTORY in one and one not in arguments for one in {*running} & guards)
         return has_old_guard or not set(arguments) <= set(running)
 
     def apply(self, arguments: Sequence[str], wait: Callable[[], None]) -> None:

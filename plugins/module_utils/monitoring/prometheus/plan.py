@@ -18,6 +18,7 @@ from ...base.door.marks import FilePath, Secret
 from ...base.errors import AlertingError
 from ...base.untrusted import load_json
 from ...base.waiting import poll
+from ...net.tls import create_tls_context
 from ...report.model import Note, Remark
 from ..alertmanager.routing import select_routing
 from ..alerts.rules import DEFAULT_COMPONENT, check_job_names, get_names
@@ -48,6 +49,7 @@ class Request:
         own_routes: whether the role alertmanager_routes configures the Alertmanagers.
         notifier_ca_cert: the CA file for the Alertmanagers.
         notifier_password: the password of the generated login, if the Alertmanagers have it.
+        notifier_ca_pem: the generated CA, if they have TLS from it.
     """
 
     rules: dict[str, Any]
@@ -63,6 +65,7 @@ class Request:
     state: Literal["present", "absent"] = "present"
     notifier_ca_cert: FilePath = ""
     notifier_password: Secret[str] = ""
+    notifier_ca_pem: str = ""
 
 
 def make_plan(
@@ -79,7 +82,9 @@ def make_plan(
     directory = request.directory
     if request.install:
         installed = _read_installed(rule_paths.DEFAULT_DIRECTORY if directory == AUTO else directory)
-        addresses = [f"http://{address}" for address in request.alertmanagers]
+        addresses = [
+            f"{'https' if request.notifier_ca_pem else 'http'}://{address}" for address in request.alertmanagers
+        ]
         # On a new site, Alertmanager may not run yet.
         return {"routes": _read_routes(addresses, installed, request, check_mode)[0]}
 
@@ -214,15 +219,17 @@ def _read_routes(
         return routes, errors
     for address in addresses:
         try:
-            routes.append(_read_routing(address, request.notifier_ca_cert, request.notifier_password))
+            routes.append(_read_routing(address, request))
         except AlertingError as error:
             errors.append(str(error))
     return routes, errors
 
 
-def _read_routing(address: str, ca_cert: str, password: str) -> str:
+def _read_routing(address: str, request: Request) -> str:
     # The login of Prometheus is not meant for another server.
-    http = Http(address, ca_cert, USERNAME if password else "", password, server_name="Alertmanager")
+    login = (USERNAME if request.notifier_password else "", request.notifier_password)
+    context = create_tls_context(pem=request.notifier_ca_pem) if request.notifier_ca_pem else None
+    http = Http(address, request.notifier_ca_cert, *login, server_name="Alertmanager", context=context)
     status, body = http("GET", "/api/v2/status")
     try:
         return select_routing(load_json(body, {"config": {"original": str}})["config"]["original"])

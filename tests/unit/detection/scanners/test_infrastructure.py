@@ -144,6 +144,11 @@ def test_a_monitoring_server_that_demands_a_login_is_healthy(kind: str, findings
     assert len(result.findings) == findings
 
 
+@pytest.mark.parametrize(("url", "findings"), [("http://m", 0), ("https://m", 1)])
+def test_a_monitoring_server_that_has_got_tls_is_healthy_at_its_old_address(url: str, findings: int) -> None:
+    assert len(scan({"prometheus": [{"name": "a", "url": url}]}, 400, 400)[0].findings) == findings
+
+
 def test_http_log_store_uses_its_url_unchanged_and_accepts_any_2xx() -> None:
     _result, state, urls, _delays = scan({"log_store": {"url": "https://es:9200/_health?x=1", "type": "http"}}, 204)
     assert (state, urls) == ("ready", ["https://es:9200/_health?x=1"])

@@ -29,8 +29,6 @@ host_detection_delivery: {destinations: [{name: security, type: webhook, url: "h
 
 monitoring_rules_install: true
 alertmanager_routes_install: true
-# The servers of the monitoring have no TLS. Keep this line only if ports 9090 and 9093 are in a trusted network.
-custodes_accept_risks: [clear_text_login]
 alertmanager_routes_receivers:
   pager: {type: webhook, url: "https://pager.example.com/alerts"}
   chat: {type: webhook, url: "https://chat.example.com/alerts"}
