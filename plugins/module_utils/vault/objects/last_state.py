@@ -8,6 +8,7 @@ A node searches for a path that neither side has. Only the files are read to fin
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, closing, suppress
 from functools import cache, partial
@@ -41,6 +42,8 @@ MAX_STATES = 8
 """For a wildcard, a run compares this many earlier states. Each one needs a node."""
 MAX_FILES, MAX_BYTES = 64, 256 * 2**20
 """For a wildcard, the search reads as many files as have this size together, but at least MIN_READS."""
+_CLOCK_SECONDS = 60
+"""The clocks of the server and of the backup may differ by this much."""
 
 
 class Wish(NamedTuple):
@@ -125,7 +128,8 @@ class _Comparison:
         patterns = [path for path in self._paths if is_wildcard(path) or self._may_hide_loss(path)]
         if not patterns:
             return
-        search, traces = self._search_files(self._select(patterns))
+        until = max(map(self._find_last_possible_loss, patterns))
+        search, traces = self._search_files(self._select(patterns), until)
         for trace in traces[:MAX_STATES]:
             paths = sorted({clue.path for clue in trace.clues})
             try:
@@ -138,7 +142,8 @@ class _Comparison:
             else:
                 self._report_recreated(trace, earlier)
                 self._describe(trace, self.compared.add(earlier, self._has_vanished))
-        if left := traces[MAX_STATES:]:
+        # Changes of unknown objects are no sign that an intact secret has lost a value.
+        if left := [one for one in traces[MAX_STATES:] if until == math.inf or any(clue.path for clue in one.clues)]:
             self._report_left_out(left)
         self.remarks += search.describe(patterns)
 
@@ -174,7 +179,14 @@ class _Comparison:
         results = (one for one in self.compared.results.get(path, ()) if one.kind == KV2 and not one.is_deleted)
         return any(one.hides_versions or one.status == SAME for one in results)
 
-    def _search_files(self, selection: Selection) -> tuple[Search, list[Trace]]:
+    def _find_last_possible_loss(self, path: str) -> float:
+        """Return a Unix time. A secret with all its versions can have lost a value only before its last write."""
+        results = self.compared.results.get(path, ())
+        if is_wildcard(path) or any(one.hides_versions for one in results):
+            return math.inf
+        return max(one.changed for one in results) + _CLOCK_SECONDS
+
+    def _search_files(self, selection: Selection, until: float) -> tuple[Search, list[Trace]]:
         job = self._job
         with workspace(job.node.directory) as work, ExitStack() as stack:
 
@@ -197,7 +209,7 @@ class _Comparison:
 
             search = Search(job, self._snapshot, selection.since, read)
             reads = min(max(MAX_BYTES // self._snapshot.copy.entry.size, MIN_READS), MAX_FILES)
-            traces = search.run([Clue("")], reads)
+            traces = [trace for trace in search.run([Clue("")], reads) if trace.last.time <= until]
             # A restored secret looks as if it was created again, and must not take the place of a lost one.
             traces.sort(key=lambda trace: all(clue.part == str(RECREATED) for clue in trace.clues))
             return search, [*map(search.narrow, traces[:MAX_STATES]), *traces[MAX_STATES:]]

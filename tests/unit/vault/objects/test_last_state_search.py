@@ -201,6 +201,18 @@ def test_a_run_names_the_state_at_which_it_stops(make_world):
     assert (result.is_open, "leaves out kv/2, kv/1, kv/0." in result.text) == (True, True)
 
 
+@pytest.mark.parametrize(("written", "nodes"), [(-1, []), (2.5, [2, 1, 0]), (18.5, list(range(18, 10, -1)))])
+def test_changes_of_unknown_secrets_leave_nothing_open_for_an_intact_one(make_world, monkeypatch, written, nodes):
+    same = Difference("kv/db", "kv2", SAME, changed=START + int(written * HOUR))
+    plan = SimpleNamespace(compare=partial(iter, [same]), notes=[])
+    monkeypatch.setattr(World, "make_plan", lambda *_arguments: plan)
+    monkeypatch.setattr(World, "find_vanished", lambda _world, hour, _selection: {Clue("", f"metadata/{hour}")})
+    monkeypatch.setattr(last_state, "MIN_READS", 20)
+    world = make_world(20, {})
+    assert (world.compare("kv/db").is_open, world.opened) == (False, [19, *nodes])
+    assert world.compare("kv/").is_open
+
+
 def test_a_vanished_name_in_a_state_that_no_node_opens_is_an_open_point(make_world):
     world = make_world(3, {"kv/a": (0, 0), "kv/intact": (0, 2)})
     world.live, world.unreadable = {"kv/intact"}, {0}
