@@ -8,7 +8,8 @@ breaking_changes:
     Without a terminal, switch the lost hosts off, and add ``open_fence`` to ``custodes_accept_risks``.
 security_fixes:
   - >-
-    Server: ``systemd-creds`` encrypts the new copies in ``/var/backups/custodes-replaced``, if the host has it. Delete the earlier copies yourself.
+    Server: ``systemd-creds`` encrypts the new copies in ``/var/backups/custodes-replaced``, if the host has it.
+    Read one with ``systemd-creds decrypt FILE.cred``. Delete the earlier copies yourself.
   - Recovery - ``rebuild_vault`` removes the decrypted files of a killed run.
 bugfixes:
   - Recovery - a source cluster with ready pods is now a risk also if the new pods already exist.

@@ -195,8 +195,8 @@ class ServerFiles:
         for path, data in replaced.items():
             copy = os.path.join(directory, path.strip("/").replace("/", "_"))
             put(copy, Content(data, 0o600, *self._root))
-            # Before systemd 250, the copy stays plain.
-            encrypted = self._run(["systemd-creds", "encrypt", "--name=", copy, "-"])
+            # Before systemd 250, the copy stays plain. The default adds the TPM, whose key a firmware update can lock.
+            encrypted = self._run(["systemd-creds", "encrypt", "--with-key=host", "--name=", copy, "-"])
             if encrypted.status == 0:
                 put(f"{copy}.cred", Content(encrypted.stdout.encode(), 0o600, *self._root))
                 put(copy, None)

@@ -49,6 +49,7 @@ class Host(FakeSystemd):
 
     def run_other(self, command: Sequence[str], _environment: object) -> Completed:
         if command[0] == "systemd-creds":
+            assert "--with-key=host" in command
             return Completed(0, Path(command[-2]).read_bytes().hex()) if self.has_creds else Completed(127)
         assert Path(command[-1]).read_text() == "[Unit]\n"
         return Completed(*self.verified)
