@@ -37,7 +37,8 @@ for suite in noble noble-updates; do
 done > /etc/apt/sources.list
 apt-get update -qq
 apt-get install --yes -qq --no-install-recommends systemd systemd-sysv dbus python3 python3-apt python3-packaging \
-    python3-venv sudo iproute2 procps curl ca-certificates cron openssh-server unzip bubblewrap nftables
+    python3-venv sudo iproute2 procps curl ca-certificates cron openssh-server unzip bubblewrap nftables \
+    logrotate
 # As on a real host, a package starts its service.
 rm -rf /usr/sbin/policy-rc.d /etc/apt/apt.conf.d/docker-* /var/lib/apt/lists/*
 systemctl disable ssh.socket
@@ -46,7 +47,7 @@ systemctl enable ssh.service
 _ROCKY = """
 dnf install --assumeyes --quiet --setopt=install_weak_deps=False systemd dbus-broker python3 python3-packaging sudo \
     iproute procps-ng ca-certificates cronie openssh-server openssh-clients unzip bubblewrap nftables openssl tar \
-    findutils diffutils hostname util-linux
+    findutils diffutils hostname util-linux logrotate
 ssh-keygen -A
 systemctl enable sshd.service crond.service
 systemctl mask dnf-makecache.timer

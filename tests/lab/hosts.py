@@ -55,7 +55,7 @@ _PACKAGES = {
 
 _INCLUDE = (
     "systemd,systemd-sysv,dbus,python3,python3-apt,python3-packaging,python3-venv,sudo,iproute2,procps,curl,"
-    "ca-certificates,cron,openssh-server,unzip,bubblewrap,nftables"
+    "ca-certificates,cron,openssh-server,unzip,bubblewrap,nftables,logrotate"
 )
 _PYTHONS = {"bookworm": "3.11", "trixie": "3.13", **{name: one.python for name, one in DISTRIBUTIONS.items()}}
 _SUITE = os.environ.get("LAB_SUITE") or "bookworm"
