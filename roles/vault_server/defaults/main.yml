@@ -78,6 +78,5 @@ vault_server_unseal_keys: "{{ vault_key_shares | default([], true) }}"
 vault_server_upgrade_snapshot: true
 # Existing directory on the controller for that snapshot, instead of the nightly backup. This option needs vault_server_auth.
 vault_server_upgrade_snapshot_directory: ""
-# Change the version even if it lacks the plugin of a mount, and do not test the mounts after a restart.
 # Timeout in seconds for each task that waits for the nodes.
 vault_server_wait_timeout: 120

@@ -313,7 +313,7 @@ def test_a_time_in_the_future_is_named_as_such(cluster):
 def test_a_bad_replay_fails_the_restore_test_but_not_its_snapshot(cluster, tmp_path):
     node = NodeOptions(work_directory=str(tmp_path / "work"))
     settings = restore_test.Settings([cluster.store], node, ["canary"], 50, tmp_path / "state", None)
-    restore = mock.Mock(side_effect=[ContentError("damaged"), {}])
+    restore = mock.Mock(side_effect=[ContentError("damaged"), restore_test._Outcome({}, "", "", "api")])
     with mock.patch.multiple(restore_test, _restore=restore, run_program=answer(127, "")):
         report = restore_test.run(settings, {})
     assert [call.args[1].info.index for call in restore.call_args_list] == [103, 100]
