@@ -27,6 +27,8 @@ def shift():
     """Set the clock of this process. A server calls this again to follow the file."""
     offset = float((DIRECTORY / "offset").read_text())
     time_machine.travel(_BOOT + time.monotonic() + offset).start()
+    # The clock stands until it is first read.
+    time.time()
 
 
 # While the file `present` exists, only the services of systemd are in the past.

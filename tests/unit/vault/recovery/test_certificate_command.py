@@ -3,6 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Test the team's command that signs the request of a node."""
 
+from datetime import UTC, datetime, timedelta
+
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.own_pki import Refusal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild.certificate_command import (
@@ -34,6 +36,16 @@ def test_the_command_gets_all_names_and_its_certificate_is_verified(authority):
     check = 'test "$VAULT_NODE: $VAULT_NODE_NAMES" = "new: new.test shared.test vault.test"'
     trusted = authority.ca_file.read_text()
     assert sign_by_command(f"{check} && {authority.create_signing_command()}", "new", REQUESTS, trusted).ca == trusted
+
+
+def test_a_ca_whose_clock_is_a_little_ahead_is_accepted(authority, tmp_path):
+    start = datetime.now(UTC) + timedelta(seconds=2)
+    builder = authority._builder(x509.Name.from_rfc4514_string("CN=new"), KEY.public_key(), start, start + timedelta(1))
+    names = x509.SubjectAlternativeName([x509.DNSName("new.test"), x509.DNSName("shared.test")])
+    certificate = builder.add_extension(names, critical=False).sign(authority._key, hashes.SHA256())
+    (tmp_path / "early.pem").write_bytes(certificate.public_bytes(serialization.Encoding.PEM))
+    trusted = authority.ca_file.read_text()
+    assert sign_by_command(f'cp {tmp_path}/early.pem "$VAULT_CERT_FILE"', "new", REQUESTS, trusted).ca == trusted
 
 
 def test_no_certificate_that_clients_would_reject_is_accepted(authority, tmp_path):

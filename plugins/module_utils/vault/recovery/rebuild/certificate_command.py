@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import tempfile
+import time
 from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -23,6 +24,7 @@ with suppress(ImportError):
     from cryptography import x509
 
 VARIABLE = "vault_certificate_command"
+_MAX_SKEW_SECONDS = 60
 
 
 def sign_by_command(command: str, host: str, requests: Sequence[str], trusted: str) -> NodeCertificate | Refusal:
@@ -49,6 +51,7 @@ def sign_by_command(command: str, host: str, requests: Sequence[str], trusted: s
         try:
             content = decode_certificates(read_regular(certificate_file, MAX_BYTES))
             chain = parse_certificates(content.encode(), "VAULT_CERT_FILE")
+            _await_validity(chain)
             certificate = check_chain(chain, request.public_key(), trusted, required)
         except OSError as error:
             return Refusal(f"{VARIABLE} has left no usable VAULT_CERT_FILE: {explain(error)}.")
@@ -61,3 +64,10 @@ def sign_by_command(command: str, host: str, requests: Sequence[str], trusted: s
     if not (leaf.subject or leaf.extensions.get_extension_for_class(x509.SubjectAlternativeName).critical):
         return Refusal(f"{VARIABLE} must give the certificate a subject, such as CN={host}. The request has none.")
     return certificate
+
+
+def _await_validity(chain: Sequence[x509.Certificate]) -> None:
+    """A CA need not backdate a certificate, and its clock may be a little ahead."""
+    seconds = max((one.not_valid_before_utc.timestamp() for one in chain), default=0) - time.time()
+    if 0 < seconds <= _MAX_SKEW_SECONDS:
+        time.sleep(seconds + 1)
