@@ -12,7 +12,7 @@ import os
 import random
 import re
 import time
-from datetime import datetime
+from datetime import datetime, timedelta
 from types import SimpleNamespace
 
 import pytest
@@ -117,8 +117,10 @@ def test_the_bucket_has_the_size_of_the_last_plan(year, last_day):
     estate = year.estate
     newest = max(estate.list_snapshots())
     snapshot, manifest = (estate.s3.s3().head_object(Bucket=BUCKET, Key=key) for key in (newest, f"{newest}.json"))
-    # The story skips most backups. A real bucket has at least those that are still locked.
-    skipped = (snapshot["ObjectLockRetainUntilDate"] - estate.clock.now()) / (RPO / 2)
+    # The story skips most backups. A real bucket keeps each while it is locked, and then as an earlier version.
+    rules = estate.s3.s3().get_bucket_lifecycle_configuration(Bucket=BUCKET)["Rules"]
+    as_version = timedelta(max(rule.get("NoncurrentVersionExpiration", {}).get("NoncurrentDays", 0) for rule in rules))
+    skipped = (snapshot["ObjectLockRetainUntilDate"] - estate.clock.now() + as_version) / (RPO / 2)
     stored = estate.s3.count_bytes(BUCKET) + skipped * (snapshot["ContentLength"] + manifest["ContentLength"])
     assert planned / 1.25 <= stored <= planned * 1.25
 
