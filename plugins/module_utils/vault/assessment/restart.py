@@ -5,13 +5,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
 
 from ...vault_api.pods.next_start import PodStart
 from ..node.check_results import FAILED, PASSED
 from ..node.start.check import NodeStart
 from .estate import ALL, FAILS, NONE, SURVIVES, UNKNOWN, Estate, Finding, Verdict
 from .facts import Unknown
+from .hosts import Host
 from .recovery import list_present_keys
 
 _ADVICE = "Restart no node before you have followed the runbook docs/runbooks/alerts/vault-would-not-start.md."
@@ -29,10 +31,10 @@ def restart_all(estate: Estate) -> Verdict:
         why = "No node was checked. That needs the inventory group vault, root, and a systemd unit."
         return Verdict(UNKNOWN, UNKNOWN, why, estate.fixes.assess_sites())
     # The data of a stopped server may name earlier voters.
-    voters = next((start["voters"] for host, start in hosts if host.node_id), [])
+    voters = dict.fromkeys(next((start["voters"] for host, start in hosts if host.node_id), []), "")
     if not isinstance(cluster.voters, Unknown):
-        voters = [elector.id for elector in cluster.voters.electors if elector.is_voter] or voters
-    results = {start["node_id"]: start["result"] for _host, start in hosts if _counts(start, voters)}
+        voters = {elector.id: elector.host for elector in cluster.voters.electors if elector.is_voter} or voters
+    results = {voter: start["result"] for host, start in hosts if (voter := _find_voter(host, start, voters))}
     passed, failed = (list(results.values()).count(result) for result in (PASSED, FAILED))
     quorum = len(voters) // 2 + 1
     causes = [f"{host.name}: {start['detail']}" for host, start in hosts if start["result"] != PASSED]
@@ -46,9 +48,16 @@ def restart_all(estate: Estate) -> Verdict:
     return Verdict(UNKNOWN, UNKNOWN, why if voters else " ".join(["The voters are not known.", *causes]))
 
 
-def _counts(start: NodeStart, voters: list[str]) -> bool:
-    """A voter that has lost its data would start, but could not vote."""
-    return start["node_id"] in voters and (start["result"] != PASSED or bool(start["voters"]))
+def _find_voter(host: Host, start: NodeStart, voters: Mapping[str, str]) -> str:
+    """Return the ID for which a check counts, or "". `voters` has the host of each ID."""
+    if start["node_id"] in voters:
+        # A voter that has lost its data would start, but could not vote.
+        return start["node_id"] if start["result"] != PASSED or start["voters"] else ""
+    if start["result"] != FAILED:
+        return ""
+    # Broken files hide the node's ID, or have another one.
+    known = host if host.node_id in voters else replace(host, node_id="")
+    return next((voter for voter, name in voters.items() if known.runs_peer(voter, name)), "")
 
 
 def _restart_pods(start: PodStart, storage: str) -> Verdict:

@@ -141,23 +141,27 @@ def check_start(run: Runner, service: str, scope: Scope | None = None) -> Outcom
 
 def describe_node(run: Runner, service: str) -> NodeStart:
     """Check the start after a reboot."""
-    outcome, place = check_start(run, service), read_membership(service)
+    outcome, place = check_start(run, service), read_membership(run, service)
     return NodeStart(result=outcome.result, detail=outcome.detail, node_id=place.node_id, voters=list(place.voters))
 
 
-def read_membership(service: str) -> Membership:
-    """Return the place of a node in its cluster, as far as it can be read."""
+def read_membership(run: Runner, service: str) -> Membership:
+    """Return the place of a node, as far as it can be read. If its files are broken, its server still has the data."""
+    node_id, data_path = "", ""
     with suppress(*UNREADABLE):
-        return _read_membership(read_start(service))
-    return Membership()
+        node_id, data_path, *_rest = read_start(service).identity
+    with suppress(*UNREADABLE):
+        data_path = find_data_directory(find_server(Systemd(run).find(service).main_pid, port=0)) or data_path
+    with suppress(*UNREADABLE):
+        return _read_membership(node_id, data_path)
+    return Membership(node_id)
 
 
-def _read_membership(start: NextStart) -> Membership:
-    identity = start.identity
-    database = Path(os.path.realpath(identity.data_path), DATABASE)
-    peers = read_peers(database)[1] if identity.data_path and database.exists() else []
+def _read_membership(node_id: str, data_path: str) -> Membership:
+    database = Path(os.path.realpath(data_path), DATABASE)
+    peers = read_peers(database)[1] if data_path and database.exists() else []
     voters = [peer["id"] for peer in peers if not peer["non_voter"]]
-    return Membership(identity.node_id, tuple(sorted(peer["id"] for peer in peers)), tuple(sorted(voters)))
+    return Membership(node_id, tuple(sorted(peer["id"] for peer in peers)), tuple(sorted(voters)))
 
 
 def _try_start(systemd: Systemd, start: NextStart, scope: Scope) -> tuple[str, str]:
@@ -186,7 +190,7 @@ def _read_own_entries(start: NextStart, running: ServerProcess | None) -> dict[b
         raise StartError(f"The server has its data in {in_use}, but the files on the disk name another place.")
     if not start.identity.data_path or not os.path.exists(f"{path}/{DATABASE}"):
         return {}
-    node_id, members, _voters = _read_membership(start)
+    node_id, members, _voters = _read_membership(start.identity.node_id, path)
     if running and members and node_id not in members:
         raise StartError(f"The node ID {node_id} is not among those of the cluster, {', '.join(members)}.")
     with open_directory(path) as directory, directory.read(DATABASE) as file:

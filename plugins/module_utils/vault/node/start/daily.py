@@ -34,7 +34,7 @@ def run_check(
     """
     # A reboot deletes this file, and may have changed anything.
     state_file = f"/run/custodes-start-check-{service}.json"
-    membership = read_membership(service)
+    membership = read_membership(run, service)
     if if_due:
         is_written = not metrics_file or os.path.exists(metrics_file)
         if is_written and _is_current(state_file, _take_fingerprint(run, service, membership)):
@@ -50,10 +50,12 @@ def run_check(
 
 def render_metrics(outcome: Outcome, membership: Membership, labels: Mapping[str, str], now: float) -> str:
     """Return the content of the metrics file."""
+    # Broken files hide the node's ID, and must not keep it from counting against the quorum.
+    may_vote = outcome.result == FAILED and bool(membership.voters) and membership.node_id not in membership.members
     gauges = [
         ("passed", "Whether the check has shown that the server would start again.", outcome.result == PASSED),
         ("failed", "Whether the check has shown that the server would not start again.", outcome.result == FAILED),
-        ("is_voter", "Whether this node votes.", membership.node_id in membership.voters),
+        ("is_voter", "Whether this node votes.", may_vote or membership.node_id in membership.voters),
         ("voters", "Number of voters in this node's data.", len(membership.voters)),
         ("timestamp_seconds", "Time of the last check.", now),
     ]

@@ -8,15 +8,21 @@ from types import SimpleNamespace
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import Completed
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment import restart
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.facts import Unknown
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.facts import (
+    Elector,
+    Unknown,
+    Voters,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.hosts import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.start import (
     check,
     daily,
+    failover,
     on_disk,
     second_server,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.start.trial import Success
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.database import Member, write_entries
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.configuration import Configuration
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.next_start import inspect_start
 
@@ -94,7 +100,7 @@ def test_the_timer_checks_daily_after_a_change_and_after_a_failure(units, monkey
     sleep = lambda seconds: setattr(clock, "now", clock.now + seconds)  # noqa: E731
     monkeypatch.setattr(daily, "time", SimpleNamespace(time=lambda: clock.now, sleep=sleep))
     monkeypatch.setattr(daily, "check_start", lambda *_arguments: check.Outcome(results[-1], ""))
-    monkeypatch.setattr(daily, "read_membership", lambda _service: check.Membership("c", ("a", "b", "c"), ("c",)))
+    monkeypatch.setattr(daily, "read_membership", lambda *_service: check.Membership("c", ("a", "b", "c"), ("c",)))
     monkeypatch.setattr(daily, "write_json", states.__setitem__)
     monkeypatch.setattr(daily, "read_own_json", states.__getitem__)
 
@@ -141,3 +147,39 @@ def test_pods_need_their_secrets_and_a_disk(claims, existing, verdict):
     )
     cluster = SimpleNamespace(storage="raft", pods=SimpleNamespace(start=inspect_start(kubectl, "vault")))
     assert restart.restart_all(SimpleNamespace(cluster=cluster)).verdict == verdict
+
+
+def test_a_node_with_a_broken_configuration_counts_against_the_quorum(units, monkeypatch):
+    with (units / "vault.db").open("wb") as file:
+        write_entries({b"core/keyring": b"1"}, Member("a", "a:8201"), file)
+    (units / "server.hcl").write_text("storage {")
+    monkeypatch.setattr(check, "find_server", lambda *_pid, **_port: None)
+    monkeypatch.setattr(check, "find_data_directory", lambda _server: str(units))
+    outcome = check.check_start(run, "vault", RESTART)
+    metrics = daily.render_metrics(outcome, check.read_membership(run, "vault"), {}, 0).splitlines()
+    assert {f"vault_start_check_{name} 1" for name in ("failed", "is_voter", "voters")} <= set(metrics)
+
+
+@pytest.mark.parametrize("node_id", ["", "typo"])
+def test_all_nodes_fail_although_their_files_hide_their_ids(node_id):
+    start = {"result": "failed", "detail": "", "node_id": node_id, "voters": []}
+    hosts = [Host(name, node_id, start=start) for name in "abc"]
+    voters = Voters([*"abc"], electors=[Elector(f"id-{name}", name, True) for name in "abc"])
+    estate = SimpleNamespace(cluster=SimpleNamespace(storage="raft", pods=None, voters=voters), hosts=hosts)
+    assert restart.restart_all(estate).verdict == "fails"
+
+
+@pytest.mark.parametrize(
+    ("seal", "key_id", "result"),
+    [
+        ('seal "static" { current_key_id = "one" current_key = "env://KEY" }', "one", "passed"),
+        ('seal "static" { current_key_id = "one" current_key = "env://KEY" }', "two", "failed"),
+        ('seal "awskms" { kms_key_id = "arn:aws:kms:r:1:key/one" }', "arn:aws:kms:r:1:key/two", "not checked"),
+        ("", "one", "failed"),
+    ],
+)
+def test_a_standby_compares_its_key_with_that_of_an_encrypted_snapshot(units, monkeypatch, seal, key_id, result):
+    (units / "server.hcl").write_text(f'storage "raft" {{ path = "/srv/real" }}\n{seal}\n')
+    monkeypatch.setattr(failover, "check_start", lambda *_arguments: check.Outcome("passed", "Started."))
+    found = failover.check_standby(run, "vault", {"name": "a.snap", "encrypted": True, "key_id": key_id})
+    assert found["result"] == result, found
