@@ -25,6 +25,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.failover.progress import FailoverRun
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.failover.refusals import (
     find_fence_risks,
+    find_seal_risks,
     list_unfenced,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.failover.sites import Member
@@ -330,3 +331,23 @@ def test_the_hosts_are_inspected_again_after_every_prompt(changes, prompt):
 )
 def test_a_handover_rolls_back_until_the_last_snapshot_is_verified(fails_at, expected):
     assert walk(Sites("Vault").plan(), fails_at).endswith(f"{fails_at} {expected}")
+
+
+NO_KEY = "A second server has failed: [WARN] failed to unseal core: permission denied"
+EXPIRED = "The certificate in /etc/seal/tls.pem is valid only from 2020 to 2021"
+
+
+@pytest.mark.parametrize(
+    ("details", "names"),
+    [
+        ([NO_KEY], ["seal_key:b1"]),
+        ([NO_KEY, NO_KEY], ["wrong_seal_key"] * 2),
+        ([NO_KEY, EXPIRED], ["seal_key:b1", "seal_key:b2"]),
+        ([EXPIRED, EXPIRED], ["seal_key:b1", "seal_key:b2"]),
+    ],
+)
+def test_only_a_seal_that_no_host_can_use_refuses_a_failover(sites, details, names):
+    for name, detail in zip(B, details, strict=False):
+        sites.report([name], seal={"result": "failed", "detail": detail})
+    view = View(list(sites.members.values()), "b", (), {})
+    assert [risk.name for risk in find_seal_risks(view, sites.plan().case)] == names

@@ -5,9 +5,11 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator
 
 from ....report.commands import format_option
+from ....report.model import Fix
 from ....report.risks import Risk
 from ....vault_api.sites.record import GROUPS
 from ...node.check_results import FAILED
@@ -15,6 +17,8 @@ from .cases import AlreadyActive, Case, HandOver, RestoreStaged, promotes_copy
 from .sites import Member, Sites, list_names, name_site
 
 RUNBOOK = "See the runbook vault-site-lost.md."
+_SEAL_FAILURE = re.compile(r"(?i)failed to unseal|configuring seal|seal configuration|KMS does not|was sealed with")
+"""In a failed check of the start. No other cause refuses a failover, because it may not matter in a disaster."""
 
 
 def find_problems(sites: Sites, case: Case, *, has_other_snapshot: bool) -> list[str]:
@@ -202,8 +206,12 @@ def list_unfenced(sites: Sites) -> list[str]:
 def find_seal_risks(sites: Sites, case: Case) -> Iterator[Risk]:
     """Yield a risk for each host that is to become active, and would not start or unseal."""
     members = () if isinstance(case, AlreadyActive) else sites.target
-    failing = [member for member in members if member.report["seal"]["result"] == FAILED]
-    for member in failing:
-        name = "wrong_seal_key" if len(failing) == len(members) else f"seal_key:{member.name}"
-        detail = member.report["seal"]["detail"].rstrip(".")
-        yield Risk(name, f"{member.name} would not start, or cannot use the seal key: {detail}.")
+    checks = {member.name: member.report["seal"] for member in members}
+    failures = {host: check["detail"].rstrip(".") for host, check in checks.items() if check["result"] == FAILED}
+    lacking = [host for host, detail in failures.items() if _SEAL_FAILURE.search(detail)]
+    for host, detail in failures.items():
+        name = "wrong_seal_key" if len(lacking) == len(members) else f"seal_key:{host}"
+        if host in lacking:
+            yield Risk(name, f"{host} cannot use the seal key: {detail}.")
+        else:
+            yield Risk(name, f"{host} would not start: {detail}.", Fix("Remove that cause."))
