@@ -72,7 +72,7 @@ LIVING = [{"url": OLD_URL, "cluster_id": "prod"}]
 def answer(host="a", **changes):
     facts = {"state": "blank", "evidence": "", "problems": [], "machine": "x86_64", "addresses": [IP], "ip": IP}
     facts |= {"resolved": {"a": [], "b": []}, "free_bytes": 2**40, "secret_files": [], "large_files": ["saved"]}
-    facts |= {"has_firewall": False, "has_nft": True}
+    facts |= {"has_firewall": False, "has_nft": True, "has_log_mount": False}
     report = {"survey": facts, "origin_responses": [], "given_secrets": ["key"], "chain": "", "root": "", "ca": ""}
     for name, value in changes.items():
         (report if name in report else facts)[name] = value

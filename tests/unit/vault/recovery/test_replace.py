@@ -49,7 +49,7 @@ class Cluster:
         self.peers = {"a": "a:8201", "b": "b:8201", "c": "c:8201"}
         self.healthy, self.node_ids = {"a", "b"}, {"a": "a", "b": "b"}
         self.new, self.state, self.id, self.version, self.today = "new", "blank", "prod", "2.0.1", SERVER
-        self.saved, self.plan = SERVER, {}
+        self.saved, self.plan, self.facts = SERVER, {}, {}
         self.has_leader = self.may_remove = self.reaches_leader = True
         self.applied, self.returning, self.takeover_problem, self.other_holder = 9, set(), "", None
         self.seal, self.shares, self.responding = "awskms", [], set()
@@ -106,7 +106,8 @@ class Cluster:
         answers = []
         for host in hosts:
             state = self.state if host.name == self.new else "running"
-            answers.append(answer(host.name, state=state, has_data="start" in self.changes, resolved={self.new: []}))
+            facts = {"has_data": "start" in self.changes, "resolved": {self.new: []}, **self.facts}
+            answers.append(answer(host.name, state=state, **facts))
             answers.append({"item": {"host": host.name}, "host": {"server": {"node_id": self.node_ids.get(host.name)}}})
         rebuild, kit = RebuildRun({"a": self.saved}), survey.Kit("prod", {}, has_second_site=False)
         settings, progress = survey.accept_hosts(settings, kit, rebuild, answers, {self.new: {}})
@@ -275,3 +276,9 @@ def test_the_plan_shows_which_lost_peer_still_responds(cluster, responding):
     assert cluster.run(check=True) == ""
     removals = [line for line in "\n".join(cluster.shown).splitlines() if "REMOVE" in line]
     assert ["STILL RESPONDS" in line for line in removals] == [bool(responding), False]
+
+
+def test_a_host_that_could_not_install_the_leaders_snapshot_is_refused(cluster):
+    cluster.facts = {"has_log_mount": True}
+    assert "raft/ is on a mount of its own" in cluster.run(typed="yes")
+    assert cluster.changes == []

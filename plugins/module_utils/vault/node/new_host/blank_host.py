@@ -28,7 +28,7 @@ from ....base.host.systemd import Systemd
 from ....base.waiting import attempts
 from ....net.addresses import resolve_name
 from ....proc.network import list_tcp_sockets
-from .. import firewall
+from .. import firewall, log_directory
 from ..own_addresses import list_own_addresses
 from ..raft_data import UPLOAD_DIRECTORY
 from ..server.install import Installer, has_checksum
@@ -83,6 +83,7 @@ class Survey(TypedDict):
         free_bytes: the least free space for the uploads, the large files and the data.
         secret_files, large_files: the paths and the checksums of those files that the host has.
         has_firewall, has_nft: whether the host filters incoming packets, and has the program nft.
+        has_log_mount: whether the directory raft/ of its data is on a mount of its own.
         notes: sentences for the plan, about further changes that this host needs.
     """
 
@@ -100,6 +101,7 @@ class Survey(TypedDict):
     large_files: list[str]
     has_firewall: bool
     has_nft: bool
+    has_log_mount: bool
     notes: list[str]
 
 
@@ -117,6 +119,7 @@ def survey(footprint: Footprint, recovery_id: str, address: str, names: Sequence
         "notes": list(_iter_notes(state, footprint)),
         "has_firewall": firewall.has_own_firewall(run_program),
         "has_nft": bool(firewall.find_nft()),
+        "has_log_mount": any(log_directory.read_own_space(path) is not None for path in footprint["data_paths"]),
         "machine": platform.machine(),
         "hostname": socket.gethostname(),
         "addresses": addresses,

@@ -45,6 +45,11 @@ def choose_server(context: Context) -> None:
     _follow_leader(context, capture)
     rebuild.plans = {progress.host: plan_servers(rebuild, is_seal_lost=False)[progress.host]}
     rebuild.reports = {progress.host: rebuild.reports[progress.host]}
+    if rebuild.installs and rebuild.reports[progress.host]["survey"]["has_log_mount"]:
+        raise RecoveryError(
+            f"Cannot join {progress.host}: its directory raft/ is on a mount of its own, from which the server cannot "
+            "install the leader's snapshot. Put raft/ on the mount of the data directory."
+        )
     if questions.signs_certificate(context) and not rebuild.own_pki:
         raise RecoveryError(
             f"Cannot join {progress.host} without a certificate that the clients trust, because it can become the "
