@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import base64
 import json
+import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
@@ -43,11 +44,13 @@ def send_objects(kubectl: Kubectl, objects: Sequence[Mapping[str, Any]], *comman
 def _request(kubectl: Kubectl, *command: str, stdin: str = "") -> list[Object]:
     """Return the objects of the response."""
     text = kubectl.run(*command, "--output=json", stdin=stdin, timeout=120, is_secret=True)
+    # Unlike get and apply, create prints several objects as one indented document each.
+    documents = filter(str.strip, re.split(r"(?<=\n})\n(?={)", text))
     try:
-        response = load_json(text, dict, max_bytes=2**24) if text.strip() else {"items": []}
+        responses = [load_json(document, dict, max_bytes=2**24) for document in documents]
     except DataError as error:
         raise kubectl.make_error(command, f"the response is not valid, because {error}") from None
-    return list(response.get("items", [response]))
+    return [one for response in responses for one in response.get("items", [response])]
 
 
 def _encode(secret: Mapping[str, Any]) -> Object:
