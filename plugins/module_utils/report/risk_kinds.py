@@ -89,7 +89,7 @@ BY_JOB = {
     "Backups": (
         Kind(
             "new_kit",
-            "The copies of the cluster's existing recovery kit get no further update.",
+            "The copies of the cluster's existing recovery kit get no further update, and their logins end.",
             "Run this with that kit's password, or with a copy of it in vault_kit_directory.",
             subject="KIT",
         ),

@@ -144,9 +144,14 @@ def _read_secrets(task_vars: Mapping[str, Any]) -> Mapping[str, Any]:
 
 
 def read_newer(path: Path, published: Published) -> dict[str, bytes] | None:
-    """Return the newest content, unless the copy has that or a later one. Raises FileError."""
-    own = read_edition(path).revision
-    newest = max(published.revisions, default=None)
+    """Return the newest content, unless the copy has that or one that follows from it. Raises FileError."""
+    edition = read_edition(path)
+    own, newest = edition.revision, max(published.revisions, default=None)
+    if own and newest and newest < own and newest.name not in edition.revisions:
+        raise FileError(
+            f"This copy was updated without the kit's content of {format_time(newest.time)}, so it may lack logins. "
+            "Use another copy, or run protect_vault with a new directory."
+        )
     is_needed = newest and (
         own is None or newest > own or (newest == own and directory.read_marker(path).get("is_partial"))
     )
@@ -169,12 +174,18 @@ def _install(task: Task, path: Path, files: sealing.Files, *, may_go_on: bool) -
         risk = Risk(f"new_collection:{marker['collection'][:12]}", text)
         # A plan would run that code too.
         replace(task.consent, is_plan=False, report=lambda _remark: None).require(risk)
-    before = read_public_variables(path)
+    before, edited = read_public_variables(path), directory.list_edited(path, changes)
     directory.install_content(path, files)
     revision = Revision.parse(marker["revisions"][-1])
     subjects = [subject for end, subject in _SUBJECTS.items() if any(name.endswith(end) for name in changes)]
     when = format_time(revision.time if revision else 0)
     text = f"This copy has fetched the kit's content of {when}. It changes {', '.join(subjects) or 'only its page'}."
+    if edited:
+        # The operator may have entered other hosts there.
+        raise ConfigError(
+            f"{text} That has replaced your changes of {', '.join(edited)}, which are now in "
+            f"{path / directory.EDITED}. Repeat those that you need, and run the command again."
+        )
     reloads = may_go_on and "custodes.security_dr._kit" in constants.VARIABLE_PLUGINS_ENABLED
     if not reloads or {"collections", _CONFIG}.intersection(changes):
         raise ConfigError(f"{text} Nothing else was changed. Run the same command again.")

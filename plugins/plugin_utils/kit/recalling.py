@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Let protect_vault begin with the cluster's newest kit, in whatever directory it runs."""
+"""Let protect_vault and a takeover begin with the cluster's newest kit, in whatever directory they run."""
 
 from __future__ import annotations
 
@@ -17,6 +17,7 @@ from ...module_utils.vault.catalog.kit_content import Revision
 from ...module_utils.vault.kit import directory, sealing
 from ...module_utils.vault.kit.location import read_cluster_name
 from ...module_utils.vault.kit.published import Published
+from ...module_utils.vault.kit.secrets import recall_key, recall_password
 from ...module_utils.vault.kit.staleness import check_staleness
 from ...module_utils.vault.kit.stores import list_stores
 from ...module_utils.vault.protection.for_kit import in_vault
@@ -31,7 +32,7 @@ from ...module_utils.vault_api.nodes.health import read_health
 from . import new_password, publishing, this_run
 from .current_kit import CurrentKit
 from .fetching import add_given_key, read_newer
-from .files import read_kit_hosts, read_kit_without_secrets
+from .files import read_kit_hosts, read_kit_without_secrets, read_secrets
 from .locked_kit import read_agent_settings, read_edition
 
 _NAME = "vault_snapshot_name"
@@ -71,6 +72,16 @@ def recall_kit(kit: CurrentKit, run: Run, admin: VaultClient, cluster_id: str) -
     return recalled or run
 
 
+def catch_up(kit: CurrentKit, password: str) -> None:
+    """Update a kit that a takeover is not inside of. If that fails, the stores refuse the takeover's content."""
+    with suppress(FileError):
+        secrets = read_secrets(kit.path, kit.open_cipher(password))
+        if not kit.is_inside and recall_key(secrets) and recall_password(secrets) == password.strip():
+            published = Published(list_stores(kit.read(password)["variables"]), recall_key(secrets))
+            if files := read_newer(kit.path, published):
+                directory.install_content(kit.path, directory.omit_collection(files))
+
+
 def _recall(kit: CurrentKit, run: Run, entry: in_vault.Entry | None, exists: bool) -> Run | None:
     """Return None if the operator has chosen a new kit."""
     password, key, files = run.settings.kit_password, "", None
@@ -105,8 +116,8 @@ def _recall(kit: CurrentKit, run: Run, entry: in_vault.Entry | None, exists: boo
 
 
 def _require_new_kit(run: Run, subject: str, reason: str) -> None:
-    text = f"This cluster already has a recovery kit. {reason} The copies of that kit would get no further update."
-    run.require(Risk(f"new_kit:{subject}", text))
+    harm = "The copies of that kit would get no further update, and their logins would end."
+    run.require(Risk(f"new_kit:{subject}", f"This cluster already has a recovery kit. {reason} {harm}"))
 
 
 def _has_agent(run: Run) -> bool:
@@ -132,8 +143,7 @@ def _may_be_copy(run: Run, files: sealing.Files) -> bool:
 def _install(kit: CurrentKit, run: Run, files: sealing.Files) -> None:
     if run.check_mode and not (kit.is_inside or kit.path.is_relative_to(this_run.DIRECTORY)):
         kit.path = this_run.DIRECTORY / "planned"
-    # This run replaces the collection with its own.
-    directory.install_content(kit.path, {name: files[name] for name in files if not name.startswith("collections/")})
+    directory.install_content(kit.path, directory.omit_collection(files))
     if kit.is_inside:
         raise ProtectionError("This copy of the kit has got a newer content from Vault. Run the same command again.")
 

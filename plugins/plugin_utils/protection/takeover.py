@@ -43,7 +43,7 @@ from ..door.task import Task
 from ..inputs.paths import controller_connection
 from ..inputs.ssh_hosts import allow_ssh
 from ..inputs.variables import read_set, render
-from ..kit import publishing, this_run
+from ..kit import publishing, recalling, this_run
 from ..kit.current_kit import CurrentKit
 from ..kit.files import read_kit_hosts
 from ..kit.locked_kit import read_edition, read_former_records
@@ -97,6 +97,7 @@ def _plan_hosts(task: Task, request: Mapping[str, Any]) -> dict[str, Any]:
         raise ProtectionError(takeover.Gap.KIT.value)
     if not (password := kit.find_password(request.get("kit_password") or "")):
         raise ProtectionError(takeover.Gap.PASSWORD.value)
+    recalling.catch_up(kit, password)
     keys = [request.get(name) or {} for name in ("store_credentials", "kit_store_credentials", FURTHER_CREDENTIALS)]
     work = takeover.plan_takeover(run, kit.read(password)["variables"], *keys)
     run_state.report(*work.remarks)

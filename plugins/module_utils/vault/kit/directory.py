@@ -180,6 +180,19 @@ def read_content(path: Path, *, only_small: bool = False) -> dict[str, bytes]:
     return files | {_CODE + name: data for name, data in collection.items()}
 
 
+def omit_collection(files: Mapping[str, bytes]) -> dict[str, bytes]:
+    """Return a result of `read_content` for a run that gives the kit its own collection."""
+    return {name: data for name, data in files.items() if not name.startswith(_CODE)}
+
+
+def list_edited(path: Path, names: Iterable[str]) -> list[str]:
+    """Return those of these files that the operator may adapt, and has. Raises FileError."""
+    recorded = read_marker(path)["files"]
+    with _explaining(f"Cannot read the recovery kit {path}", "Nothing was changed."):
+        contents = {name: _read(path / name) for name in sorted(_EDITABLE.intersection(names))}
+    return [name for name, data in contents.items() if data and hashlib.sha256(data).hexdigest() != recorded.get(name)]
+
+
 def install_content(path: Path, files: Mapping[str, bytes], *, check_mode: bool = False) -> list[str]:
     """Give a kit or an empty directory an authentic result of `read_content`. Return the names of the changed files.
 

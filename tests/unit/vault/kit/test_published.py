@@ -31,8 +31,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.con
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.servers import SavedServers, read_servers
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import filesystem
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit import fetching, this_run
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.files import read_kit_hosts
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit import fetching, recalling, this_run
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.files import read_kit, read_kit_hosts
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.locked_kit import check_kit, read_edition
 from lab.stores import open_store, spec
 from unit.closed_port import CLOSED
@@ -197,6 +197,30 @@ def test_a_copy_that_could_not_fetch_does_not_replace_the_newest_content(team):
     request = {"name": later, "token": "stale", "known": [team.first, later]}
     assert "has not fetched" in put_everywhere([spec(team.store)], request)[1][0]
     assert team.fetch() == (["second"], [])
+
+
+def test_a_copy_that_was_updated_without_the_newest_content_is_old(team):
+    team.protect("second")
+    record = Path(team.store["path"], "kit-record.snap.json")
+    before = record.read_bytes()
+    delete(team, team.protect("fork", kit=team.safe, days_ago=-1))
+    record.write_bytes(before)
+    assert team.fetch() == (["fork"], ["old_kit"])
+
+
+def test_a_takeover_beside_an_old_directory_begins_with_the_newest_content(team):
+    newest = team.protect("second")
+    kit = SimpleNamespace(path=team.safe, is_inside=False, open_cipher=lambda _password: PlainCipher())
+    kit.read = lambda _password: read_kit(team.safe, PlainCipher())
+    recalling.catch_up(kit, PlainCipher().password)
+    assert (list(read_kit_hosts(team.safe)), read_edition(team.safe).revisions[-1]) == (["second"], newest)
+
+
+def test_a_run_does_not_go_on_with_other_hosts_than_the_operator_has_entered(team):
+    team.protect("second")
+    plant(team.safe, {INVENTORY: "vault: {hosts: {mine: {}}}"})
+    with pytest.raises(ConfigError, match=r"your changes of inventory\.yml, which are now in .*/edited"):
+        team.fetch()
 
 
 def test_an_agent_stores_a_content_that_a_job_gets_in_parts(team, tmp_path):
