@@ -10,8 +10,7 @@
     - name: Fetch the kit's newest content from the store
       custodes.security_dr._call:
         on_controller: kit.fetching.fetch
-      register: __kit_fetched
 
-    - name: Read the kit's new inventory
+    # Ansible ignores a condition on this task.
+    - name: Read the kit's inventory again
       ansible.builtin.meta: refresh_inventory
-      when: __kit_fetched is changed

@@ -64,18 +64,19 @@ def _lend_login(part: RunningPart, step: Step, _outcome: Json) -> None:
     settings = part.settings
     # The rollback timer of each host starts with its own injection.
     duration = settings.rollback_after + 2 * settings.fault_wait * len(settings.list_fault_hosts(part.name))
-    _call_lender(part, step, "lend", {"password": settings.lent_password, "duration": duration})
+    _call_lender(part, step, "monitoring.login.loan.lend", {"password": settings.lent_password, "duration": duration})
 
 
 def _revoke_login(part: RunningPart, step: Step, _outcome: Json) -> None:
-    _call_lender(part, step, "revoke", {})
+    _call_lender(part, step, "monitoring.login.loan.revoke", {})
 
 
 def _call_lender(part: RunningPart, step: Step, function: str, arguments: Json) -> None:
     """One Alertmanager is enough for the stop condition, and the login expires without a revocation too."""
-    result = part.calls.call(f"monitoring.login.loan.{function}", arguments, False)
+    result = part.calls.call(function, arguments, False)
     if result.get("failed"):
-        part.record({"deviations": [f"Cannot {function} the drill's login on {step.host}: {result.get('msg')}"]})
+        verb = function.rpartition(".")[2]
+        part.record({"deviations": [f"Cannot {verb} the drill's login on {step.host}: {result.get('msg')}"]})
 
 
 STEPS: StepTable = {

@@ -39,7 +39,7 @@ _DER_CERTIFICATE = re.compile(rb"\x30\x82..\x30(?:\x81.|\x82..)\xa0\x03\x02\x01"
 # RFC 7292: a sequence that begins with the version 3, and the object identifiers of PKCS #7 for its contents.
 _PKCS12 = re.compile(rb"\x30.{1,5}\x02\x01\x03\x30.{1,5}\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x07", re.DOTALL)
 _ENCRYPTED_DATA = bytes.fromhex("06092a864886f70d010706")
-# "-----BEGIN" in Base64, and the rest of that value, which may continue on further lines.
+# The start of a PEM block in Base64, and the rest of that value, which may continue on further lines.
 _ENCODED_PEM = re.compile(rb"LS0tLS1CRUdJT[A-Za-z0-9+/]*(?:\r?\n[ \t]*[A-Za-z0-9+/]+(?![^\r\n=]))*")
 
 

@@ -119,10 +119,10 @@ def find_nodes(
         listed = ", ".join(f"{name} has {node.url}" for name, node in nodes.items())
         raise ProtectionError(f"Several hosts have the same address: {listed}. Set vault_api_addr for each host.")
     if len(peers) > len(hosts):
-        problem = f"The cluster has {len(peers)} nodes, but the inventory has {len(hosts)} of them."
+        problem = f"The cluster has {len(peers)} nodes, but this run has reached {len(hosts)} of them."
         if not any(node.http_status == 200 for node in nodes.values()):
             raise ProtectionError(f"{problem} None of them is the leader, which takes the snapshots. Add the others.")
-        fix = Fix("Run protect_vault with an inventory of all nodes, or remove a lost node from the Raft peers.")
+        fix = Fix("Run protect_vault when it can reach all nodes. Remove only a lost node from the Raft peers.")
         if sum(peer["voter"] for peer in peers) > len(hosts):
             remarks.append(OpenPoint(f"{problem} While another node is the leader, no snapshot is taken.", fix))
         else:

@@ -53,7 +53,7 @@ class Retirement:
         for item, state in zip(kit.get(EXPOSED_KEYS, ()), states):
             if state:
                 exposed.append(item)
-                fix = Fix(f"Create a new key, run protect_vault with -e {KIT_KEY}=ask, and revoke the old key.")
+                fix = Fix(f"Revoke it. If the new kit has it too, first run protect_vault with -e {KIT_KEY}=ask.")
                 remarks.append(OpenPoint(f"The old kit's key for {next(iter(item))} {state}.", fix))
         variables = {name: value for name, value in {**kit, EXPOSED_KEYS: exposed}.items() if value}
         if self.is_changing and self.obstacle:
