@@ -569,7 +569,7 @@ situations:
       vault_snapshot_database_bytes: [100, 1001, 1000]
       'vault_snapshot_taken_timestamp_seconds{instance="host-2"}': now-300
       'vault_snapshot_database_bytes{instance="host-2"}': 5000
-      'vault_snapshot_data_free_bytes{instance="host-2"}': 3000
+      'vault_snapshot_data_free_bytes{instance="host-2"}': 50334648 # 48 MiB + 3000
 
   - alert: VaultRestoreTestSlow
     fault: A restore test takes 16 minutes

@@ -176,13 +176,13 @@ groups:
       description: The path has gained {{ $value | humanize }} leases within a day. Too many leases exhaust Vault's memory and disk.
       runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-leases-growing.md
   - alert: VaultDiskTooSmall
-    expr: vault_snapshot_data_free_bytes / on (cluster, vault) group_left () max by (cluster, vault) (vault_snapshot_database_bytes and security:vault_snapshot_newest:timestamp_seconds) < (3)
+    expr: clamp_min(vault_snapshot_data_free_bytes - 48 * 1024 * 1024, 0) / on (cluster, vault) group_left () max by (cluster, vault) (vault_snapshot_database_bytes and security:vault_snapshot_newest:timestamp_seconds) < (3)
     keep_firing_for: 10m
     labels:
       severity: warning
     annotations:
       summary: Vault's database is outgrowing the disk of {{ $labels.instance }}.
-      description: The free space is {{ $value | printf "%.2f" }} times the size of the database. A restore needs 3 times that size.
+      description: Apart from 48 MiB that the server reserves, the free space is {{ $value | printf "%.2f" }} times the size of the database. A restore needs 3 times that size.
       runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-leases-growing.md
   - alert: VaultPkiIssuerExpiring
     expr: vault_pki_issuer_usable_until_timestamp_seconds - time() < (30 * 86400)

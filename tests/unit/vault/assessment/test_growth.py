@@ -22,6 +22,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.planning.requirements import (
     FREE_SPACE_FACTOR,
+    get_needed_bytes,
 )
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.agent_results import collect_free_bytes
 from lab.situations import read_rules
@@ -108,6 +109,7 @@ def test_the_alerts_have_the_limits_of_the_findings():
     }
     assert {name: math.prod(map(int, THRESHOLD.search(rules[name])[1].split("*"))) for name in limits} == limits
     assert f"> {growth.MAX_LEASE_RATIO} *" in rules["VaultLeasesGrowing"]
+    assert f"- {get_needed_bytes(0) >> 20} * 1024 * 1024" in rules["VaultDiskTooSmall"]
 
 
 def test_a_node_that_was_not_inspected_has_unknown_free_space():

@@ -311,13 +311,15 @@ rules:
   - alert: VaultDiskTooSmall
     runbook: vault-leases-growing
     expr: >-
-      vault_snapshot_data_free_bytes / on (cluster, vault) group_left () max by (cluster, vault)
+      clamp_min(vault_snapshot_data_free_bytes - 48 * 1024 * 1024, 0) / on (cluster, vault) group_left () max by (cluster, vault)
       (vault_snapshot_database_bytes and security:vault_snapshot_newest:timestamp_seconds) < $threshold
     keep_firing_for: 10m
     labels: {severity: warning}
     annotations:
       summary: Vault's database is outgrowing the disk of {{ $labels.instance }}.
-      description: The free space is {{ $value | printf "%.2f" }} times the size of the database. A restore needs 3 times that size.
+      description: >-
+        Apart from 48 MiB that the server reserves, the free space is {{ $value | printf "%.2f" }} times the size of the database.
+        A restore needs 3 times that size.
     threshold: {type: number, default: 3, meaning: free space / database}
 
   - alert: VaultPkiIssuerExpiring
