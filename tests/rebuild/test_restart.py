@@ -68,7 +68,17 @@ OF_ANY_SEAL = {
     "data_of_root": f"chown root {DATA}/vault.db",
     "audit_log_of_root": f"chown root {AUDIT_LOG}",
     "data_disk_not_in_fstab": _DATA_DISK,
+    "pid_directory_on_tmpfs": f"install -d -o {SERVICE} /run/own; sed -i '1i pid_file = \"/run/own/pid\"' {CONFIG}; "
+    + drop_in("ReadWritePaths=-/run/own"),
+    # The resolver refuses a name with an empty label, and sends no query.
+    "sink_unresolved": f"sed -i '1i telemetry {{ dogstatsd_addr = \"gone..invalid:8125\" }}' {CONFIG}",
+    "peers_left_over": f"echo '[{{}},]' > {DATA}/raft/peers.json",
+    "required_program_deleted": "cp /bin/true /root/prepare; printf '%s\\n' '[Service]' Type=oneshot "
+    "RemainAfterExit=yes "
+    "ExecStart=/root/prepare > /etc/systemd/system/prepare.service; systemctl start prepare; rm /root/prepare; "
+    + drop_in("[Unit]", "Requires=prepare.service", "After=prepare.service"),
 }
+UNKNOWN_ON_OPENBAO = {"audit_edited": f"sed -i '/file_path/a elide_list_responses = \"true\"' {CONFIG}"}
 OF_AUTO_UNSEAL = {"seal_stanza_removed": f"sed -i '/^seal /,$d' {CONFIG}"}
 OF_SEAL = {
     "shamir": {},
@@ -90,6 +100,7 @@ systemctl stop {SERVICE}
 if [ -e /srv/disk ]; then umount {DATA} || true; rm -r {DATA}; mv /srv/disk {DATA}; fi
 rm -r /etc/secrets /etc/systemd/system
 tar -C / -xf /root/good.tar
+rm -f {DATA}/raft/peers.json
 chown -R {SERVICE} {DATA} {AUDIT_LOG}
 chmod 755 {PROGRAM}
 systemctl daemon-reload
@@ -130,7 +141,8 @@ _LEFT_OVER = (
 _HAS_GIVEN_UP = (
     f"systemctl is-system-running --wait > /dev/null; systemctl is-active -q {SERVICE} || echo ended; "
     f"journalctl -q _SYSTEMD_INVOCATION_ID=$(systemctl show -P InvocationID {SERVICE}) "
-    "| grep -E 'failed to unseal|failed to setup audit|seal migration mode|not initialized' || true"
+    "| grep -E 'failed to unseal|setup failed|failed to setup audit|peers.json|"
+    "seal migration mode|not initialized' || true"
 )
 
 
@@ -237,13 +249,14 @@ class Node(World):
 
 def draw(product, seal):
     """Return the damages of a product and a seal. Without LAB_EXTRA, they share the common ones."""
+    unknown = UNKNOWN_ON_OPENBAO if product == "openbao" else {}
     if named := os.environ.get("LAB_DAMAGES"):
-        return [name for name in named.split(",") if name in {**HARMLESS, **OF_ANY_SEAL, **OF_SEAL[seal]}]
+        return [name for name in named.split(",") if name in {**HARMLESS, **OF_ANY_SEAL, **OF_SEAL[seal], **unknown}]
     common = [name for name in (*HARMLESS, *OF_ANY_SEAL) if name != "nothing"]
     random.Random(SEED).shuffle(common)  # noqa: S311
     if os.environ.get("LAB_EXTRA") != "1":
         common = common[KINDS.index((product, seal)) :: len(KINDS)]
-    return ["nothing", *OF_SEAL[seal], *common]
+    return ["nothing", *OF_SEAL[seal], *common, *(unknown if seal == "transit" else ())]
 
 
 KINDS = [(product, seal) for product in ("openbao", "vault") for seal in OF_SEAL]
@@ -269,7 +282,10 @@ def test_the_verdict_equals_the_outcome_of_a_reboot(product, seal, monkeypatch):
             accepted, refused = node.check_as_a_standby()
             assert ("'passed'" in accepted, "'failed'" in refused) == (True, True), (accepted, refused)
         for name in draw(product, seal):
-            node.run(node.host, {**HARMLESS, **OF_ANY_SEAL, **OF_SEAL[seal]}[name])
+            if name in ("key_as_credential", *UNKNOWN_ON_OPENBAO):
+                # As the timer does after a restart, this records the settings with which the server has started.
+                node.run(node.host, _CHECK)
+            node.run(node.host, {**HARMLESS, **OF_ANY_SEAL, **OF_SEAL[seal], **UNKNOWN_ON_OPENBAO}[name])
             node.resume()
             with node.client() as ledger:
                 verdict = node.run(node.host, _CHECK)
@@ -278,7 +294,8 @@ def test_the_verdict_equals_the_outcome_of_a_reboot(product, seal, monkeypatch):
             assert not [secret for secret in node.withheld.values() if secret in verdict]
             serves = node.serves_after_a_reboot()
             print(f"{product} {seal} {name}: serves={serves}, {verdict}", flush=True)  # noqa: T201
-            if serves != (name in HARMLESS) or not verdict.startswith("passed" if serves else "failed"):
+            expected = "passed" if serves else "not checked" if name in UNKNOWN_ON_OPENBAO else "failed"
+            if serves != (name in HARMLESS) or not verdict.startswith(expected):
                 wrong.append((name, serves, verdict))
             node.repair()
     assert wrong == [], f"SEED={SEED}"

@@ -83,6 +83,8 @@ class RestoreTest:
         except CustodesError as error:
             raise ConfigError(f"{options.config}: {error}" if options.check_config else str(error)) from error
         out.write(json.dumps(report, sort_keys=True) + "\n" if options.json else format_report(report))
+        if options.last and not options.json and report and restore_test.has_server_changed(settings):
+            out.write("  The server's program or seal has changed since then, so a restore is no longer proven.\n")
         return Outcome(_read_remarks(report), report["problem"] or "").exit_code if options.run else OK
 
 

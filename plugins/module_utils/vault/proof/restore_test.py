@@ -61,6 +61,7 @@ from ..catalog.trials.proven import (
     COUNTS,
     RESTORE,
     RESTORE_TEST,
+    Servers,
     Trial,
     find_last_passed_test,
     list_own,
@@ -178,6 +179,15 @@ def read_last_report(settings: Settings) -> Report:
         return {}
     check_format(report, settings.state_file, STATE_FORMAT)
     return cast("Report", report)
+
+
+def has_server_changed(settings: Settings) -> bool:
+    """Return whether another program or seal on this node has ended the proof. False if that cannot be read."""
+    with suppress(CustodesError, OSError):
+        if settings.server:
+            history, today = read_history(settings.stores[0]), settings.server.describe()
+            return bool(judge_newest(history, 0, Servers()).proof and not judge_newest(history, 0, today).proof)
+    return False
 
 
 def clean(settings: Settings) -> None:

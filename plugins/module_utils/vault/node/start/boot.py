@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import glob
 import os
+import re
 from collections.abc import Iterator
 from pathlib import Path
 from typing import NamedTuple
@@ -18,6 +19,7 @@ from ..server.saved import is_within
 from ..server.surroundings import list_other_units
 from .on_disk import UNIT_DIRECTORIES, NextStart
 
+_REQUIRING = ("Requires", "Requisite", "BindsTo")
 _MOUNTS = {"filesystems": [{"target": str, "source": str, "fstype": str, "options": str}]}
 
 
@@ -35,18 +37,56 @@ def iter_boot_problems(run: Runner, start: NextStart) -> Iterator[Problem]:
     if state not in ("enabled", "alias") and not start.is_held:
         # Only another unit can start a static one.
         yield Problem(f"{unit} is {state or 'not enabled'}, so a boot does not start it.", state != "static")
-    for name in start.list_words("Requires", "Requisite", "BindsTo"):
-        if systemd.find(name).load_state in ("not-found", "masked"):
-            yield Problem(f"{unit} requires {name}, which is missing or masked.")
+    links = [path for directory in UNIT_DIRECTORIES for path in glob.glob(f"{directory}/{unit}.requires/*")]
+    yield from _iter_unit_problems(systemd, start, [*start.list_words(*_REQUIRING), *map(os.path.basename, links)])
     helpers = list_other_units(systemd.find(unit))
     if start.has_preparation:
         helpers.append("ExecStartPre")
-    for path in start.list_needed_files():
+    needed = dict.fromkeys(start.list_needed_files(), True)
+    # The server may be able to create the directory of a log.
+    logs = [
+        start.config.get_text("log_file"),
+        *(one.get("file_path", "") for one in start.config.audit_devices.values()),
+    ]
+    for files, is_certain in ((logs, False), ([*start.list_runtime_files(), *start.list_stream_files()], True)):
+        needed.update(dict.fromkeys(_iter_own_directories(start, files), is_certain))
+    for path, is_certain in needed.items():
         if is_in_memory(run, path) and not _has_boot_rule(path):
             advice = f" Only {' or '.join(helpers)} could create it again." if helpers else ""
-            yield Problem(f"A reboot deletes {path}, which is on a tmpfs.{advice}", not helpers)
+            yield Problem(f"A reboot deletes {path}, which is on a tmpfs.{advice}", is_certain and not helpers)
     if data := start.identity.data_path:
         yield from _iter_mount_problems(run, start, os.path.realpath(data))
+
+
+def _iter_own_directories(start: NextStart, files: list[str]) -> Iterator[str]:
+    """Yield the directories of these files, unless a mount or the unit provides them."""
+    for path in (os.path.dirname(file) for file in files if os.path.isabs(file)):
+        real = os.path.realpath(path)
+        is_managed = any(is_within(managed, real) for managed in start.managed_directories)
+        if not (is_managed or os.path.ismount(real) or path.startswith(("/dev/", "/proc/")) or _has_boot_rule(real)):
+            yield path
+
+
+def _iter_unit_problems(systemd: Systemd, start: NextStart, names: list[str]) -> Iterator[Problem]:
+    """The list of `names` grows by the services that they require."""
+    for name in names:
+        unit, subject = systemd.find(name), f"{start.service}.service requires {name}"
+        if unit.load_state in ("not-found", "masked"):
+            yield Problem(f"{subject}, which is missing or masked.")
+        elif unit.result not in ("", "success") or unit.load_state in ("bad-setting", "error"):
+            yield Problem(f"{subject}, which has failed.", is_certain=False)
+        elif name.endswith(".service") and (unit.is_stale or unit.file_state == "transient"):
+            yield Problem(f"{subject}, which is not on the disk as systemd has loaded it.", is_certain=False)
+        commands = "\n".join(map(unit.get, ("ExecStartPre", "ExecStart", "ExecStartPost")))
+        programs = re.findall(r"path=(/\S+) ; .* ; ignore_errors=no", commands)
+        missing = [path for path in programs if not os.access(path, os.X_OK)]
+        missing += [one.path for one in unit.list_environment_files() if not (one.is_optional or glob.glob(one.path))]
+        if missing:
+            # Otherwise the server's start does not wait for the result, or the unit has other files than this process.
+            is_certain = unit.get("Type") in ("oneshot", "notify", "forking") and name in start.list_words("After")
+            has_own_root = bool(unit.get("RootDirectory") or unit.get("RootImage"))
+            yield Problem(f"{subject}, which cannot use {', '.join(missing)}.", is_certain and not has_own_root)
+        names += [one for one in unit.list_words(*_REQUIRING) if one.endswith(".service") and one not in names]
 
 
 def is_in_memory(run: Runner, path: str) -> bool:

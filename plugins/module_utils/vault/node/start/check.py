@@ -36,7 +36,8 @@ from ..server.listeners import Listener, list_tcp_listeners
 from ..server.process import ServerProcess, find_data_directory, find_server
 from ..server.saved import is_within
 from .boot import Problem, find_existing, iter_boot_problems
-from .on_disk import OUTPUT_OPTIONS, NextStart, StartError, read_start
+from .left_out import iter_doubts, iter_unproven
+from .on_disk import NextStart, StartError, read_start
 from .second_server import NAME, find_obstacle, list_uncopied
 from .trial import MIGRATION, run_trial
 
@@ -111,6 +112,7 @@ def check_start(run: Runner, service: str, scope: Scope | None = None) -> Outcom
     start: NextStart | None = None
     problems: list[Problem] = []
     uncopied: list[str] = []
+    doubts: list[str] = []
     evidence, output, obstacle = "", "", ""
     try:
         start = read_start(service, scope.replacements)
@@ -124,6 +126,9 @@ def check_start(run: Runner, service: str, scope: Scope | None = None) -> Outcom
         evidence, output = _try_start(Systemd(run), start, scope)
         if evidence == MIGRATION and not scope.may_migrate:
             problems.append(Problem(MIGRATION))
+        doubts += iter_doubts(start)
+        if scope.reboots and not start.is_held:
+            doubts += iter_unproven(Systemd(run), start)
         if not start.identity.data_path:
             obstacle = "The check can try only the storage raft"
     except StartError as error:
@@ -131,11 +136,11 @@ def check_start(run: Runner, service: str, scope: Scope | None = None) -> Outcom
     except UNREADABLE as error:
         obstacle = f"Cannot check the start of {service}: {error}"
     sentences = [problem.text for problem in problems] or [evidence]
-    sentences += [obstacle, f"The check lacks {' and '.join(uncopied)}" if uncopied else ""]
+    sentences += [*doubts, obstacle, f"The check lacks {' and '.join(uncopied)}" if uncopied else ""]
     detail = " ".join(f"{_hide_secrets(sentence, start)}." for sentence in sentences if sentence)
     if any(problem.is_certain for problem in problems):
         return Outcome(FAILED, detail, has_failed=True)
-    result = NOT_CHECKED if problems or obstacle or uncopied else PASSED
+    result = NOT_CHECKED if problems or obstacle or uncopied or doubts else PASSED
     return Outcome(result, detail, bool(problems), ", ".join(dict.fromkeys(_UNKNOWN_OPTION.findall(output))))
 
 
@@ -199,14 +204,18 @@ def _read_own_entries(start: NextStart, running: ServerProcess | None) -> dict[b
 
 def _iter_outputs(start: NextStart, running: ServerProcess | None) -> Iterator[str]:
     """Yield the paths that the server writes, and that the second server does not use."""
-    files = [start.config.get_text(name) for name in OUTPUT_OPTIONS]
+    files = [start.config.get_text("log_file")]
     files += [device.get("file_path", "") for device in start.config.audit_devices.values()]
     files += list_audit_files(running) if running else []
     paths = [find_existing(file) for file in files if os.path.isabs(file) and not file.startswith("/dev/")]
     if data := start.identity.data_path:
         paths += [data, *filter(os.path.exists, (f"{data}/{DATABASE}", f"{data}/{LOG}"))]
     parents = {os.path.dirname(path) for path in start.managed_directories}
-    return (path for path in paths if path not in parents and not is_within(path, *start.managed_directories))
+    paths = [path for path in paths if path not in parents]
+    for file in start.list_runtime_files():
+        stays = os.path.isfile(file) and not is_within(os.path.realpath(file), "/run")
+        paths.append(file if stays else os.path.realpath(os.path.dirname(file)))
+    return (path for path in paths if not is_within(path, *start.managed_directories))
 
 
 def _check_certificate(start: NextStart, listener: Listener) -> None:

@@ -17,6 +17,7 @@ from ....base.host import textfile
 from ....base.host.commands import Runner
 from ....base.host.systemd import Systemd
 from ..check_results import FAILED, PASSED
+from ..raft_data import PEERS
 from .check import UNREADABLE, Membership, Outcome, check_start, read_membership
 from .on_disk import read_start
 
@@ -76,13 +77,15 @@ def _is_current(state_file: str, fingerprint: str) -> bool:
 
 
 def _take_fingerprint(run: Runner, service: str, membership: Membership) -> str:
-    """Return a text that changes with the content, the owner or the mode of each file that a start reads."""
+    """Return a text that changes with a restart, and with the content, owner or mode of each file that it reads."""
     facts: list[object] = [membership, Systemd(run).attempt("is-enabled", service).stdout]
+    facts.append(Systemd(run).find(service).invocation)
     paths = ["/etc/fstab"]
     try:
         start = read_start(service)
         paths += start.unit_files
         paths += start.list_needed_files()
+        paths.append(os.path.join(start.identity.data_path, PEERS))
     except UNREADABLE as error:
         facts.append(str(error))
     for path in paths:

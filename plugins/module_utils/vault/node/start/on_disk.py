@@ -153,6 +153,17 @@ class NextStart:
         """Return the files that the server opens with its own rights, except for credentials."""
         return [path for path in self._list_inputs() if path not in self._credentials.values()]
 
+    def list_runtime_files(self) -> list[str]:
+        """Return the PID file and the sockets. The server creates them, but not their directories."""
+        sockets = [one.options.get("address") for one in self.config.list_stanzas("listener") if one.type == "unix"]
+        paths = [str(path) for path in (self.config.get_text("pid_file"), *sockets) if path]
+        return [self.locate(path) for path in paths if not path.startswith("@")]
+
+    def list_stream_files(self) -> list[str]:
+        """Return the files that systemd opens for the server's output."""
+        values = [*self.list_values("StandardOutput")[-1:], *self.list_values("StandardError")[-1:]]
+        return [value.partition(":")[2] for value in values if ":/" in value]
+
     def list_needed_files(self) -> list[str]:
         """Return the files that the server or systemd reads for the start."""
         paths = [self.process.arguments[0], *self.environment_files, *self._credentials.values(), *self._list_inputs()]

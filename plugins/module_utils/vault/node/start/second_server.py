@@ -13,7 +13,7 @@ import re
 from collections.abc import Iterator, Sequence
 
 from ....formats import hcl
-from ....vault_api.configuration import SEAL_KEYWORDS, ConfigFile
+from ....vault_api.configuration import SEAL_KEYWORDS, WAL, ConfigFile
 from ..server.credentials import LOADED
 from ..server.texts import CLUSTER_STANZAS, expand_specifiers, format_config
 from .on_disk import OUTPUT_OPTIONS, NextStart
@@ -36,6 +36,7 @@ _UNSET = (
 )
 _LEFT_OUT_FLAGS = ("config", "log-file")
 _LEFT_OUT_STANZAS = (*CLUSTER_STANZAS, *OUTPUT_OPTIONS, "audit", "observations")
+_LEFT_OUT_OF_RAFT = ("retry_join", "non_voter", "log_store")
 _TELEMETRY_SINKS = ("statsite", "statsd", "dogstatsd", "circonus", "stackdriver")
 _ACCESS_TEST = (
     'while [ $# -gt 0 ]; do test -"$1" "$2" || '
@@ -115,15 +116,31 @@ def format_configs(start: NextStart, port: int) -> list[str]:
     return [*texts, f'listener "tcp" {{ {listener} }}\n']
 
 
+def iter_left_out(start: NextStart) -> Iterator[tuple[str, hcl.Node]]:
+    """Yield the name and the value of each setting that the second server lacks, except for the OUTPUT_OPTIONS."""
+    for item in (item for file in start.config.files for item in file.body.items):
+        keyword = item.keys[0].lower()
+        if _is_left_out(item) and keyword not in OUTPUT_OPTIONS:
+            yield " ".join([keyword, *item.keys[1:]]), item.value
+        elif keyword in ("storage", "backend", "telemetry"):
+            options = ((keys[0].lower(), node) for keys, node in hcl.walk(item.value))
+            yield from (one for one in options if one[0].startswith((*_LEFT_OUT_OF_RAFT, WAL, *_TELEMETRY_SINKS)))
+
+
+def _is_left_out(item: hcl.Item) -> bool:
+    keyword = item.keys[0].lower()
+    return keyword in _LEFT_OUT_STANZAS or (keyword == "plugin" and "".join(item.keys[1:2]).lower() != "kms")
+
+
 def _iter_items(file: ConfigFile) -> Iterator[hcl.Item]:
     for item in file.body.items:
         keyword, kind = item.keys[0].lower(), "".join(item.keys[1:2]).lower()
-        if keyword in _LEFT_OUT_STANZAS or (keyword == "plugin" and kind != "kms"):
+        if _is_left_out(item):
             continue
         if keyword in ("storage", "backend") and kind == "raft":
             # The write-ahead log would reserve 64 MiB in /run.
             own = {"path": f"{DIRECTORY}/data", "node_id": NAME, "raft_wal": "false"}
-            yield _change(item, own, "retry_join", "non_voter", "log_store")
+            yield _change(item, own, *_LEFT_OUT_OF_RAFT)
         elif keyword in ("storage", "backend"):
             yield hcl.Item(("storage", "inmem"), hcl.Body([], 0, 0))
         elif keyword == "listener" and kind == "unix":

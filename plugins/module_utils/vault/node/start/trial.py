@@ -150,7 +150,8 @@ def _explain_failure(systemd: Systemd, start: NextStart, output: str, refusal: s
     elif unit.active_state == "failed":
         reason = f"{output[-300:]} {systemd.read_last_run(_UNIT, 5)} ({unit.result})"
     else:
-        reason = output[-300:] or refusal or "A Condition of the unit is not met"
+        conditions = [f"{name}={value}" for _section, name, value in start.directives if name.startswith("Condition")]
+        reason = output[-300:] or refusal or f"A condition of the unit is not met: {' or '.join(conditions)}"
     return StartError(f"A second server has failed: {reason}")
 
 

@@ -1,0 +1,150 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What the second server leaves out never passes unseen. systemd, the resolver and that server are SIMULATED."""
+
+import socket
+import time
+from types import SimpleNamespace
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import Completed
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.start import (
+    boot,
+    check,
+    left_out,
+    on_disk,
+    trial,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import restore_test
+
+CONFIG = """
+storage "raft" { path = "HERE/data" node_id = "a" retry_join { leader_api_addr = "https://peer" } }
+telemetry { prometheus_retention_time = "1h" }
+audit "file" "main" { options { file_path = "HERE/audit.log" } }
+"""
+UNIT = """[Unit]
+Requires=network-online.target
+After=network-online.target prepare.service
+[Service]
+Type=notify
+ExecStart=/bin/vault server -config=HERE/server.hcl
+"""
+PREPARE = "Type=oneshot\nExecStart={ path=%s ; argv[]=prepare ; ignore_errors=no ; pid=0 }"
+PID = 'pid_file = "/run/by-hand/pid"'
+
+
+@pytest.fixture
+def node(tmp_path, monkeypatch):
+    state = SimpleNamespace(started=time.time() + 60, prepare=PREPARE % "/bin/sh", journal="", invocation="one")
+
+    def run(command, environment=None):
+        if command[:2] == ["systemctl", "show"]:
+            own = state.prepare if command[-1] == "prepare.service" else f"MainPID=7\nInvocationID={state.invocation}"
+            return Completed(0, f"Id={command[-1]}\nLoadState=loaded\n{own}\n")
+        return Completed(0, state.journal if command[0] == "journalctl" else "enabled")
+
+    def resolve(host, _port):
+        if host == "gone":
+            raise socket.gaierror(socket.EAI_NONAME, "unknown")
+
+    def judge(config=CONFIG, unit=""):
+        (tmp_path / "server.hcl").write_text(config.replace("HERE", str(tmp_path)))
+        (tmp_path / "vault.service").write_text((UNIT + unit).replace("HERE", str(tmp_path)))
+        state.outcome = check.check_start(run, "vault")
+        return state.outcome.result
+
+    (tmp_path / "data/raft").mkdir(parents=True)
+    monkeypatch.setattr(on_disk, "UNIT_DIRECTORIES", (str(tmp_path),))
+    monkeypatch.setattr(check, "_try_start", lambda *_arguments: ("Unsealed", ""))
+    monkeypatch.setattr(boot, "_iter_mount_problems", lambda *_arguments: [])
+    monkeypatch.setattr(boot, "is_in_memory", lambda _run, path: path.startswith("/run/"))
+    monkeypatch.setattr(left_out, "_RECORD", f"{tmp_path}/{{}}.json")
+    monkeypatch.setattr(left_out.Proc, "read_age", lambda _self, _pid: time.time() - state.started)
+    monkeypatch.setattr(left_out, "socket", SimpleNamespace(getaddrinfo=resolve))
+    state.judge = judge
+    return state
+
+
+@pytest.mark.parametrize(
+    ("config", "unit", "result", "cause"),
+    [
+        ("", "", "passed", "Unsealed"),
+        (PID, "", "failed", "/run/by-hand"),
+        (PID, "RuntimeDirectory=by-hand", "passed", ""),
+        ('listener "unix" { address = "/run/by-hand/api" }', "", "failed", "/run/by-hand"),
+        ('log_file = "/run/by-hand/log"', "", "not checked", "/run/by-hand"),
+        ('telemetry { dogstatsd_addr = "gone:8125" }', "", "failed", "dogstatsd_addr"),
+        ('telemetry { dogstatsd_addr = "here:8125" statsd_address = "gone:1" }', "", "passed", ""),
+        ('plugin "secret" "a" { command = "gone" }', "", "not checked", "is missing"),
+        (
+            'service_registration "consul" { tls_cert_file = "HERE/a" tls_key_file = "HERE/b" }',
+            "",
+            "not checked",
+            "pair",
+        ),
+        ("", "ExecStartPost=/bin/register", "not checked", "ExecStartPost"),
+        ("", "WatchdogSec=30", "not checked", "WatchdogSec"),
+        ("", "StandardOutput=append:HERE/gone/log", "not checked", "output"),
+    ],
+)
+def test_a_part_that_is_left_out_is_judged(node, config, unit, result, cause):
+    assert node.judge(CONFIG + config, unit) == result, node.outcome
+    assert cause in node.outcome.detail
+
+
+def test_only_the_settings_of_the_running_server_pass(node):
+    assert node.judge() == "passed"
+    node.started = 0
+    assert node.judge(f"ui = true\n{CONFIG}") == "passed"
+    assert node.judge(CONFIG.partition("audit")[0]) == "passed"
+    assert node.judge(CONFIG.replace("options {", 'options { elide_list_responses = "true"')) == "not checked"
+    assert "try audit file main," in node.outcome.detail
+    assert node.judge(CONFIG.replace("peer", "other")) == "not checked"
+    node.invocation = "two"
+    assert node.judge() == "not checked"
+
+
+def test_a_server_that_has_failed_to_unseal_proves_nothing(node):
+    node.journal = "core: post-unseal setup failed"
+    assert node.judge() == "not checked"
+    node.journal += "\ncore: post-unseal setup complete"
+    assert node.judge() == "passed"
+
+
+@pytest.mark.parametrize(("text", "result"), [("[{},]", "failed"), ('[{"id": "a"}]', "not checked")])
+def test_a_left_over_list_of_peers_never_passes(node, tmp_path, text, result):
+    (tmp_path / "data/raft/peers.json").write_text(text)
+    assert node.judge() == result
+    assert "peers.json" in node.outcome.detail
+
+
+@pytest.mark.parametrize(
+    ("properties", "result"),
+    [
+        (PREPARE % "/bin/sh", "passed"),
+        (PREPARE % "/gone", "failed"),
+        ((PREPARE % "/gone").replace("=no", "=yes"), "passed"),
+        ("Result=exit-code", "not checked"),
+        ("NeedDaemonReload=yes", "not checked"),
+    ],
+)
+def test_a_required_unit_must_be_able_to_start(node, properties, result):
+    node.prepare = properties
+    assert node.judge(unit="[Unit]\nRequires=prepare.service") == result, node.outcome
+
+
+def test_an_unmet_condition_is_named():
+    systemd = SimpleNamespace(read=lambda _name: SimpleNamespace(result="success", active_state="inactive"))
+    start = on_disk.NextStart("vault", [], [("[Unit]", "ConditionPathExists", "/gone")])
+    assert "ConditionPathExists=/gone" in str(trial._explain_failure(systemd, start, "", ""))
+
+
+@pytest.mark.parametrize(("mark", "has_changed"), [("old", False), ("new", True)])
+def test_the_last_report_knows_of_another_server(monkeypatch, mark, has_changed):
+    monkeypatch.setattr(restore_test, "read_history", lambda _store: {})
+    monkeypatch.setattr(
+        restore_test, "judge_newest", lambda _history, _since, today: SimpleNamespace(proof="new" not in today.marks)
+    )
+    server = SimpleNamespace(describe=lambda: restore_test.Servers(marks=[mark]))
+    assert restore_test.has_server_changed(SimpleNamespace(server=server, stores=[None])) == has_changed
