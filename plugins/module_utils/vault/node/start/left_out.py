@@ -9,7 +9,6 @@ import hashlib
 import os
 import socket
 import ssl
-import time
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
@@ -19,7 +18,6 @@ from ....base.errors import FileError
 from ....base.host.systemd import Systemd
 from ....base.untrusted import MAX_BYTES, load_json
 from ....formats import hcl
-from ....proc.procfs import Proc
 from ..raft_data import PEERS
 from .on_disk import NextStart, StartError
 from .second_server import iter_left_out
@@ -63,7 +61,7 @@ def iter_unproven(systemd: Systemd, start: NextStart) -> Iterator[str]:
     files = [read(file.name) for file in start.config.files for read in (os.stat, os.lstat)]
     if systemd.read_last_run(start.service, 200).rpartition("post-unseal setup ")[2].startswith("failed"):
         yield "The server's own last unseal has failed, as its journal shows"
-    elif unit.main_pid and max(one.st_ctime for one in files) < time.time() - Proc().read_age(str(unit.main_pid)):
+    elif unit.main_pid and max(int(one.st_ctime) for one in files) <= unit.get_time("ExecMainStartTimestamp"):
         write_json(record, {unit.invocation: list(hashes)})
     with suppress(FileNotFoundError, FileError):
         proven = read_own_json(record).get(unit.invocation, [])

@@ -41,7 +41,8 @@ def node(tmp_path, monkeypatch):
     def run(command, environment=None):
         if command[:2] == ["systemctl", "show"]:
             own = state.prepare if command[-1] == "prepare.service" else f"MainPID=7\nInvocationID={state.invocation}"
-            return Completed(0, f"Id={command[-1]}\nLoadState=loaded\n{own}\n")
+            started = time.strftime("ExecMainStartTimestamp=%a %Y-%m-%d %H:%M:%S UTC", time.gmtime(state.started))
+            return Completed(0, f"Id={command[-1]}\nLoadState=loaded\n{started}\n{own}\n")
         return Completed(0, state.journal if command[0] == "journalctl" else "enabled")
 
     def resolve(host, _port):
@@ -60,7 +61,6 @@ def node(tmp_path, monkeypatch):
     monkeypatch.setattr(boot, "_iter_mount_problems", lambda *_arguments: [])
     monkeypatch.setattr(boot, "is_in_memory", lambda _run, path: path.startswith("/run/"))
     monkeypatch.setattr(left_out, "_RECORD", f"{tmp_path}/{{}}.json")
-    monkeypatch.setattr(left_out.Proc, "read_age", lambda _self, _pid: time.time() - state.started)
     monkeypatch.setattr(left_out, "socket", SimpleNamespace(getaddrinfo=resolve))
     state.judge = judge
     return state
