@@ -20,6 +20,7 @@ from ....base.host.commands import Runner
 from ....net.addresses import is_address, resolve_name, split_host_port
 from ....vault_api.configuration import Configuration
 from .. import firewall
+from ..server.listeners import list_tcp_listeners
 from ..server.saved import Installation, select
 from ..server.texts import map_variables
 
@@ -39,10 +40,10 @@ LIFT_COMMAND = (
 def isolate(run: Runner, job: Installation, reachable: Sequence[str]) -> None:
     """Let the server reach only DNS, its seal and these ``HOST:PORT``, also after a reboot. Raises CustodesError."""
     uid, service = pwd.getpwnam(job["account"]["name"]).pw_uid, job["server"]["service"]
-    endpoints = sorted(set(map(split_host_port, [*reachable, *_iter_seal_hosts(job)])))
+    config = Configuration((entry["path"], entry["content"]) for entry in select(job["entries"], "config"))
+    endpoints = sorted(set(map(split_host_port, [*reachable, *_iter_seal_hosts(job, config)])))
     addresses = {host: resolve_name(host) for host, _port in endpoints}
-    # Without its first packet, no connection begins. The answers to clients have other flags.
-    rules = ["tcp flags & (syn | ack) != syn accept", "meta l4proto { tcp, udp } th dport 53 accept"]
+    rules = [_accept_answers(config), "meta l4proto { tcp, udp } th dport 53 accept"]
     for host, port in endpoints:
         rules += [f"{'ip6' if ':' in ip else 'ip'} daddr {ip} th dport {port} accept" for ip in addresses[host]]
     _pin_names(service, {host: ips for host, ips in addresses.items() if not is_address(host)})
@@ -70,6 +71,12 @@ def is_isolated(run: Runner, uid: int) -> bool:
         os.seteuid(0)
 
 
+def _accept_answers(config: Configuration) -> str:
+    """A connection that the server has opened while the rules were flushed has another port, and must not go on."""
+    ports = sorted({port for one in list_tcp_listeners(config) for port in (one.port, one.cluster_port)})
+    return f"tcp sport {{ {', '.join(map(str, ports))} }} accept"
+
+
 def _pin_names(service: str, addresses: dict[str, list[str]]) -> None:
     """A cloud's KMS has other addresses at each query, so the server must use those that the rules allow."""
     lines = "".join(f"{ip} {name}\n" for name, ips in addresses.items() for ip in ips)
@@ -81,11 +88,10 @@ def _pin_names(service: str, addresses: dict[str, list[str]]) -> None:
     service_paths.put(_DROP_IN.format(service), Content(drop_in.encode(), 0o644))
 
 
-def _iter_seal_hosts(job: Installation) -> Iterator[str]:
+def _iter_seal_hosts(job: Installation, config: Configuration) -> Iterator[str]:
     environment: dict[str, str] = {}
     for kind in ("unit", "environment", "script"):
         for entry in select(job["entries"], kind):
             map_variables(kind, entry.get("content", ""), environment.__setitem__)
-    config = Configuration((entry["path"], entry["content"]) for entry in select(job["entries"], "config"))
     for seal in config.list_seals(environment):
         yield from (*seal.list_hosts(), *seal.list_metadata_hosts())

@@ -5,17 +5,19 @@
 
 from __future__ import annotations
 
+import math
 import re
 import secrets
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, replace
-from datetime import datetime, timezone
+from datetime import datetime, timedelta, timezone
 from pathlib import Path
 from typing import Any, NamedTuple
 
 from ....base.disk.service_paths import make_work_directory
 from ....base.errors import RecoveryError
 from ....base.playbooks import playbook_lock, runner
+from ....proc.procfs import Proc
 from ....report.model import Fix, Note
 from ....vault_api.nodes.addresses import spelled_as
 from ....vault_api.pods.statefulset import open_statefulset
@@ -24,7 +26,7 @@ from ....vault_api.sites.record import PLAYBOOKS
 from ...catalog.sources import settle_namesake
 from .context import Context, Terminal
 from .journal import Journal
-from .procedure_options import DrillOptions
+from .procedure_options import DrillOptions, RestoreOptions
 from .run import Run
 from .settings import Settings
 
@@ -80,7 +82,7 @@ def start(
         terminal.report(Note(text, Fix(advice)))
     request = settle_namesake(settings.request, settings.namesake, settings.stores, terminal.report)
     lock_id = settings.get(DrillOptions).lock_id if settings.is_drill else ""
-    opened = open_journal(directory, nodes, datetime.now(timezone.utc), lock_id, writes=not check_mode)
+    opened = open_journal(directory, nodes, _find_beginning(settings), lock_id, writes=not check_mode)
     run = Run(
         nodes=nodes,
         hosts={url: names[url] for url in nodes if url in names},
@@ -128,6 +130,15 @@ def resume(settings: Settings, terminal: Terminal, previous: Mapping[str, Any]) 
         context.use_facts()
         context.use_manifest()
     return context
+
+
+def _find_beginning(settings: Settings) -> datetime:
+    """In a kit, a recovery begins with the operator's command. Elsewhere, that command may have done other work."""
+    now = datetime.now(timezone.utc)
+    if not (settings.is_in_kit and isinstance(settings.procedure, RestoreOptions)):
+        return now
+    age = Proc().read_age(str(playbook_lock.current_holder().pid))
+    return now - timedelta(seconds=age) if math.isfinite(age) else now
 
 
 def _assign_routes(run: Run) -> None:

@@ -102,7 +102,7 @@ class RecoveryRecord(TypedDict, total=False):
     product: str
     """Vault or OpenBao."""
     started_at: str
-    """Start of the first run."""
+    """Start of the first run. For a restore in a kit on Linux, that is the start of ansible-playbook."""
     finished_at: str
     """End of the last run."""
     operator: str
