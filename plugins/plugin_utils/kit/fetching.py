@@ -120,7 +120,8 @@ def update(task: Task, stores: Sequence[StoreSpec], *, may_go_on: bool) -> bool:
     doubts = [*problems, *published.unread] or ([] if published.is_read else ["This machine has none of its stores."])
     if doubts and (own := read_edition(path).revision):
         age = count(int(max(0, time.time() - own.time) // (24 * 3600)), "day")
-        text = f"This run uses the kit's content of {format_time(own.time)}, {age} old. A newer one may exist."
+        text = f"This run uses the kit's content of {format_time(own.time)}, {age} old."
+        text += "" if problems else " A newer one may exist."
         _say(hide(" ".join([text, *doubts]), {"stores": stores}, []))
     return bool(files)
 
@@ -160,7 +161,9 @@ def read_newer(path: Path, published: Published) -> dict[str, bytes] | None:
 
 def _require_fit(task: Task, path: Path, password: str) -> None:
     if not os.access(path, os.W_OK):
-        raise FileError(f"The store has a newer content, but {path} is read-only. {advise_private_copy(path)}")
+        # A note has no line breaks.
+        advice = " ".join(filter(None, map(str.strip, advise_private_copy(path).splitlines())))
+        raise FileError(f"The store has a newer content, but {path} is read-only. {advice}")
     try:
         directory.open_kit(path, VaultCipher(task.templar, password))
     except FileError:

@@ -109,7 +109,7 @@ def write(task: Task, hosts: Sequence[str]) -> Result:
         message = hide(str(error), plan, [plan["kit_password"], list_login_secrets(plan["connection"])])
         for store in former:
             run_state.report(OpenPoint(explain_missing_note(store.label, "The kit is incomplete.")))
-        return {"problem": f"The kit or its copies lack the current servers. {message}"}
+        return {"problem": f"The kit or its copies may lack the current servers. {message}"}
     for host, reason in saved.unsaved.items():
         # The host's own step has reported a server that no kit can hold.
         if not results[host].get("reason"):

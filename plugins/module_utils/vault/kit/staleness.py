@@ -176,7 +176,7 @@ def _add_newer_kit(result: Staleness, record: KitRecord, kit: Edition) -> None:
     result.newer_kit = record.revision.partition("-")[0][:16]
     result.differences.append(
         f"This recovery kit is old. The store knows a kit of {format_time(record.written_at)}, whose content this copy "
-        "has not got. Either that kit has another key, or its content is missing."
+        "has not got." + ("" if kit.problem else " Either that kit has another key, or its content is missing.")
     )
     if result.had_log and not _archives_log(kit.rpo):
         result.differences.append("On new hosts, a takeover with this kit's vault_rpo turns the log archive off.")
