@@ -31,8 +31,8 @@ from lab.playbook import Finished, Playbook
 HERE = Path(__file__).with_name("ca")
 ROTATE, RECOVER = "playbooks/rotate_root_ca.yml", "playbooks/recover_ca.yml"
 HOSTS = ("host-1", "host-2")
-NO_SEARCH = {"ca_rotation_directories": [], "ca_rotation_leave_out": ["[0-9]*"]}
-"""The hosts are this machine, whose other listeners no test may contact."""
+NO_SEARCH = {"ca_rotation_directories": [], "ca_rotation_leave_out": ["[0-9]*", "containers", "protected files"]}
+"""The hosts are this machine, whose other listeners no test may contact, and whose other parts no test owns."""
 
 
 class VaultSite:

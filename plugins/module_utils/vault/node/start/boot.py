@@ -19,6 +19,7 @@ from ..server.saved import is_within
 from ..server.surroundings import list_other_units
 from .on_disk import UNIT_DIRECTORIES, NextStart
 
+_SEAL_VARIABLE = re.compile(r"(?im)^((?:VAULT|BAO|AWS|AZURE|GOOGLE|GCP|OCI|ALICLOUD)\w+|\w+_PROXY)=")
 _REQUIRING = ("Requires", "Requisite", "BindsTo")
 _MOUNTS = {"filesystems": [{"target": str, "source": str, "fstype": str, "options": str}]}
 
@@ -37,6 +38,8 @@ def iter_boot_problems(run: Runner, start: NextStart) -> Iterator[Problem]:
     if state not in ("enabled", "alias") and not start.is_held:
         # Only another unit can start a static one.
         yield Problem(f"{unit} is {state or 'not enabled'}, so a boot does not start it.", state != "static")
+    yield from _iter_target_problems(systemd, unit)
+    yield from _iter_forgotten_variables(systemd, start)
     links = [path for directory in UNIT_DIRECTORIES for path in glob.glob(f"{directory}/{unit}.requires/*")]
     yield from _iter_unit_problems(systemd, start, [*start.list_words(*_REQUIRING), *map(os.path.basename, links)])
     helpers = list_other_units(systemd.find(unit))
@@ -58,6 +61,23 @@ def iter_boot_problems(run: Runner, start: NextStart) -> Iterator[Problem]:
         yield from _iter_mount_problems(run, start, os.path.realpath(data))
 
 
+def _iter_target_problems(systemd: Systemd, unit: str) -> Iterator[Problem]:
+    """systemctl enables a unit also for a misspelled target."""
+    links = [path for directory in UNIT_DIRECTORIES for path in glob.glob(f"{directory}/*.*.*/{unit}")]
+    targets = sorted({Path(link).parent.stem for link in links})
+    if targets and all(systemd.find(target).load_state == "not-found" for target in targets):
+        yield Problem(f"{unit} is enabled only for {', '.join(targets)}, which does not exist.")
+
+
+def _iter_forgotten_variables(systemd: Systemd, start: NextStart) -> Iterator[Problem]:
+    """The second server gets the variables of systemctl set-environment, but a reboot forgets them."""
+    names = _SEAL_VARIABLE.findall(systemd.attempt("show-environment").stdout)
+    files = [*glob.glob("/etc/systemd/system.conf"), *glob.glob("/etc/systemd/system.conf.d/*.conf")] if names else []
+    lasting = "".join(Path(file).read_text(errors="replace") for file in files)
+    if lost := [name for name in names if name not in start.process.environment and f"{name}=" not in lasting]:
+        yield Problem(f"A reboot forgets {', '.join(lost)}, from systemctl set-environment.", is_certain=False)
+
+
 def _iter_own_directories(start: NextStart, files: list[str]) -> Iterator[str]:
     """Yield the directories of these files, unless a mount or the unit provides them."""
     for path in (os.path.dirname(file) for file in files if os.path.isabs(file)):
@@ -77,6 +97,8 @@ def _iter_unit_problems(systemd: Systemd, start: NextStart, names: list[str]) ->
             yield Problem(f"{subject}, which has failed.", is_certain=False)
         elif name.endswith(".service") and (unit.is_stale or unit.file_state == "transient"):
             yield Problem(f"{subject}, which is not on the disk as systemd has loaded it.", is_certain=False)
+        if name in start.list_words("After") and f"{start.service}.service" in unit.list_words("After"):
+            yield Problem(f"{subject}, and each of the two waits for the other.")
         commands = "\n".join(map(unit.get, ("ExecStartPre", "ExecStart", "ExecStartPost")))
         programs = re.findall(r"path=(/\S+) ; .* ; ignore_errors=no", commands)
         missing = [path for path in programs if not os.access(path, os.X_OK)]

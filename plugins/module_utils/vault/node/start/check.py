@@ -10,9 +10,10 @@ import os
 import re
 import socket
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
+from itertools import permutations
 from pathlib import Path
 from typing import NamedTuple, TypedDict
 
@@ -174,7 +175,9 @@ def _try_start(systemd: Systemd, start: NextStart, scope: Scope) -> tuple[str, s
     running = None
     with suppress(RecoveryError):
         running = find_server(systemd.find(start.service).main_pid, port=0)
-    for listener in list_tcp_listeners(start.config):
+    listeners = list_tcp_listeners(start.config)
+    _check_overlap(listeners)
+    for listener in listeners:
         _check_certificate(start, listener)
         if not scope.replacements:
             _check_address(listener, running)
@@ -230,6 +233,14 @@ def _check_certificate(start: NextStart, listener: Listener) -> None:
         if not leaf.not_before <= time.time() <= leaf.not_after:
             period = f"from {format_time(leaf.not_before)} to {format_time(leaf.not_after)}"
             raise StartError(f"The certificate in {path} is valid only {period}.")
+
+
+def _check_overlap(listeners: Sequence[Listener]) -> None:
+    """Raise StartError if two listeners need the same port. Those of the second server get other ports."""
+    for one, other in permutations(listeners, 2):
+        covers_other = one.host in (other.host, "", "[::]") or (one.host == "0.0.0.0" and ":" not in other.host)  # noqa: S104
+        if one.port == other.port != 0 and covers_other:
+            raise StartError(f"The listeners on {one.host}:{one.port} and {other.host}:{other.port} overlap.")
 
 
 def _check_address(listener: Listener, running: ServerProcess | None) -> None:

@@ -5,6 +5,7 @@
 
 import socket
 import time
+from contextlib import nullcontext
 from types import SimpleNamespace
 
 import pytest
@@ -38,11 +39,17 @@ PID = 'pid_file = "/run/by-hand/pid"'
 def node(tmp_path, monkeypatch):
     state = SimpleNamespace(started=time.time() + 60, prepare=PREPARE % "/bin/sh", journal="", invocation="one")
 
+    state.environment = "LANG=C\n"
+
     def run(command, environment=None):
+        if command[:2] == ["systemctl", "show"] and command[-1] == "multiuser.target":
+            return Completed(0, "Id=multiuser.target\nLoadState=not-found\n")
         if command[:2] == ["systemctl", "show"]:
             own = state.prepare if command[-1] == "prepare.service" else f"MainPID=7\nInvocationID={state.invocation}"
             started = time.strftime("ExecMainStartTimestamp=%a %Y-%m-%d %H:%M:%S UTC", time.gmtime(state.started))
             return Completed(0, f"Id={command[-1]}\nLoadState=loaded\n{started}\n{own}\n")
+        if command[:2] == ["systemctl", "show-environment"]:
+            return Completed(0, state.environment)
         return Completed(0, state.journal if command[0] == "journalctl" else "enabled")
 
     def resolve(host, _port):
@@ -57,6 +64,7 @@ def node(tmp_path, monkeypatch):
 
     (tmp_path / "data/raft").mkdir(parents=True)
     monkeypatch.setattr(on_disk, "UNIT_DIRECTORIES", (str(tmp_path),))
+    monkeypatch.setattr(boot, "UNIT_DIRECTORIES", (str(tmp_path),))
     monkeypatch.setattr(check, "_try_start", lambda *_arguments: ("Unsealed", ""))
     monkeypatch.setattr(boot, "_iter_mount_problems", lambda *_arguments: [])
     monkeypatch.setattr(boot, "is_in_memory", lambda _run, path: path.startswith("/run/"))
@@ -148,3 +156,31 @@ def test_the_last_report_knows_of_another_server(monkeypatch, mark, has_changed)
     )
     server = SimpleNamespace(describe=lambda: restore_test.Servers(marks=[mark]))
     assert restore_test.has_server_changed(SimpleNamespace(server=server, stores=[None])) == has_changed
+
+
+@pytest.mark.parametrize(("target", "result"), [("multi-user.target", "passed"), ("multiuser.target", "failed")])
+def test_a_unit_must_be_enabled_for_a_target_that_exists(node, tmp_path, target, result):
+    (tmp_path / f"{target}.wants").mkdir()
+    (tmp_path / f"{target}.wants/vault.service").symlink_to("../vault.service")
+    assert node.judge() == result
+
+
+@pytest.mark.parametrize(("unit", "result"), [("", "not checked"), ("Environment=VAULT_TOKEN=own", "passed")])
+def test_a_variable_of_the_manager_does_not_outlast_a_reboot(node, unit, result):
+    node.environment += "VAULT_TOKEN=secret-value\n"
+    assert node.judge(unit=unit) == result
+    assert "secret-value" not in node.outcome.detail
+
+
+def test_a_required_unit_must_not_wait_for_the_server(node):
+    node.prepare += "\nAfter=vault.service"
+    assert node.judge(unit="[Unit]\nRequires=prepare.service") == "failed"
+
+
+@pytest.mark.parametrize(
+    ("second", "overlaps"), [("127.0.0.1:8200", True), ("[::]:8200", True), ("[::1]:8200", False), (":8300", False)]
+)
+def test_two_listeners_must_not_need_one_port(second, overlaps):
+    text = "".join(f'listener "tcp" {{ address = "{address}" }}\n' for address in ("0.0.0.0:8200", second))
+    with pytest.raises(on_disk.StartError) if overlaps else nullcontext():
+        check._check_overlap(check.list_tcp_listeners(on_disk.Configuration([("a.hcl", text)])))
