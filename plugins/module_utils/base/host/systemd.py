@@ -68,6 +68,10 @@ class Systemd:
         except self._error:
             return Unit()
 
+    def read_environment(self) -> str:
+        """Return a line NAME=VALUE for each variable that all services get. A value may be secret."""
+        return self.attempt("show-environment").stdout
+
     def read_version(self) -> int | None:
         """Return the version, or None if it is unknown."""
         found = re.search(r"systemd (\d+)", self.attempt("--version").stdout)

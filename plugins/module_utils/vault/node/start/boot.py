@@ -71,7 +71,7 @@ def _iter_target_problems(systemd: Systemd, unit: str) -> Iterator[Problem]:
 
 def _iter_forgotten_variables(systemd: Systemd, start: NextStart) -> Iterator[Problem]:
     """The second server gets the variables of systemctl set-environment, but a reboot forgets them."""
-    names = _SEAL_VARIABLE.findall(systemd.attempt("show-environment").stdout)
+    names = _SEAL_VARIABLE.findall(systemd.read_environment())
     files = [*glob.glob("/etc/systemd/system.conf"), *glob.glob("/etc/systemd/system.conf.d/*.conf")] if names else []
     lasting = "".join(Path(file).read_text(errors="replace") for file in files)
     if lost := [name for name in names if name not in start.process.environment and f"{name}=" not in lasting]:
