@@ -231,8 +231,11 @@ def demo(lab: Lab, progress: Progress, background: ThreadPoolExecutor) -> None:
         written_at = time.time()
         rows = operator.assess_in_kit()
         progress.note("The demo's bucket is on this machine, so it does not show the loss of a site.")
+        progress.note("Its servers have no systemd unit, so their next start is unknown.")
         show(progress, rows, "survives")
-        if gaps := [row["id"] for row in rows if row["verdict"] != "survives" and row["id"] != "site_lost"]:
+        verdicts = {row["id"]: row["verdict"] for row in rows if row["id"] != "site_lost"}
+        expected = dict.fromkeys(verdicts, "survives") | {"all_restart": "unknown"}
+        if gaps := [name for name in verdicts if verdicts[name] != expected[name]]:
             raise LabError(f"The defaults leave these disasters open: {', '.join(gaps)}.")
         agents.wait_archived(until=written_at)
         archived_until = max(agent.read_metric("complete_until") for agent in agents.by_node.values())
