@@ -20,6 +20,8 @@ ONLY_SECRETS = re.compile(
     r"(\w+_)?(token|password|secret|secret_id|secrets|key_shares|jwt|age_identity|(secret|log|api|account|digest)_key)|key"
     # A one-time pad.
     r"|pad"
+    # The monitoring's private keys with their certificates, as whole files in PEM.
+    r"|identity|tls_files"
     # Each value of these dictionaries is the content of one secret file.
     r"|((host_detection|vault_canary|vault_restore_test|vault_snapshot|watchdog)_)?credentials"
 )

@@ -36,6 +36,7 @@ def sign_by_command(command: str, host: str, requests: Sequence[str], trusted: s
     """
     request, smallest = (x509.load_pem_x509_csr(pem.encode()) for pem in (requests[0], requests[-1]))
     required = list_requested_names(smallest)
+    # Not through base/: a private directory on the controller, for a request and a certificate.
     with tempfile.TemporaryDirectory() as directory:
         request_file, certificate_file = Path(directory, "request.pem"), Path(directory, "certificate.pem")
         with new_file(request_file, sync=False) as file:
