@@ -306,7 +306,7 @@ def _restore(settings: Settings, snapshot: FetchResult, environ: Mapping[str, st
     """Restore and check a snapshot. Raises CustodesError."""
     remarks += map(Note, snapshot.describe_skipped())
     remarks += map(Note, omit_described(snapshot.log_notes, snapshot.to_dict()))
-    options = replace(settings.get_node(), method="write")
+    options, problem = replace(settings.get_node(), method="write"), ""
     try:
         with restored_node(options, snapshot, environ) as node:
             return _check_node(node, settings, options, remarks)
