@@ -6,6 +6,7 @@
 from urllib.parse import urlsplit
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.new_host.isolation import LIFT_COMMAND
 from lab import handmade
 from lab.total_loss import RECOVER, start_world
 from rebuild import checks
@@ -70,6 +71,21 @@ def test_the_isolation_outlasts_a_reboot_and_a_flush_of_the_firewall(world, rehe
     world.run(world.hosts[0], "systemctl start nftables; systemctl reload nftables; systemctl restart nftables")
     world.restart(world.hosts[0])
     assert_isolated(world)
+
+
+def test_no_database_is_reachable_while_the_firewall_is_flushed(world, rehearsed):
+    host, database = world.hosts[0], urlsplit(world.s3.endpoint)
+    world.run(host, "nft flush ruleset")
+    assert not can_connect(world, host, handmade.USER, database.hostname, database.port)
+    assert can_connect(world, host, "root", database.hostname, database.port)
+    checks.assert_serves(world, "first", verify=False)
+
+
+def test_the_printed_command_lifts_the_isolation(world, rehearsed):
+    host, database = world.hosts[0], urlsplit(world.s3.endpoint)
+    world.run(host, "systemctl reload custodes-rehearsal")
+    world.run(host, LIFT_COMMAND)
+    assert can_connect(world, host, handmade.USER, database.hostname, database.port)
 
 
 def test_the_server_does_not_start_without_the_isolation(world, rehearsed):

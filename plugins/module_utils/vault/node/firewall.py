@@ -39,7 +39,7 @@ Type=oneshot
 RemainAfterExit=true
 ExecStart={nft} -f {rules}
 ExecReload={nft} -f {rules}
-
+{commands}
 [Install]
 WantedBy=multi-user.target nftables.service {service}.service
 """
@@ -102,17 +102,23 @@ class LastingTable(NamedTuple):
         """The file that the unit loads."""
         return f"/etc/custodes/{self.name}.nft"
 
-    def load(self, run: Runner, chains: Mapping[str, Sequence[str]], service: str) -> str:
-        """Replace the rules, and return them as the kernel has them."""
+    def load(self, run: Runner, chains: Mapping[str, Sequence[str]], service: str, commands: str = "") -> str:
+        """Replace the rules, and return them as the kernel has them.
+
+        Args:
+            commands: further lines of the unit's section ``[Service]``, which a reload does not run.
+        """
         systemd = Systemd(run, RecoveryError)
         service_paths.put(self.rules_file, Content(_format_table(self.table, chains).encode(), 0o644))
-        text = _UNIT_TEXT.format(**self._asdict(), service=service, nft=find_nft(), rules=self.rules_file)
+        text = _UNIT_TEXT.format(
+            **self._asdict(), service=service, nft=find_nft(), rules=self.rules_file, commands=commands
+        )
         if self.is_required:
             text += f"RequiredBy={service}.service\n"
         service_paths.put(f"/etc/systemd/system/{self.unit}", Content(text.encode(), 0o644))
         systemd.require("enable", self.unit)
         # The rules come from the unit, which shows that they also come at the next boot.
-        systemd.require("reload-or-restart", self.unit)
+        systemd.require("restart" if commands else "reload-or-restart", self.unit)
         return require(run, ["nft", "list", "table", "inet", self.table], RecoveryError)
 
     def remove(self, run: Runner) -> None:

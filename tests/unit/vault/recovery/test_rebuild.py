@@ -190,6 +190,14 @@ def test_a_run_stops_before_its_first_change(start, host, options, advice):
     assert "changed no node" in message
 
 
+def test_a_server_that_runs_as_root_gets_no_rules_that_would_cut_off_ssh(start, monkeypatch):
+    monkeypatch.setitem(SERVER, "account", {"name": "root"})
+    assert "not_isolated" in advance(start(answer()))
+    context = start(answer(), accept_risks=["not_isolated"])
+    assert advance(context) == "install_servers"
+    assert context.run.request["operations"][0]["options"]["reachable"] == []
+
+
 @pytest.mark.parametrize("takeover", [True, False])
 def test_only_a_rehearsal_is_isolated_and_needs_no_risk_for_its_leases(start, takeover):
     context = start(answer(), takeover=takeover, reachable=["hsm:1792"])

@@ -4,6 +4,8 @@
 """Keep the server of a rehearsal away from production, where it would revoke leases and rotate passwords.
 
 The rules apply to the server's user, and so also to its plugins. The host keeps its logins, its time and its packages.
+Each rule exists twice. A reload of the host's firewall flushes all nftables rules, and routing rules do not apply to
+the host's own addresses, where a database's proxy may listen.
 """
 
 from __future__ import annotations
@@ -11,6 +13,7 @@ from __future__ import annotations
 import os
 import pwd
 from collections.abc import Iterator, Sequence
+from ipaddress import ip_address
 from pathlib import Path
 
 from ....base.disk import service_paths
@@ -43,11 +46,11 @@ def isolate(run: Runner, job: Installation, reachable: Sequence[str]) -> None:
     config = Configuration((entry["path"], entry["content"]) for entry in select(job["entries"], "config"))
     endpoints = sorted(set(map(split_host_port, [*reachable, *_iter_seal_hosts(job, config)])))
     addresses = {host: resolve_name(host) for host, _port in endpoints}
-    rules = [_accept_answers(config), "meta l4proto { tcp, udp } th dport 53 accept"]
-    for host, port in endpoints:
-        rules += [f"{'ip6' if ':' in ip else 'ip'} daddr {ip} th dport {port} accept" for ip in addresses[host]]
+    targets = sorted({(ip, port) for host, port in endpoints for ip in addresses[host]})
+    own_ports = sorted({port for one in list_tcp_listeners(config) for port in (one.port, one.cluster_port)})
     _pin_names(service, {host: ips for host, ips in addresses.items() if not is_address(host)})
-    _TABLE.load(run, {"output": [f"meta skuid {uid} {rule}" for rule in (*rules, "reject")]}, service)
+    chains = {"output": [f"meta skuid {uid} {rule}" for rule in _iter_filter_rules(own_ports, targets)]}
+    _TABLE.load(run, chains, service, "".join(_iter_routing_commands(uid, own_ports, targets)))
     if not is_isolated(run, uid):
         raise RecoveryError(f"Cannot isolate the rehearsal: {_TABLE.rules_file} is loaded, but packets still leave.")
 
@@ -71,10 +74,23 @@ def is_isolated(run: Runner, uid: int) -> bool:
         os.seteuid(0)
 
 
-def _accept_answers(config: Configuration) -> str:
-    """A connection that the server has opened while the rules were flushed has another port, and must not go on."""
-    ports = sorted({port for one in list_tcp_listeners(config) for port in (one.port, one.cluster_port)})
-    return f"tcp sport {{ {', '.join(map(str, ports))} }} accept"
+def _iter_filter_rules(own_ports: Sequence[int], targets: Sequence[tuple[str, int]]) -> Iterator[str]:
+    yield f"tcp sport {{ {', '.join(map(str, own_ports))} }} accept"
+    yield "meta l4proto { tcp, udp } th dport 53 accept"
+    for ip, port in targets:
+        yield f"{'ip6' if ':' in ip else 'ip'} daddr {ip} th dport {port} accept"
+    yield "reject"
+
+
+def _iter_routing_commands(uid: int, own_ports: Sequence[int], targets: Sequence[tuple[str, int]]) -> Iterator[str]:
+    """Yield lines of a unit. An allowed packet skips the prohibition, and continues with the host's own rules."""
+    for version in (4, 6) if os.path.exists("/proc/net/if_inet6") else (4,):
+        allowed = ["dport 53", *(f"ipproto tcp sport {port}" for port in own_ports)]
+        allowed += [f"to {ip} dport {port}" for ip, port in targets if ip_address(ip).version == version]
+        for rule in ("pref 3 nop", *(f"pref 1 {match} goto 3" for match in allowed), "pref 2 prohibit"):
+            # systemd-networkd deletes the rules of every other protocol.
+            yield f"ExecStart=ip -{version} rule add uidrange {uid}-{uid} protocol kernel {rule}\n"
+        yield f"ExecStopPost=sh -c 'while ip -{version} rule del uidrange {uid}-{uid} 2>/dev/null; do :; done'\n"
 
 
 def _pin_names(service: str, addresses: dict[str, list[str]]) -> None:

@@ -52,7 +52,7 @@ def request_install(context: Context) -> list[Operation]:
             "secret_files": survey["secret_files"],
             "files": {sha256: progress.files[sha256] for sha256 in checksums.difference(survey["large_files"])},
             "key": certificate_steps.describe_key(context, host),
-            "reachable": _list_reachable(context) if is_rehearsal and survey["has_nft"] else [],
+            "reachable": _list_reachable(context) if is_rehearsal and host not in progress.list_exposed() else [],
         }
         operations += on_hosts(context, [host], "rebuild", step="install", **options)
     return operations

@@ -168,9 +168,9 @@ def show(context: Context, target: str, facts: Iterable[Fact]) -> None:
 
 def _find_risks(context: Context) -> list[Finding]:
     """The restore checks the isolation on the hosts, before they get the data."""
-    reports = context.journal.get(RebuildRun).reports
-    exposed = [host for host, report in reports.items() if not report["survey"]["has_nft"]]
-    is_rehearsal = bool(reports) and context.takes_over is False
+    progress = context.journal.get(RebuildRun)
+    exposed = progress.list_exposed()
+    is_rehearsal = bool(progress.reports) and context.takes_over is False
     findings = find_risks(context.state["chosen"], {}, {}, time.time(), is_isolated=is_rehearsal and not exposed)
     return [*findings, describe_open_rehearsal(exposed)] if is_rehearsal and exposed else findings
 

@@ -64,6 +64,11 @@ class RebuildRun(Stored):
     signed: dict[str, dict[str, str]] = field(default_factory=dict)
     expiries: list[str] = field(default_factory=list)
 
+    def list_exposed(self) -> list[str]:
+        """Return the hosts that cannot isolate their servers. Rules for the user root would also cut off SSH."""
+        as_root = [host for host, plan in self.plans.items() if plan["server"]["account"]["name"] == "root"]
+        return [host for host, report in self.reports.items() if host in as_root or not report["survey"]["has_nft"]]
+
     def list_uncertified(self) -> list[str]:
         """Return the hosts that need a certificate, and have none from the operator."""
         return [host for host, plan in self.plans.items() if plan["server"]["tls"] and not self.reports[host]["chain"]]
