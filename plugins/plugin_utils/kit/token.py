@@ -8,7 +8,8 @@ from __future__ import annotations
 import os
 
 from ...module_utils.base.door.marks import on_controller
-from ...module_utils.vault.protection.discovery import KIT_CONNECTION, require_own_token
+from ...module_utils.vault.protection.discovery import KIT_CONNECTION
+from ...module_utils.vault_api.login.own_token import require_own_token
 from ...module_utils.vault_api.sites.record import GROUPS
 from ..ansible_core import Result
 from ..door.task import Task

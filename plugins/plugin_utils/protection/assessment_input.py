@@ -29,6 +29,7 @@ from ...module_utils.vault.protection.for_kit.saved_agent import list_own_keys, 
 from ...module_utils.vault.protection.nodes import Host
 from ...module_utils.vault.stores.spec import StoreSpec
 from ...module_utils.vault_api.environment import read_options
+from ...module_utils.vault_api.login.own_token import read_cluster_id
 from ...module_utils.vault_api.pods.selection import SHORT, VARIABLES
 from ...module_utils.vault_api.sites.record import GROUPS
 from .. import run_state
@@ -149,7 +150,7 @@ class Finder:
     def _find_kit(self, vault: Mapping[str, Any]) -> tuple[Path, Mapping[str, Any]]:
         """Return the kit that protect_vault has written here, and its public variables if it is that of the cluster."""
         path = Path(controller_path(self._read("vault_kit_directory") or "vault-kit"))
-        cluster_id = discovery.read_cluster_id({**read_options(os.environ), **vault}) if path.is_dir() else None
+        cluster_id = read_cluster_id({**read_options(os.environ), **vault}) if path.is_dir() else None
         with suppress(FileError):
             return path, read_kit_without_secrets(path, cluster_id) if cluster_id else {}
         return path, {}

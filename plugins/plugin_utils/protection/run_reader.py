@@ -23,7 +23,6 @@ from ...module_utils.report.risks import Consent
 from ...module_utils.settings.declaration import Basis
 from ...module_utils.settings.parsers import to_bool
 from ...module_utils.vault.kit.content import VAULT_CA
-from ...module_utils.vault.protection.discovery import read_cluster_id, require_own_token
 from ...module_utils.vault.protection.nodes import Host
 from ...module_utils.vault.protection.run import Run
 from ...module_utils.vault.protection.second_site import SecondSite
@@ -38,6 +37,7 @@ from ...module_utils.vault.protection.settings import (
 from ...module_utils.vault.protection.work import HostPlan
 from ...module_utils.vault.stores.spec import StoreSpec
 from ...module_utils.vault_api.environment import read_option, read_options
+from ...module_utils.vault_api.login.own_token import read_cluster_id, require_own_token
 from ...module_utils.vault_api.pods.route import find_route
 from ...module_utils.vault_api.pods.selection import LONG, SHORT, select_pods
 from ...module_utils.vault_api.sites.active import Sites
@@ -174,11 +174,13 @@ class RunReader:
             second.check()
             nodes = second.running
         admin = _read_admin(variables, nodes)
-        if kit.is_inside and nodes and _has_dead_shell_address(variables, admin):
+        kit_chooses = kit.is_inside and not variables.get("vault_protect_vault", {}).get("url")
+        if kit_chooses and nodes and _has_dead_shell_address(admin):
             admin["url"] = nodes[0].configured_address or admin["url"]
-            require_own_token(admin, [host.configured_address for host in hosts.values()], os.environ)
         if second:
             admin["url"] = second.choose_url(admin["url"])
+        if kit_chooses and admin["url"] != read_option(os.environ, "url"):
+            require_own_token(admin, [host.configured_address for host in hosts.values()], os.environ)
         if admin.get("kubernetes"):
             variables = self._read_role_variables("localhost", PodSettings.list_variables()) | variables
         return Run(
@@ -226,10 +228,9 @@ def _prefer_environment(settings: Mapping[str, Any], kit: Path) -> dict[str, Any
     return current
 
 
-def _has_dead_shell_address(settings: Mapping[str, Any], admin: Mapping[str, Any]) -> bool:
+def _has_dead_shell_address(admin: Mapping[str, Any]) -> bool:
     """Return whether the address is a VAULT_ADDR that serves nothing. After a recovery, it often names a lost node."""
-    is_chosen = admin.get("kubernetes") or settings.get("vault_protect_vault", {}).get("url")
-    return not is_chosen and bool(read_option(os.environ, "url")) and read_cluster_id(admin) is None
+    return not admin.get("kubernetes") and bool(read_option(os.environ, "url")) and read_cluster_id(admin) is None
 
 
 def _read_admin(settings: Mapping[str, Any], nodes: list[Host]) -> dict[str, Any]:

@@ -22,7 +22,7 @@ from ansible.utils.display import Display
 from ...filter.controller_path import controller_path
 from ...module_utils.base.disk.files import new_file
 from ...module_utils.base.door.marks import Secret, on_controller
-from ...module_utils.base.errors import CustodesError, TlsError
+from ...module_utils.base.errors import CustodesError, TlsError, VaultConfigError
 from ...module_utils.net.addresses import normalize_address
 from ...module_utils.pki import own_pki
 from ...module_utils.pki.chain import get_alt_names, matches_host
@@ -34,9 +34,9 @@ from ...module_utils.vault.recovery.rebuild import certificate_command
 from ...module_utils.vault.recovery.restore.new_login import LIFETIME, create_login
 from ...module_utils.vault_api.client import VaultClient
 from ...module_utils.vault_api.connection import Connection
-from ...module_utils.vault_api.login.auth import find_token
 from ...module_utils.vault_api.login.generate_root import is_allowed
 from ...module_utils.vault_api.login.key_shares import parse_key_shares, use_with_corrections
+from ...module_utils.vault_api.login.own_token import find_own_token
 from ...module_utils.vault_api.nodes.health import read_health
 from ...module_utils.vault_api.nodes.operator import revoke, seal_status
 from ...module_utils.vault_api.products import name_product
@@ -69,9 +69,7 @@ def log_in(task: Task, key_shares: Secret[Sequence[str]] = ()) -> Result:
         return {}
     try:
         pki, client = _read_pki(task), _connect_to_leader(task)
-        client.token = _find_operator_token(task, client)
-        refusal = own_pki.check_permission(client, pki) if client.token else own_pki.Refusal("No token is set.")
-        if refusal is None:
+        if (refusal := _try_operator_token(task, client, pki)) is None:
             return {}
         anonymous = VaultClient(client.connection)
         if is_allowed(anonymous) is False:
@@ -245,14 +243,26 @@ def _connect_to_leader(task: Task) -> VaultClient:
     node, hosts = _call_node(task), task.variables["hostvars"]
     roots = "".join((hosts[name].get(_CHECKED) or {}).get("ca", "") for name in task.variables["groups"]["vault"])
     client = _connect(task, node["url"], read_trusted(_get_host(task)) + roots + node["chain"])
-    others = filter(None, (hosts[name].get("vault_api_addr") for name in task.variables["groups"]["vault"]))
-    urls = dict.fromkeys([node["url"], *(normalize_address(str(url)) for url in others)])
+    urls = dict.fromkeys([node["url"], *_list_addresses(task)])
     return client.for_listed_leader(list(urls), _LEADER_SECONDS) if len(urls) > 1 else client
+
+
+def _list_addresses(task: Task) -> list[str]:
+    urls = (task.variables["hostvars"][name].get("vault_api_addr") for name in task.variables["groups"]["vault"])
+    return [normalize_address(str(url)) for url in urls if url]
 
 
 def _find_operator_token(task: Task, client: VaultClient) -> str | None:
     given = _get(task, "vault_recovery_pki_token") or (_get(task, _ANSWER) or {}).get("user_input")
-    return find_token({"token": given or None}, os.environ, client)
+    return find_own_token(given or "", client, _list_addresses(task), os.environ)
+
+
+def _try_operator_token(task: Task, client: VaultClient, pki: own_pki.OwnPki) -> own_pki.Refusal | None:
+    try:
+        client.token = _find_operator_token(task, client)
+    except VaultConfigError as error:
+        return own_pki.Refusal(str(error))
+    return own_pki.check_permission(client, pki) if client.token else own_pki.Refusal("No token is set.")
 
 
 def _call_node(task: Task, **options: Any) -> Result:

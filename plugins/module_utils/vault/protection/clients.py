@@ -10,8 +10,8 @@ from urllib.parse import urlsplit
 from ...net.addresses import normalize_address
 from ...report.model import Fix, OpenPoint
 from ...settings.declaration import Options
+from ...vault_api.login.own_token import read_cluster_id
 from ..node.server.listeners import is_loopback
-from .discovery import read_cluster_id
 from .observation import Cluster
 from .run import Run
 

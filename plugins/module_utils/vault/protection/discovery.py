@@ -7,21 +7,16 @@ from __future__ import annotations
 
 import base64
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
 from ...base.disk.files import new_file
 from ...base.disk.paths import make_directory
-from ...base.errors import CustodesError, VaultConfigError
 from ...base.hiding.secret_values import clean_secrets
-from ...net.addresses import normalize_address
 from ...settings.declaration import Options
-from ...vault_api.client import VaultClient
-from ...vault_api.connection import Connection
-from ...vault_api.environment import list_set, read_option, read_options
+from ...vault_api.environment import list_set, read_option
 from ...vault_api.login import auth
-from ...vault_api.nodes.health import read_health
+from ...vault_api.login.own_token import TOKEN_OPTIONS, is_shell_elsewhere, read_cluster_id
 from ...vault_api.own_objects import RECOVERY, SNAPSHOT
 from ..kit.store_access import find_exported_key
 from ..stores.credentials import CREDENTIALS
@@ -33,8 +28,7 @@ from .observation import LOGINS
 KIT_CONNECTION = "vault_secrets_vault"
 """Every kit has the address and the CA of its cluster in this variable."""
 KIT_LOGINS = ("vault_protect_spare_auth", LOGINS[SNAPSHOT], LOGINS[RECOVERY])
-_TOKEN_OPTIONS = ("token", "token_path", "token_file")
-_LOGIN_OPTIONS = ("auth_method", *_TOKEN_OPTIONS)
+_LOGIN_OPTIONS = ("auth_method", *TOKEN_OPTIONS)
 
 
 class Backup(NamedTuple):
@@ -47,29 +41,6 @@ class Backup(NamedTuple):
     stores: Sequence[StoreSpec] = ()
     rpo: Any = None
     untested: Sequence[str] = ()
-
-
-def read_cluster_id(options: Mapping[str, Any]) -> str | None:
-    """Return the ID of the cluster at an address, or None if that serves no requests. The request has no token."""
-    with suppress(CustodesError):
-        health = read_health(VaultClient(Connection.from_options({"timeout": 5, **options, "retries": 0})))
-        if health.serving:
-            return health.cluster_id or ""
-    return None
-
-
-def is_shell_elsewhere(connection: Options, addresses: Sequence[str], environ: Mapping[str, str]) -> bool:
-    """Return whether VAULT_ADDR may name another cluster than `connection`, so that the shell's token is for that one.
-
-    Args:
-        addresses: further addresses of the cluster, which need not work.
-    """
-    shell = {name: value for name, value in read_options(environ).items() if value}
-    known = [normalize_address(url).rstrip("/") for url in (connection["url"], *addresses)]
-    if "url" not in shell or connection.get("kubernetes") or normalize_address(shell["url"]).rstrip("/") in known:
-        return False
-    cluster_id = read_cluster_id({"ca_cert": connection.get("ca_cert"), **shell})
-    return not cluster_id or cluster_id != read_cluster_id(connection)
 
 
 def connect_from_kit(
@@ -104,16 +75,6 @@ def _choose_login(kit: Mapping[str, Any], environ: Mapping[str, str], *, may_use
         return dict(of_backup)
     # The recovery login cannot read today's keys, so the token in ~/.vault-token probably sees more.
     return {} if may_use_shell and auth.find_token({}, environ) else dict(of_recovery or {})
-
-
-def require_own_token(connection: Options, addresses: Sequence[str], environ: Mapping[str, str]) -> None:
-    """Raise VaultConfigError if a login with these options would take the shell's token to another cluster."""
-    uses_shell = connection.get("auth_method", "token") == "token" and not any(map(connection.get, _TOKEN_OPTIONS))
-    if uses_shell and auth.find_token({}, environ) and is_shell_elsewhere(connection, addresses, environ):
-        raise VaultConfigError(
-            f"Cannot send your token to {connection['url']}: VAULT_ADDR does not lead to this cluster, so the token "
-            "may be for another one. If it is for this cluster, unset VAULT_ADDR. Otherwise, log in to this cluster."
-        )
 
 
 def read_agents(hosts: Sequence[Host], directory: Path | None) -> Backup:

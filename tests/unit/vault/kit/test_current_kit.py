@@ -12,11 +12,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import VARIABLES
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.sealing import get_generation
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.servers import SavedServers
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import discovery
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.questions import ask_for_token
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.run import Run
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.second_site import describe_server
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.takeover import Gap
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import own_token
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit import current_kit
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.files import read_kit_hosts
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection import run_reader
@@ -98,13 +98,23 @@ def test_the_kits_node_replaces_only_a_dead_vault_addr(read_run, monkeypatch, cl
 def test_the_token_for_a_dead_vault_addr_goes_only_to_the_same_cluster(read_run, monkeypatch):
     monkeypatch.setenv("VAULT_TOKEN", "of the shell")
     monkeypatch.setattr(run_reader, "read_cluster_id", lambda _options: None)
-    monkeypatch.setattr(discovery, "read_cluster_id", lambda _options: None)
+    monkeypatch.setattr(own_token, "read_cluster_id", lambda _options: None)
     monkeypatch.setenv("VAULT_ADDR", "https://vault-1:8200/")
     assert read_run({}).admin["url"] == "https://vault-1:8200"
     monkeypatch.setenv("VAULT_ADDR", "https://staging:8200")
     assert read_run({"vault_protect_vault": {"token": "own"}}).admin["url"] == "https://vault-1:8200"
     with pytest.raises(VaultConfigError, match="unset VAULT_ADDR"):
         read_run({})
+
+
+def test_the_token_for_another_cluster_does_not_go_to_the_kits_pods(read_run, monkeypatch):
+    monkeypatch.setenv("VAULT_TOKEN", "of the shell")
+    monkeypatch.setenv("VAULT_ADDR", "https://staging:8200")
+    monkeypatch.setattr(run_reader, "select_pods", dict)
+    monkeypatch.setattr(run_reader, "find_route", lambda _options: {"url": "https://vault-0:8200"})
+    monkeypatch.setattr(own_token, "read_cluster_id", lambda options: options["url"])
+    with pytest.raises(VaultConfigError, match="unset VAULT_ADDR"):
+        read_run({"vault_recovery_kubernetes": {"namespace": "vault", "statefulset": "vault"}})
 
 
 @pytest.mark.parametrize(

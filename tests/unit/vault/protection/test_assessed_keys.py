@@ -4,7 +4,6 @@
 """assess_vault reads the stores with the keys that a lost cluster leaves. The cluster's answer is simulated."""
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import discovery
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection import assessment_input
 from unit.vault.protection.estate import Estate, PlainCipher
 from unit.vault.protection.test_exposure import READERS, TWO
@@ -14,7 +13,7 @@ from unit.vault.protection.test_exposure import READERS, TWO
 def find(tmp_path, monkeypatch):
     """Return a function that protects two stores, and finds their secret keys and the doubts of an assessment."""
     estate = Estate(tmp_path, monkeypatch)
-    monkeypatch.setattr(discovery, "read_cluster_id", lambda _options: "1")
+    monkeypatch.setattr(assessment_input, "read_cluster_id", lambda _options: "1")
     monkeypatch.setattr(assessment_input, "VaultCipher", lambda *_arguments: PlainCipher())
     monkeypatch.setattr(assessment_input.run_state, "report", lambda _note: None)
 

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import discovery
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.nodes import Host
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import own_token
 from lab.stores import spec
 
 RELEASED = {"vault_secrets_vault": {"url": "lost"}, "vault_recovery_auth": {"role_id": "recovery"}}
@@ -32,7 +33,8 @@ BUCKET = {"type": "s3", "bucket": "backups"}
 def test_a_login_of_the_kit_goes_only_to_its_nodes(monkeypatch, tmp_path, kit, nodes, environ, expected):
     monkeypatch.setenv("HOME", str(tmp_path))
     clusters = {"up": "id", "balancer": "id", "staging": "another id"}
-    monkeypatch.setattr(discovery, "read_cluster_id", lambda options: clusters.get(options["url"]))
+    for module in (discovery, own_token):
+        monkeypatch.setattr(module, "read_cluster_id", lambda options: clusters.get(options["url"]))
     assert discovery.connect_from_kit({}, kit, nodes, environ) == expected
 
 

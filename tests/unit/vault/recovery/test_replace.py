@@ -29,6 +29,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild.progress import RebuildRun
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.replace import membership, survey
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import own_token
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from lab.recovery_settings import make_settings, make_terminal
 from unit.vault.recovery.test_rebuild import IP, SERVER, answer
@@ -116,10 +117,10 @@ class Cluster:
         context.journal.put(progress)
         return context
 
-    def run(self, *confirm, typed=None, check=False):
+    def run(self, *confirm, typed=None, check=False, token="hush-hush"):
         """Return the error of a whole run, or ""."""
         context, answers = self.open(list(confirm), check), []
-        replies = {"administrator": "hush-hush"}
+        replies = {"administrator": token}
         context.terminal = replace(
             context.terminal,
             ask=lambda question: replies.get(question["name"]),
@@ -153,6 +154,27 @@ def test_the_lost_peer_stays_until_the_new_node_votes(cluster):
     assert "tolerance: 1" in " ".join(cluster.shown)
     (journal,) = cluster.directory.glob("run/journal-*.json")
     assert "hush" not in journal.read_text()
+
+
+@pytest.mark.parametrize(
+    ("address", "is_sent"),
+    [("", True), (URLS["b"], True), ("https://balancer", True), ("https://staging", False), ("https://down", False)],
+)
+def test_the_token_of_the_shell_goes_only_to_its_own_cluster(cluster, monkeypatch, address, is_sent):
+    monkeypatch.setenv("VAULT_TOKEN", "of-shell")
+    monkeypatch.setenv("VAULT_ADDR", address)
+    clusters = {**dict.fromkeys([*URLS.values(), "https://balancer"], "prod"), "https://staging": "staging"}
+    monkeypatch.setattr(own_token, "read_cluster_id", lambda options: clusters.get(options["url"]))
+    tokens, request = set(), VaultClient.request
+
+    def record(client, *arguments, **options):
+        tokens.add(client.token)
+        return request(client, *arguments, **options)
+
+    monkeypatch.setattr(VaultClient, "request", record)
+    problem = cluster.run(typed="yes", token="")
+    assert ("of-shell" in tokens, bool(cluster.changes), "unset VAULT_ADDR" not in problem) == (is_sent,) * 3
+    assert not any("of-shell" in journal.read_text() for journal in cluster.directory.glob("run/*.json"))
 
 
 @pytest.mark.parametrize("version", ["saved", "changed"])

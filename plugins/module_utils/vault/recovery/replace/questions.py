@@ -10,7 +10,7 @@ import os
 from ....base.errors import RecoveryError
 from ....pki.own_pki import list_sign_paths
 from ....report.risks import Risk
-from ....vault_api.login.auth import find_token
+from ....vault_api.login.own_token import find_own_token
 from ...node.new_host.blank_host import HostState
 from ..engine.context import Context
 from ..engine.procedure_options import ReplaceOptions
@@ -63,12 +63,14 @@ def list_for_secrets(context: Context) -> list[Question]:
 
 def get_token(context: Context) -> str:
     """Return the operator's token. Raises CustodesError."""
-    options = {"token": context.settings.typed.get(_TOKEN) or None, "url": context.nodes[0]}
-    token = find_token(options, os.environ, context.client(context.nodes[0]))
+    typed = context.settings.typed.get(_TOKEN) or ""
+    token = find_own_token(typed, context.client(context.nodes[0]), context.nodes, os.environ)
     if not token:
         raise RecoveryError(
             f"Cannot replace a node without a token that may update {describe_permissions(context)}, because the "
             "kit's login only reads. Enter one, or export VAULT_TOKEN."
         )
     context.tokens.append(token)
+    # A load balancer in VAULT_ADDR may not respond later, while the members change.
+    context.keep_answer(_TOKEN, token)
     return token
