@@ -10,6 +10,9 @@ security_fixes:
   - >-
     Server: ``systemd-creds`` encrypts the new copies in ``/var/backups/custodes-replaced``, if the host has it.
     Read one with ``systemd-creds decrypt FILE.cred``. Delete the earlier copies yourself.
+  - >-
+    Recovery: on a new host, ``systemd-creds`` encrypts the copy of a secret file from ``/run``, ``/dev/shm`` or ``/tmp``. Before systemd 250,
+    the plain copy is an open point. On a host of an earlier recovery, delete ``/etc/credstore/boot-*`` when another service provides these files.
   - Recovery - ``rebuild_vault`` removes the decrypted files of a killed run.
 bugfixes:
   - Recovery - a source cluster with ready pods is now a risk also if the new pods already exist.

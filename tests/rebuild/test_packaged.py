@@ -33,6 +33,11 @@ def test_the_summary_lists_what_is_left_to_do(world, recovered):
     assert f"rotation of {world.layout.AUDIT_LOG}" in summary
 
 
+def test_the_token_from_run_has_only_an_encrypted_copy(world, recovered):
+    for host in world.hosts:
+        assert world.run(host, "ls /etc/credstore").split() == ["boot-run-vault_2dseal-token.env.cred"]
+
+
 def test_one_node_restarts_alone(world, recovered):
     checks.assert_one_standby_restarts(world)
 

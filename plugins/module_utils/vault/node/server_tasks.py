@@ -112,7 +112,8 @@ def _build(task: HostTask, job: InstallJob) -> Result:
         files = blank_host.locate_tls(job.server, job.join_ca_file)
         tls_files.ensure_key(files, key["type"])
         requests = tls_files.create_requests(files, key["names"], key["optional_names"])
-    return {"changed": bool(installer.changes), "changes": installer.changes, "requests": requests}
+    changes, plain_copies = installer.changes, installer.plain_copies
+    return {"changed": bool(changes), "changes": changes, "requests": requests, "plain_copies": plain_copies}
 
 
 @on_host

@@ -50,7 +50,7 @@ class Cluster:
         self.peers = {"a": "a:8201", "b": "b:8201", "c": "c:8201"}
         self.healthy, self.node_ids = {"a", "b"}, {"a": "a", "b": "b"}
         self.new, self.state, self.id, self.version, self.today = "new", "blank", "prod", "2.0.1", SERVER
-        self.saved, self.plan, self.facts = SERVER, {}, {}
+        self.saved, self.plan, self.facts, self.plain_copies = SERVER, {}, {}, []
         self.has_leader = self.may_remove = self.reaches_leader = True
         self.applied, self.returning, self.takeover_problem, self.other_holder = 9, set(), "", None
         self.seal, self.shares, self.responding = "awskms", [], set()
@@ -94,7 +94,8 @@ class Cluster:
         reachable = {URLS["a"], *self.responding} if self.reaches_leader else ()
         urls = operation["options"].get("urls", ())
         responses = [{"url": url, "reachable": url in reachable, "sealed": None, "problem": "timeout"} for url in urls]
-        return {"item": operation, "server": self.today, "responses": responses, "requests": [], "lock": lock, **lock}
+        installed = {"requests": [], "plain_copies": self.plain_copies, "lock": lock, **lock}
+        return {"item": operation, "server": self.today, "responses": responses, **installed}
 
     def open(self, confirm, check):
         hosts = [Host(name, URLS.get(name, "")) for name in (self.new, *URLS)]
@@ -175,6 +176,13 @@ def test_the_token_of_the_shell_goes_only_to_its_own_cluster(cluster, monkeypatc
     problem = cluster.run(typed="yes", token="")
     assert ("of-shell" in tokens, bool(cluster.changes), "unset VAULT_ADDR" not in problem) == (is_sent,) * 3
     assert not any("of-shell" in journal.read_text() for journal in cluster.directory.glob("run/*.json"))
+
+
+def test_a_secret_that_the_new_host_cannot_encrypt_is_an_open_point(cluster):
+    cluster.plain_copies = ["/etc/credstore/boot-run-token"]
+    assert cluster.run(typed="yes") != ""
+    assert cluster.changes == ["install", "start", "remove c"]
+    assert "unencrypted secrets in /etc/credstore/boot-run-token" in " ".join(" ".join(cluster.shown).split())
 
 
 @pytest.mark.parametrize("version", ["saved", "changed"])

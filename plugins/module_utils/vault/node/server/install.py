@@ -19,6 +19,7 @@ from ....base.disk.service_paths import Permissions
 from ....base.errors import FileError
 from ....base.host import receipts
 from ....base.host.commands import Runner, require
+from ....base.host.staging import staging_directory
 from ....base.host.user import find_user
 from ...streams import hash_chunks, iter_chunks, open_large
 from ..new_host import fapolicyd, system_cas
@@ -34,11 +35,17 @@ def has_checksum(path: str, sha256: str) -> bool:
 
 
 class Installer:
-    """Changes this host, and lists the changes in `changes`. Each method raises ServiceError and FileError."""
+    """Changes this host. Each method raises ServiceError and FileError.
+
+    Attributes:
+        changes: the paths and the accounts that have changed.
+        plain_copies: each ``boot_copy`` that may have a secret, and that this host cannot encrypt.
+    """
 
     def __init__(self, run: Runner, *, check_mode: bool = False) -> None:
         self._run, self._check_mode = run, check_mode
         self.changes: list[str] = []
+        self.plain_copies: list[str] = []
 
     def add_account(self, account: Account, *, corrects: bool = False) -> None:
         """Create the user and its groups. With `corrects`, an existing user also gets the shell.
@@ -129,10 +136,22 @@ class Installer:
             raise OSError(0, "it is no longer on the host")
         new = Content(data, *permissions)
         if "boot_copy" in entry and not self._check_mode:
-            service_paths.put(entry["boot_copy"], Content(data, 0o600))
+            self._add_boot_copy(entry, Content(data, 0o600))
         if new != old and not self._check_mode:
             service_paths.put(entry["path"], new)
         return new != old
+
+    def _add_boot_copy(self, entry: Entry, plain: Content) -> None:
+        copy = entry["boot_copy"]
+        with staging_directory("boot-copy", FileError) as stage:
+            service_paths.put(f"{stage}/plain", plain)
+            # The default adds the TPM, whose key a firmware update can lock.
+            encrypted = self._run(["systemd-creds", "encrypt", "--with-key=host", "--name=", f"{stage}/plain", "-"])
+        is_encrypted = encrypted.status == 0
+        service_paths.put(f"{copy}.cred", Content(encrypted.stdout.encode(), 0o600) if is_encrypted else None)
+        service_paths.put(copy, None if is_encrypted else plain)
+        if not is_encrypted and entry["kind"] != "certificate":
+            self.plain_copies.append(copy)
 
     def _add_large(self, entry: Entry, permissions: Permissions, source: str) -> bool:
         path, capabilities = entry["path"], bytes.fromhex(entry.get("capabilities", ""))

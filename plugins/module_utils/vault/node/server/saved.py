@@ -30,7 +30,7 @@ class Entry(TypedDict, total=False):
             In an `Installation`, the content of a ``secret`` is base64.
         sha256, size, machine: those of a large file. `machine` is "" unless the file is an ELF program.
         capabilities: the extended attribute security.capability, in hexadecimal.
-        boot_copy: in a plan, the permanent copy of a file that a reboot deletes.
+        boot_copy: in a plan, the permanent copy of a file that a reboot deletes. Encrypted, it also gets ``.cred``.
     """
 
     kind: Kind

@@ -9,6 +9,7 @@ import re
 
 from ....base.disk.paths import remove_file
 from ....base.errors import RecoveryError, VaultError
+from ....report.model import Fix, OpenPoint
 from ....vault_api.nodes.cluster import wait_for
 from ...node.server.saved import select
 from ...snapshot.manifest import known_dependencies
@@ -85,6 +86,11 @@ def accept_install(context: Context) -> dict[str, list[str]]:
         lock_steps.lock(context)
     if problems := list_problems(context.answers):
         raise RecoveryError(f"Cannot install the servers. {problems}")
+    for host, answer in answers.items():
+        if copies := ", ".join(context.clean(answer.get("plain_copies", []))):
+            text = f"{host} has unencrypted secrets in {copies}, because its systemd-creds is missing or fails."
+            advice = "Set up the service that provided these secrets, and then delete the copies."
+            context.report(OpenPoint(text, Fix(advice)))
     context.record("Install the servers", hosts=list(answers))
     return {host: one["requests"] for host, one in answers.items() if one["requests"]}
 

@@ -18,6 +18,24 @@ _SHARED = ("/run/lock", "/dev/shm", "/tmp")  # noqa: S108 - these paths are only
 _CLEARED = ("/run", *_SHARED)
 _OF_SYSTEMD = ("/run/systemd", "/run/credentials", "/run/user")
 _TYPES = {"parent": "d", "directory": "d", "empty": "f", "link": "L"}
+_UNITS = "/etc/systemd/system"
+_NAME = "custodes-boot-files"
+_DECRYPTED = f"/run/{_NAME}"
+_UNIT = f"""\
+[Unit]
+Description=Decrypt the files of the Vault server that a reboot deletes
+DefaultDependencies=no
+After=local-fs.target
+Before=systemd-tmpfiles-setup.service
+
+[Service]
+Type=oneshot
+RemainAfterExit=yes
+UMask=0077
+RuntimeDirectory={_NAME}
+RuntimeDirectoryMode=0700
+"""
+"""LoadCredentialEncrypted cannot replace this unit: the server needs its files at their original paths."""
 
 
 def add_boot_rules(server: SavedServer) -> list[str]:
@@ -40,21 +58,41 @@ def add_boot_rules(server: SavedServer) -> list[str]:
         if entry["kind"] not in _TYPES:
             entry["boot_copy"] = _name_copy(path)
             todo.append(
-                f"Set up the service that provided {path}, and then delete {entry['boot_copy']}. Until then, each "
-                "boot restores the file from that copy on the disk."
+                f"Set up the service that provided {path}, and then delete {entry['boot_copy']}.cred. Until then, "
+                "each boot restores the file from that copy on the disk."
             )
         rules.append(_format_rule(entry))
 
-    copied = [_resolve(entry["path"]) for entry in cleared if "boot_copy" in entry]
+    copied = [entry for entry in cleared if "boot_copy" in entry]
     if copied:
         server["entries"].insert(0, make_root_entry("parent", server_credentials.STORE, "0700"))
-    if any(is_within(path, *runtime) for path in copied):
+        server["entries"] += _describe_unit([entry["boot_copy"] for entry in copied])
+    if any(is_within(_resolve(entry["path"]), *runtime) for entry in copied):
         # Otherwise, systemd deletes the file when the server stops.
         select(server["entries"], "unit")[-1]["content"] += "\n[Service]\nRuntimeDirectoryPreserve=yes\n"
     file = make_root_entry("file", f"{_RULES}/{server['service']}-rebuilt.conf", "0644")
     file["content"] = "".join(dict.fromkeys(rules))
     server["entries"] += [make_root_entry("parent", _RULES, "0755"), file]
     return todo
+
+
+def _describe_unit(copies: list[str]) -> list[Entry]:
+    """Return the entries of the enabled unit that provides the sources of the rules."""
+    unit = make_root_entry("file", f"{_UNITS}/{_NAME}.service", "0644")
+    unit["content"] = _UNIT
+    for copy in copies:
+        target = _locate_decrypted(copy)
+        # A host without systemd-creds has a plain copy. The operator may have deleted either.
+        script = f"systemd-creds decrypt --name= {copy}.cred {target} || cp {copy} {target}"
+        unit["content"] += f"ExecStart=-/bin/sh -c '{script}'\n"
+    wants = make_root_entry("parent", f"{_UNITS}/sysinit.target.wants", "0755")
+    link = make_root_entry("link", f"{wants['path']}/{_NAME}.service", "0777")
+    link["content"] = unit["path"]
+    return [wants, unit, link]
+
+
+def _locate_decrypted(copy: str) -> str:
+    return f"{_DECRYPTED}/{posixpath.basename(copy)}"
 
 
 def _resolve(path: str) -> str:
@@ -94,6 +132,7 @@ def _format_rule(entry: Entry) -> str:
         path = json.dumps(path, ensure_ascii=False)
     # A parent can belong to another service.
     owner = "- -" if kind in ("parent", "link") else f"{entry['owner']} {entry['group']}"
-    argument = entry["content"] if kind == "link" else entry.get("boot_copy", "-")
+    source = _locate_decrypted(entry["boot_copy"]) if "boot_copy" in entry else "-"
+    argument = entry["content"] if kind == "link" else source
     rule = f"{_TYPES.get(kind, 'C')} {path} {entry['mode']} {owner} - {argument}\n"
     return rule.replace("%", "%%")

@@ -8,8 +8,11 @@ The files and the process are real. The server, systemd's answers and the place 
 
 from __future__ import annotations
 
+import base64
 import json
 import os
+import re
+import shlex
 import shutil
 import ssl
 import stat
@@ -18,7 +21,11 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ServiceError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import Completed
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import (
+    NOT_STARTED,
+    Completed,
+    run_program,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.units import Unit
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.servers import (
     collect_servers,
@@ -113,18 +120,24 @@ class Host:
         (self.root / "servers.json").write_text(text)
         return read_servers(self.root).servers["old"]
 
-    def rebuild(self, saved, secrets=None):
+    def rebuild(self, saved, secrets=None, run=pytest.fail):
         entries = fill_secrets(plan(saved), secrets or {})["entries"]
         own = [one for one in entries if one["path"].startswith(str(self.root)) and one["kind"] != "large"]
         # Without root, the files that a recovery adds must belong to this user.
         own = [{**one, "owner": saved["account"]["name"], "group": saved["account"]["groups"][0]} for one in own]
         shutil.rmtree(self.root)
-        Installer(pytest.fail).add_entries(own, {})
+        installer = Installer(run)
+        installer.add_entries(own, {})
+        return installer
 
     def reboot(self):
         if not shutil.which("systemd-tmpfiles"):
             pytest.skip("needs systemd-tmpfiles")
         shutil.rmtree(self.root / "run")
+        for unit in self.root.glob("system/sysinit.target.wants/*"):
+            (self.root / "run" / re.search("RuntimeDirectory=(.+)", unit.read_text())[1]).mkdir(parents=True)
+            for command in re.findall("ExecStart=-(.+)", unit.read_text()):
+                subprocess.run(shlex.split(command), check=True)
         (rules,) = (self.root / "tmpfiles.d").iterdir()
         subprocess.run(["systemd-tmpfiles", "--create", rules], check=True)
 
@@ -145,6 +158,9 @@ def host(tmp_path, monkeypatch):
     monkeypatch.setattr(server_surroundings, "_LOCAL_UNITS", str(root))
     monkeypatch.setattr(rewrite_boot, "_CLEARED", ("/run", f"{root}/run"))
     monkeypatch.setattr(rewrite_boot, "_RULES", f"{root}/tmpfiles.d")
+    monkeypatch.setattr(rewrite_boot, "_UNITS", f"{root}/system")
+    monkeypatch.setattr(rewrite_boot, "_DECRYPTED", rewrite_boot._DECRYPTED.replace("/run", f"{root}/run"))
+    monkeypatch.setenv("SYSTEMD_CREDENTIAL_SECRET", str(tmp_path / "credential.secret"))
     monkeypatch.setattr(os.path, "ismount", lambda path: str(path).endswith("/disk"))
     return Host(root)
 
@@ -193,12 +209,27 @@ def test_an_environment_file_in_run_is_asked_for_and_survives_a_reboot(host, is_
     (need,) = saved["needs"]
     if is_deleted and os.geteuid():
         pytest.skip("the file belongs to root")
-    host.rebuild(saved, {need["name"]: 'VAULT_TOKEN="new"\n' if is_deleted else "new"})
+    before_systemd_250 = answer(NOT_STARTED, "")
+    installer = host.rebuild(saved, {need["name"]: 'VAULT_TOKEN="new"\n' if is_deleted else "new"}, before_systemd_250)
     host.reboot()
     assert host.read("run/seal/env") == 'VAULT_TOKEN="new"\n'
     files = [host.root / "run/seal/env", *(host.root / "credstore").iterdir()]
     assert [file.stat().st_mode & 0o777 for file in files] == [0o600, 0o600]
     assert "run/seal/env" in plan(saved)["todo"][0]
+    assert installer.plain_copies == [str(files[1])]
+
+
+def test_the_copy_of_a_secret_in_run_is_encrypted(host):
+    if os.geteuid() or not shutil.which("systemd-creds"):
+        pytest.skip("needs root and systemd-creds")
+    host.write({"run/seal/key": "hush"}, 0o600)
+    saved, key = host.save('seal "static" { current_key = "file://ROOT/run/seal/key" }'), b"\xff\x00the key\n"
+    secrets = {saved["needs"][0]["name"]: f"base64:{base64.b64encode(key).decode()}"}
+    assert host.rebuild(saved, secrets, run_program).plain_copies == []
+    (copy,) = (host.root / "credstore").iterdir()
+    assert key not in copy.read_bytes() + base64.b64decode(copy.read_bytes())
+    host.reboot()
+    assert (host.root / "run/seal/key").read_bytes() == key
 
 
 def test_a_file_that_the_unit_writes_is_not_asked_for(host):
@@ -214,7 +245,7 @@ def test_a_runtime_directory_needs_a_rule_only_for_a_saved_file(host):
     assert select(plan(saved)["server"]["entries"], "file") == []
     saved["entries"].append(make_root_entry("secret", "/var/run/vault/key", "0600"))
     entries = plan(saved)["server"]["entries"]
-    assert "C /run/vault/key " in select(entries, "file")[0]["content"]
+    assert "C /run/vault/key " in select(entries, "file")[-1]["content"]
     assert "RuntimeDirectoryPreserve=yes" in select(entries, "unit")[0]["content"]
 
 
