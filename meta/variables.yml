@@ -76,7 +76,6 @@ removed:
   vault_recovery_objective: vault_recovery_rto
   vault_recovery_redundant_timeout: vault_recovery_redundancy_timeout
   vault_secrets_store: vault_store
-  vault_server_accept_dead_mounts: custodes_accept_risks
   watchdog_patience: watchdog_grace_period
 
 playbooks:

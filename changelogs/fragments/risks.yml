@@ -21,8 +21,8 @@ breaking_changes:
   - >-
     Risks: a value of ``-e`` that Ansible has cut at a blank is refused. Remove ``cut_value`` from ``custodes_accept_risks``, and quote the value twice.
   - >-
-    Risks: ``alertmanager_routes_replace``, ``vault_recovery_allow_audit_removal`` and ``vault_server_accept_dead_mounts`` are removed. Add
-    ``replace_alertmanager_config``, ``audit_removal`` or ``dead_mounts:VERSION`` to ``custodes_accept_risks``. A dead mount is an open point
+    Risks: ``alertmanager_routes_replace`` and ``vault_recovery_allow_audit_removal`` are removed. Add ``replace_alertmanager_config`` or
+    ``audit_removal`` to ``custodes_accept_risks``. Also with ``vault_server_accept_dead_mounts``, a dead mount is an open point
     of each restart, until you install its plugin or disable it.
   - >-
     Logs, monitoring: a risk of the configuration of Fluent Bit or Alertmanager now stops each run, and not only one that changes it.

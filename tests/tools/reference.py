@@ -152,6 +152,8 @@ def risks() -> str:
             other = {Rule.STANDING: f"`{kind.name}`", Rule.REFUSED: "**refused**"}.get(kind.rule, "")
             if kind.variable:
                 other = f"`{kind.variable}={kind.subject or 'true'}`"
+            if kind.switch:
+                other = f"`{kind.switch}=true`"
             remedy = re.sub(r"\b[a-z]+_[\w/]+", r"`\g<0>`", kind.remedy)
             rows.append(f"| `{name}` | {kind.harm} | {remedy} | {other} |")
         parts.append(f"## {job}\n\n" + "\n".join(rows) + "\n")

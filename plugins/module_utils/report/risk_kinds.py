@@ -33,6 +33,7 @@ class Kind(NamedTuple):
         remedy: the way to remove the harm. A risk without a fix of its own shows it.
         subject: the placeholder for the object. Without it, the object is the cluster or the host of the run.
         variable: a documented variable that also accepts the risk, if it has the object or else ``true``.
+        switch: a documented variable whose value ``true`` accepts the risk for every object. No run advises it.
     """
 
     name: str
@@ -41,6 +42,7 @@ class Kind(NamedTuple):
     subject: str = ""
     rule: Rule = Rule.EXACT
     variable: str = ""
+    switch: str = ""
 
 
 BY_JOB = {
@@ -321,12 +323,14 @@ BY_JOB = {
             "To see all that would break, run prove-vault.yml with -e vault_binary=PATH in your recovery kit (the "
             "playbook prove_vault).",
             subject="VERSION",
+            switch="vault_server_accept_dead_mounts",
         ),
         Kind(
             "unchecked_mounts",
             "The new version removes plugins, and the mounts cannot be listed.",
             "Log in, or set vault_server_auth to a login that can list the mounts.",
             subject="VERSION",
+            switch="vault_server_accept_dead_mounts",
         ),
     ),
     "Single objects and the lost window": (

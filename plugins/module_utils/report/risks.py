@@ -123,6 +123,8 @@ class Consent:
             return False
         if risk.setting and risk.setting.value in _list_words(self.read(risk.setting.variable)):
             return True
+        if risk.kind.switch and "true" in _list_words(self.read(risk.kind.switch)):
+            return True
         names = {risk.name, risk.kind.name} if risk.kind.rule is Rule.STANDING else {risk.name}
         return any(names.intersection(_list_words(self.read(variable))) for variable in LISTS_OF_NAMES)
 

@@ -78,5 +78,7 @@ vault_server_unseal_keys: "{{ vault_key_shares | default([], true) }}"
 vault_server_upgrade_snapshot: true
 # Existing directory on the controller for that snapshot, instead of the nightly backup. This option needs vault_server_auth.
 vault_server_upgrade_snapshot_directory: ""
+# Accept the risks dead_mounts and unchecked_mounts for every version.
+vault_server_accept_dead_mounts: false
 # Timeout in seconds for each task that waits for the nodes.
 vault_server_wait_timeout: 120

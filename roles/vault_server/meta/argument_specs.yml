@@ -194,6 +194,11 @@ argument_specs:
         description: Whether to take a snapshot before the first node restarts with another version. By default, the role runs the nightly backup on the leader.
         type: bool
         default: true
+      vault_server_accept_dead_mounts:
+        description: Whether to accept the risks C(dead_mounts) and C(unchecked_mounts) for every version. A dead mount remains an open point.
+        type: bool
+        default: false
+        version_added: 1.1.0
       vault_server_upgrade_snapshot_directory:
         description: Existing directory on the controller for that snapshot, instead of the nightly backup. O(vault_server_auth) must allow a snapshot.
         type: str

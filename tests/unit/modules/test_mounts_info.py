@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import RISKS
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import RISKS, Consent, load_risk
 from unit.modules.runner import Runner
 from unit.vault_api.fake import URL, errors, node
 
@@ -38,6 +38,8 @@ def test_a_version_that_can_break_a_mount_is_a_risk(run, vault, is_denied, name)
         deny(vault)
     (risk,) = run.fails(**UPGRADE)[RISKS]
     assert risk["name"].partition(":")[0] == name
+    consents = [Consent(read={"vault_server_accept_dead_mounts": value}.get) for value in (True, "true", False, None)]
+    assert [consent.is_accepted(load_risk(risk)) for consent in consents] == [True, True, False, False]
 
 
 def test_a_version_with_the_same_plugins_needs_no_login(run, vault):

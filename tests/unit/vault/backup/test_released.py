@@ -280,5 +280,4 @@ def test_the_options_of_a_server_open_whole_and_the_role_knows_them(tmp_path):
     assert host["bring"].keys() == {"vault_server_environment", "vault_server_tls_cert", "vault_server_tls_key"}
     assert "AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY" in host["bring"]["vault_server_environment"]
     specs = yaml.safe_load((ROOT / "roles/vault_server/meta/argument_specs.yml").read_text())
-    # This one only accepted a risk of an upgrade, and describes nothing of a server.
-    assert old.keys() - specs["argument_specs"]["main"]["options"].keys() == {"vault_server_accept_dead_mounts"}
+    assert old.keys() <= specs["argument_specs"]["main"]["options"].keys()
