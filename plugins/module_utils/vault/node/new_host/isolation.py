@@ -85,7 +85,7 @@ def _iter_filter_rules(own_ports: Sequence[int], targets: Sequence[tuple[str, in
 def _iter_routing_commands(uid: int, own_ports: Sequence[int], targets: Sequence[tuple[str, int]]) -> Iterator[str]:
     """Yield lines of a unit. An allowed packet skips the prohibition, and continues with the host's own rules."""
     for version in (4, 6) if os.path.exists("/proc/net/if_inet6") else (4,):
-        allowed = ["dport 53", *(f"ipproto tcp sport {port}" for port in own_ports)]
+        allowed = ["dport 53", *(f"sport {port}" for port in own_ports)]
         allowed += [f"to {ip} dport {port}" for ip, port in targets if ip_address(ip).version == version]
         for rule in ("pref 3 nop", *(f"pref 1 {match} goto 3" for match in allowed), "pref 2 prohibit"):
             # systemd-networkd deletes the rules of every other protocol.
