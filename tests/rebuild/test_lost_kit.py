@@ -3,6 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """A kit is stolen. The change of the keys is killed and misses a host, and the new kit recovers an earlier second."""
 
+import re
 import time
 from types import SimpleNamespace
 
@@ -85,7 +86,8 @@ def test_a_run_without_a_change_is_short(world, ended):
     world.environment["ANSIBLE_STDOUT_CALLBACK"] = "custodes.security_dr.brief"
     output = check(start(world, KIT_PASSWORD).finish()).output
     del world.environment["ANSIBLE_STDOUT_CALLBACK"]
-    assert len(output.splitlines()) <= 15, output
+    # Only a slow task gets a line with its seconds, so the number of these lines depends on the machine.
+    assert len([line for line in output.splitlines() if not re.search(r" \d+ s$", line)]) <= 15, output
 
 
 def test_the_drill_has_its_key_under_the_new_password(world, ended):
@@ -96,9 +98,9 @@ def test_the_new_kit_recovers_an_earlier_second_and_its_agent_backs_up(world, st
     world.lose()
     world.blank(1)
     before = world.list_snapshots()
-    options = {"vault_recovery_takeover": True, "vault_recovery_snapshot": stolen.moment, **world.answers}
-    finished = world.start(*RECOVER, **options).finish()
+    options = {"vault_store_credentials": world.protection["vault_store_credentials"], **world.takeover}
+    finished = world.start(*RECOVER, vault_recovery_snapshot=stolen.moment, **options).finish()
     assert (finished.rc, "the old kit can log in" in finished.flat_output) == (2, True), finished.output
     assert finished.record["snapshot"]["vouched_by"] == "key"
     assert [world.ask(world.hosts[0], f"apps/{name}")["status"] for name in ("archived", "later")] == [200, 404]
-    assert world.list_snapshots() - before
+    assert world.list_snapshots() - before, finished.output
