@@ -13,6 +13,7 @@ security_fixes:
   - >-
     Recovery: on a new host, ``systemd-creds`` encrypts the copy of a secret file from ``/run``, ``/dev/shm`` or ``/tmp``. Before systemd 250,
     the plain copy is an open point. On a host of an earlier recovery, delete ``/etc/credstore/boot-*`` when another service provides these files.
+  - Recovery - an encrypted systemd credential that a new host gets as a plain file is an open point.
   - Recovery - ``rebuild_vault`` removes the decrypted files of a killed run.
 bugfixes:
   - Recovery - a source cluster with ready pods is now a risk also if the new pods already exist.

@@ -178,6 +178,17 @@ def test_the_token_of_the_shell_goes_only_to_its_own_cluster(cluster, monkeypatc
     assert not any("of-shell" in journal.read_text() for journal in cluster.directory.glob("run/*.json"))
 
 
+def test_a_credential_that_only_the_lost_host_had_encrypted_is_an_open_point(cluster):
+    path = "/etc/credstore/key"
+    need = {"name": path, "description": "the decrypted systemd credential key", "is_file": True, "is_for_seal": False}
+    entries = [*SERVER["entries"], {"kind": "secret", "path": path}]
+    cluster.saved = cluster.today = {**SERVER, "needs": [need], "entries": entries}
+    cluster.facts = {"secret_files": [path]}
+    assert cluster.run(typed="yes") != ""
+    assert cluster.changes == ["install", "start", "remove c"]
+    assert f"had encrypted: {path}." in " ".join(" ".join(cluster.shown).split())
+
+
 def test_a_secret_that_the_new_host_cannot_encrypt_is_an_open_point(cluster):
     cluster.plain_copies = ["/etc/credstore/boot-run-token"]
     assert cluster.run(typed="yes") != ""

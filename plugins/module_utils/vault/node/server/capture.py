@@ -44,7 +44,7 @@ from . import public_config
 from . import surroundings as server_surroundings
 from . import texts as server_texts
 from .config import read_configuration
-from .credentials import LOADED, Credentials
+from .credentials import DECRYPTED, LOADED, Credentials
 from .identity import read_identity
 from .large_files import CHECKSUMS, is_compiled
 from .listeners import Listener, choose_api_listener, is_loopback, list_tcp_listeners
@@ -502,5 +502,5 @@ class Capture:
             if path not in listener_files:
                 first = next(one for one in references if one.path == path and one.use is Use.INPUT)
                 entry = self._tree.describe_missing(path)
-                self._ledger.ask(entry, f"the decrypted systemd credential {name}", is_for_seal=first.is_for_seal)
+                self._ledger.ask(entry, f"{DECRYPTED} {name}", is_for_seal=first.is_for_seal)
         self._ledger.settle(references, data_path, listener_files)

@@ -16,6 +16,8 @@ from . import texts as server_texts
 
 STORE = "/etc/credstore"
 LOADED = "/run/credentials"
+DECRYPTED = "the decrypted systemd credential"
+"""The start of the description of such a secret. Kits store it."""
 _OTHER_STORES = ("/run/credstore", "/usr/local/lib/credstore", "/usr/lib/credstore")
 
 

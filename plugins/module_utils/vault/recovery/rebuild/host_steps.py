@@ -11,6 +11,7 @@ from ....base.disk.paths import remove_file
 from ....base.errors import RecoveryError, VaultError
 from ....report.model import Fix, OpenPoint
 from ....vault_api.nodes.cluster import wait_for
+from ...node.server.credentials import DECRYPTED
 from ...node.server.saved import select
 from ...snapshot.manifest import known_dependencies
 from ..common import lock_steps
@@ -91,8 +92,17 @@ def accept_install(context: Context) -> dict[str, list[str]]:
             text = f"{host} has unencrypted secrets in {copies}, because its systemd-creds is missing or fails."
             advice = "Set up the service that provided these secrets, and then delete the copies."
             context.report(OpenPoint(text, Fix(advice)))
+    _report_decrypted_credentials(context)
     context.record("Install the servers", hosts=list(answers))
     return {host: one["requests"] for host, one in answers.items() if one["requests"]}
+
+
+def _report_decrypted_credentials(context: Context) -> None:
+    needs = [need for plan in context.journal.get(RebuildRun).plans.values() for need in plan["server"]["needs"]]
+    if paths := sorted({need["name"] for need in needs if need["description"].startswith(DECRYPTED)}):
+        text = f"Each new host has plain credentials that the previous nodes had encrypted: {', '.join(paths)}."
+        advice = "Encrypt each with systemd-creds, load it with LoadCredentialEncrypted, and delete the plain file."
+        context.report(OpenPoint(text, Fix(advice)))
 
 
 def request_start(context: Context) -> list[Operation]:
