@@ -155,7 +155,7 @@ def test_logins_are_due_after_90_days():
     assert [access.is_aged(time.time() - days * 86400) for days in (89, 91)] == [False, True]
 
 
-def test_old_logins_are_replaced_and_that_of_a_released_kit_gets_one_more_period(team, age):
+def test_old_logins_are_replaced_and_that_of_a_released_kit_stays(team, age):
     released = approle.new_secret_id(team.root, "custodes", "recovery")
     old, agent = team.kit, team.host.facts["credentials"][SECRET_ID]
     assert team.run() == []
@@ -164,7 +164,8 @@ def test_old_logins_are_replaced_and_that_of_a_released_kit_gets_one_more_period
     assert team.run() == []
     assert list_working(team, old, agent) == set()
     assert list_working(team, team.kit, team.host.facts["credentials"][SECRET_ID]) == ALL
-    assert len(team.list_secret_ids("recovery")) == 1
+    assert len(team.list_secret_ids("recovery")) == 2
+    assert approle.look_up_secret_id(team.root, "custodes", "recovery", released)
     assert open_first(team.kit).log_key == open_first(old).log_key
 
 

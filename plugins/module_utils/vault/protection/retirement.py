@@ -79,14 +79,15 @@ class Retirement:
     def _iter_unused(self, client: VaultClient) -> Iterator[tuple[str, str]]:
         issued = {name: approle.list_secret_ids(client, AUTH_MOUNT, access.get_role(name)) for name in self.logins}
         labeled = [one for one in issued[RECOVERY].values() if approle.get_holder(one)]
-        # A kit of release 2.0 in a safe learns no new login. Its owner gets one period to replace it.
-        ends_unlabeled = self.is_changing or any(access.is_aged(_get_issue_time(one)) for one in labeled)
+        has_aged = any(access.is_aged(_get_issue_time(one)) for one in labeled)
         for name, login in self.logins.items():
             # No backup must fail for a routine. A CronJob has no other login than that of the kit.
             if self.obstacle and name != RECOVERY and (name == SNAPSHOT or not self.is_changing):
                 continue
             role = access.get_role(name)
             own = approle.look_up_secret_id(client, AUTH_MOUNT, role, login["secret_id"])
+            # A kit of release 2.0 in a safe learns no new login. It must still recover, until the keys are replaced.
+            ends_unlabeled = self.is_changing or (has_aged and name != RECOVERY)
             # former_hosts.py judges a secret ID without a holder that a host may have.
             holders = [access.KIT_HOLDER, ""] if ends_unlabeled and name != access.SPARE else [access.KIT_HOLDER]
             for accessor, other in issued[name].items():
