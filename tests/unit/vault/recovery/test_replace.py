@@ -11,6 +11,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     Code,
     RecoveryError,
     VaultApiError,
+    VaultAuthError,
     VaultPermissionError,
     VaultUnreachableError,
 )
@@ -29,7 +30,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild.progress import RebuildRun
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.replace import membership, survey
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import own_token
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import auth, own_token
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from lab.recovery_settings import make_settings, make_terminal
 from unit.vault.recovery.test_rebuild import IP, SERVER, answer
@@ -194,6 +195,16 @@ def test_a_secret_that_the_new_host_cannot_encrypt_is_an_open_point(cluster):
     assert cluster.run(typed="yes") != ""
     assert cluster.changes == ["install", "start", "remove c"]
     assert "unencrypted secrets in /etc/credstore/boot-run-token" in " ".join(" ".join(cluster.shown).split())
+
+
+def test_a_copy_with_replaced_logins_gets_a_way_on(cluster, monkeypatch):
+    def refuse(*_arguments):
+        raise VaultAuthError("The login was refused.")
+
+    monkeypatch.setattr(auth, "authenticate", refuse)
+    problem = cluster.run(typed="yes")
+    assert "set vault_recovery_auth to a login of your own" in problem
+    assert "vault-login-lost.md" in problem
 
 
 @pytest.mark.parametrize("version", ["saved", "changed"])

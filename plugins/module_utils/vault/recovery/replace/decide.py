@@ -13,6 +13,7 @@ from ..engine.context import Context
 from ..engine.run import Failure
 from ..engine.step import BaseStep, Procedure, skip_passed
 from ..rebuild.progress import RebuildRun
+from ..report.diagnosis import explain_failure
 from .steps import Step
 
 
@@ -46,7 +47,8 @@ def _replace(context: Context) -> Iterator[Step]:
 
 
 def _explain(context: Context, step: BaseStep, error: CustodesError) -> Failure:
-    return Failure(step.code, "", context.hide(error), None, type(error).__name__)
+    message = explain_failure(context.hide(error), None, [], error.cause)
+    return Failure(step.code, "", message, None, type(error).__name__)
 
 
 REPLACEMENT = Procedure(tuple(Step), decide, _explain)

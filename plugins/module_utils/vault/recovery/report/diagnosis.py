@@ -44,6 +44,12 @@ def explain_failure(
             f"that existed at {describe_time(snapshot)}. If yours are newer, use older ones, or create a login from "
             f"the key shares with the playbook custodes.security_dr.recover_vault_login. {_LOGIN_RUNBOOK}"
         )
+    if code is Code.LOGIN_REFUSED:
+        return (
+            f"{problem} A copy of the kit that cannot fetch its newest content may have only replaced logins. Then use "
+            "a newer copy, set vault_recovery_auth to a login of your own, or create a login from the key shares with "
+            f"the playbook custodes.security_dr.recover_vault_login. {_LOGIN_RUNBOOK}"
+        )
     if snapshot and code in (Code.ADDRESS_REFUSED, Code.NEW_TOKEN_REFUSED):
         return (
             f"{problem} To get a token without the limits of that role, run the playbook "
