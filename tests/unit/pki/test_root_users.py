@@ -308,6 +308,12 @@ def test_only_unfinished_work_fails_the_run(start, found, is_untested, settings,
     assert "web-1:8200" in str(report.remarks)
 
 
+@pytest.mark.parametrize("is_ours", [True, False])
+def test_a_run_without_the_kit_says_that_its_copies_need_protect_vault(start, is_ours):
+    run = start(host(file("/agent.pem", OLD, is_ours=is_ours)))
+    assert ("run protect_vault" in str(result.build_result(run, result.Evidence([], [])).next_steps)) == is_ours
+
+
 @pytest.mark.parametrize(("name", "value"), [("reissue_tasks", "my renewal.yml"), ("reissue_services", ["agent"])])
 @pytest.mark.parametrize("is_shared", [True, False])
 def test_the_retirement_command_repeats_a_renewal_that_all_hosts_share(start, name, value, is_shared):

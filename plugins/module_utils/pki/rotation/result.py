@@ -144,8 +144,9 @@ def _iter_next_steps(run: Run) -> Iterator[Fix]:
     if crl_files := _list_files(run, [Keeper.THIS_RUN], needs_crls=True):
         cas = "the new CAs" if rotation.retires else "both the old and the new CAs"
         yield Fix(f"Let the job that refreshes {join_names(crl_files, 2)} fetch the CRLs of {cas}, before they expire.")
-    if any(file.is_ours for file in CaFiles(rotation, run.controller).files):
-        yield Fix("Run protect_vault, which saves the nodes' files again.")
+    # The agents' files count too, because the kit may be on another machine.
+    if any(file.is_ours for host in (run.controller, *run.hosts) for file in CaFiles(rotation, host).files):
+        yield Fix("If Vault has a recovery kit, run protect_vault now. Until then, its copies keep their previous CAs.")
     if urls := _list_outside_urls(run):
         yield Fix(f"The new certificates name {join_names(urls, 4)}. Serve the new CAs' CRLs and certificates there.")
     if rotation.retires:
