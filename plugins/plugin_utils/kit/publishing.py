@@ -80,7 +80,8 @@ def publish(kit: CurrentKit, password: str, send: Send) -> bool:
         text = f"Cannot publish the kit's content, so the copies of the kit stay behind. {problem}"
         fix = Fix("Fix the cause, and run protect_vault again.")
         run_state.report(OpenPoint(hide(text, {"stores": stores}, []), fix))
-    this_run.keep("is_accepted", not (problems or lacking))
+    # The success of a later host says nothing about the directories of an earlier one.
+    this_run.keep("is_accepted", this_run.get("is_accepted", True) and not (problems or lacking))
     this_run.keep("is_published", set(states) == {"intact"})
     return is_lacking
 

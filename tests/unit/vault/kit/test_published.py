@@ -30,8 +30,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.con
     Request,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.servers import SavedServers, read_servers
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.staleness import check_staleness
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import filesystem
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit import fetching, recalling, this_run
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit import fetching, publishing, recalling, this_run
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.files import read_kit, read_kit_hosts
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.locked_kit import check_kit, read_edition
 from lab.stores import open_store, spec
@@ -206,6 +207,20 @@ def test_a_copy_that_was_updated_without_the_newest_content_is_old(team):
     delete(team, team.protect("fork", kit=team.safe, days_ago=-1))
     record.write_bytes(before)
     assert team.fetch() == (["fork"], ["old_kit"])
+
+
+def test_a_content_that_one_host_cannot_store_keeps_the_old_logins_and_is_sent_again(team, monkeypatch):
+    newest, remarks = team.protect("second"), []
+    delete(team, newest)
+    monkeypatch.setattr(publishing.run_state, "report", remarks.append)
+    kit = SimpleNamespace(path=team.kit, read_key=lambda _password: team.key)
+    kit.read = lambda _password: read_kit(team.kit, PlainCipher())
+    publishing.publish(kit, "password", lambda _request: (True, ["The disk is full."]))
+    assert [type(remark).__name__ for remark in remarks] == ["OpenPoint"]
+    assert check_staleness([spec(team.store)], read_edition(team.safe)).is_old
+    assert publishing.publish(kit, "password", publishing.send_from_controller([spec(team.store)]))
+    assert not this_run.get("is_accepted")
+    assert team.fetch() == (["second"], [])
 
 
 def test_a_takeover_beside_an_old_directory_begins_with_the_newest_content(team):
