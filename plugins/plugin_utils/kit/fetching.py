@@ -51,6 +51,10 @@ from . import this_run
 from .files import VaultCipher, read_public_variables
 from .locked_kit import find_edition, read_edition
 
+REKEYED = (
+    "The kit has a newer content, but only this copy has got another password, for example from 'ansible-vault rekey'. "
+    f"Give {VARIABLES} its previous password again. To change the password, follow the runbook kit-lost.md."
+)
 _CONFIG, _TIME = "ansible.cfg", "vault_kit_time"
 _FROM_NODES = (servers.FILE, namespace.CHART, namespace.VALUES)
 """The files that an intruder in the cluster can influence, and that a recovery installs."""
@@ -167,7 +171,7 @@ def _require_fit(task: Task, path: Path, password: str) -> None:
     try:
         directory.open_kit(path, VaultCipher(task.templar, password))
     except FileError:
-        raise FileError("The store has a newer content, but only this copy has got another password.") from None
+        raise FileError(REKEYED) from None
 
 
 def _install(task: Task, path: Path, files: sealing.Files, *, may_go_on: bool) -> None:

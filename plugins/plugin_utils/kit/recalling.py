@@ -15,6 +15,7 @@ from ...module_utils.report.model import Note
 from ...module_utils.report.risks import Risk
 from ...module_utils.vault.catalog.kit_content import Revision
 from ...module_utils.vault.kit import directory, sealing
+from ...module_utils.vault.kit.content import VARIABLES
 from ...module_utils.vault.kit.location import read_cluster_name
 from ...module_utils.vault.kit.published import Published
 from ...module_utils.vault.kit.secrets import recall_key, recall_password
@@ -31,7 +32,7 @@ from ...module_utils.vault_api.connection import Connection
 from ...module_utils.vault_api.nodes.health import read_health
 from . import new_password, publishing, this_run
 from .current_kit import CurrentKit
-from .fetching import add_given_key, read_newer
+from .fetching import REKEYED, add_given_key, read_newer
 from .files import read_kit_hosts, read_kit_without_secrets, read_secrets
 from .locked_kit import read_agent_settings, read_edition
 
@@ -141,6 +142,8 @@ def _may_be_copy(run: Run, files: sealing.Files) -> bool:
 
 
 def _install(kit: CurrentKit, run: Run, files: sealing.Files) -> None:
+    if kit.open_cipher(run.settings.kit_password).decrypt(files[VARIABLES].decode()) is None:
+        raise ProtectionError(REKEYED)
     if run.check_mode and not (kit.is_inside or kit.path.is_relative_to(this_run.DIRECTORY)):
         kit.path = this_run.DIRECTORY / "planned"
     directory.install_content(kit.path, directory.omit_collection(files))

@@ -3,21 +3,24 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Test a run inside a kit. Ansible's variables are simulated."""
 
+import shutil
 from dataclasses import asdict
 
 import pytest
 import yaml
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultConfigError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ProtectionError, VaultConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit import directory, sealing
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import VARIABLES
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.sealing import get_generation
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.servers import SavedServers
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.for_kit.in_vault import Entry
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.questions import ask_for_token
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.run import Run
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.second_site import describe_server
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.takeover import Gap
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import own_token
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit import current_kit
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit import current_kit, recalling, this_run
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.kit.files import read_kit_hosts
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection import run_reader
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.run_reader import Hosts, RunReader
@@ -153,6 +156,23 @@ def test_the_conversion_and_a_new_password_give_the_kit_a_new_key(kit):
     kit.write("new", asdict(REQUEST))
     assert get_generation(kit.read_key("new")) > get_generation(key) > 0
     assert kit.advise_on_copies("new", converted)
+
+
+def test_a_rekeyed_copy_that_is_behind_names_the_cause_and_keeps_its_password(kit, monkeypatch, tmp_path):
+    monkeypatch.setattr(this_run, "DIRECTORY", tmp_path / "run")
+    kit.write("password", asdict(REQUEST))
+    behind, key = shutil.copytree(kit.path, tmp_path / "behind"), kit.read_key("password")
+    kit.write("password", {**asdict(REQUEST), "variables": {"vault_recovery_store": {**STORE, "log_key": "0" * 64}}})
+    name, token = directory.read_marker(kit.path)["revisions"][-1], sealing.seal(key, directory.read_content(kit.path))
+    monkeypatch.setattr(
+        recalling.in_vault, "read", lambda *_admin, **_options: Entry(get_generation(key), "", name, token)
+    )
+    directory.change_password(behind, [VARIABLES], Cipher(), Cipher("new"))
+    kit.path, kit.is_inside = behind, False
+    run = Run({"vault_kit_password": "new"}, {}, None, print, None, None)
+    with pytest.raises(ProtectionError, match="ansible-vault rekey"):
+        recalling.recall_kit(kit, run, None, REQUEST.cluster_id)
+    assert kit.read_key("new") == key
 
 
 @pytest.mark.parametrize(
