@@ -10,6 +10,8 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
+from ansible.utils.display import Display
+
 from ...module_utils.base.errors import ConfigError, CustodesError, FileError, ProtectionError, StoreError
 from ...module_utils.report.model import Note
 from ...module_utils.report.risks import Risk
@@ -47,6 +49,9 @@ def recall_kit(kit: CurrentKit, run: Run, admin: VaultClient, cluster_id: str) -
     def write_kit(password: str, options: Mapping[str, Any], **keywords: Any) -> None:
         new_password.apply(kit, present or password, password)
         kit.write(password, options, **keywords)
+        # If a later step fails, the next run finds no change, and would not ask for new copies.
+        for advice in kit.advise_on_copies(password, kit.before) if kit.before else ():
+            Display().display(advice)
         publishing.remember(kit, password, admin)
 
     exists = kit.read(None, cluster_id)["exists"]

@@ -5,6 +5,7 @@
 
 import shutil
 from dataclasses import asdict
+from types import SimpleNamespace
 
 import pytest
 import yaml
@@ -173,6 +174,19 @@ def test_a_rekeyed_copy_that_is_behind_names_the_cause_and_keeps_its_password(ki
     with pytest.raises(ProtectionError, match="ansible-vault rekey"):
         recalling.recall_kit(kit, run, None, REQUEST.cluster_id)
     assert kit.read_key("new") == key
+
+
+def test_the_conversion_asks_for_new_copies_before_a_later_step_can_fail(kit, monkeypatch, tmp_path):
+    said = []
+    monkeypatch.setattr(this_run, "DIRECTORY", tmp_path / "run")
+    monkeypatch.setattr(recalling.in_vault, "read", lambda *_admin, **_options: None)
+    monkeypatch.setattr(recalling.publishing, "remember", lambda *_arguments: None)
+    monkeypatch.setattr(recalling, "Display", lambda: SimpleNamespace(display=said.append))
+    run = Run({"vault_kit_password": "password"}, {}, None, print, None, None)
+    recalling.recall_kit(kit, run, None, REQUEST.cluster_id).write_kit("password", asdict(REQUEST))
+    assert said == ["Replace your copies of the kit, because this run has changed the kit's own key."]
+    recalling.recall_kit(kit, run, None, REQUEST.cluster_id).write_kit("password", asdict(REQUEST))
+    assert len(said) == 1
 
 
 @pytest.mark.parametrize(
