@@ -8,6 +8,7 @@ from __future__ import annotations
 import json
 import os
 import re
+import shutil
 import signal
 import subprocess
 import time
@@ -232,6 +233,8 @@ def handmade(lab):
         root.request("POST", path, json={"password": "secret"})
     yield cluster
     cluster.stop()
+    # test_replace_keys.py may use this fixture in the same lab.
+    shutil.rmtree(lab.directory / "handmade")
 
 
 @pytest.fixture

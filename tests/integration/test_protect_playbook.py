@@ -139,8 +139,10 @@ def test_another_password_stops_the_run_until_the_operator_chooses_a_new_kit(ope
     assert operator.client.read("custodes/data/kit")["data"] == before
     assert not (operator.home / "empty-3").exists()
     assert "Keep a copy of the kit" in operator.run(f"{command} {option}")
-    refusal = operator.run(f"{IN_KIT} recover-vault-secrets.yml -e vault_secrets_paths=a/b", operator.safe, 2)
-    assert "old_kit" in refusal
+    # Only an agent records the newer kit in the store, so rebuild/test_old_kit.py has the risk old_kit.
+    before = (operator.safe / "kit.json").read_bytes()
+    operator.run(f"{IN_KIT} list-vault-snapshots.yml", operator.safe)
+    assert (operator.safe / "kit.json").read_bytes() == before
 
 
 def test_a_first_plan_needs_no_key_and_writes_three_files(operator):
