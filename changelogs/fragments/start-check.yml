@@ -4,7 +4,7 @@ minor_changes:
     boot reads. The drill fails if a node would not start again.
   - >-
     Backups: ``protect_vault`` installs ``custodes-start-check.timer``, which checks each node's next start daily and after a change. The new alerts are
-    ``VaultWouldNotStart``, ``VaultQuorumWouldNotStart`` and ``VaultStartCheckStale``.
+    ``VaultWouldNotStart``, ``VaultQuorumWouldNotStart``, ``VaultStartInDoubt`` and ``VaultStartCheckStale``.
   - >-
     Servers: ``deploy_vault`` and the plan of a failover use that check instead of ``operator diagnose``, so they notice a seal key that cannot decrypt
     the data. ``deploy_vault`` also checks each node before its restart.

@@ -24,8 +24,10 @@ restart) {stop}; {start} ;;
 esac
 """
 PYTHON = """#!/bin/sh
-PATH={directory}:$PATH exec {python} "$@"
+PATH={directory}:$PATH exec bwrap --dev-bind / / --ro-bind {directory}/units /etc/systemd/system {python} "$@"
 """
+UNIT = "[Service]\nExecStart=/bin/true\n"
+"""The check before a restart starts no second server for a unit that does not run the server directly."""
 Nodes = tuple[Path, VaultCluster, list[Any]]
 # Settings that a user's ansible.cfg may contain.
 CONFIGURATION = {
@@ -60,7 +62,8 @@ def nodes(lab: Lab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator
     restarts: list[Any] = []
     for (name, host), node in zip(inventory["vault"]["hosts"].items(), cluster.nodes, strict=True):
         directory = tmp_path / name
-        directory.mkdir()
+        (directory / "units").mkdir(parents=True)
+        (directory / "units/vault.service").write_text(UNIT)
         commands = {verb: cluster.command(node, verb) for verb in ("stop", "start")}
         host["ansible_python_interpreter"] = str(directory / "python")
         for file, text in (
@@ -132,3 +135,8 @@ def test_restarts_never_overlap(nodes: Nodes, tmp_path: Path) -> None:
     output = run(play("vault"), limit="vault-1")
     assert "vault-1 is not initialized" in output
     assert restarts == [("vault-1", 501, {None})]
+
+    restarts.clear()
+    (tmp_path / "vault-1/units/vault.service").unlink()
+    assert "Cannot restart vault, because it would not start again" in run(play("vault"), limit="vault-1")
+    assert restarts == []

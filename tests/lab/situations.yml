@@ -553,6 +553,14 @@ situations:
       'vault_start_check_failed{instance="host-4"}': [0, 0, 1]
       'vault_start_check_is_voter{instance="host-4"}': 0
 
+  - alert: VaultStartInDoubt
+    fault: A change leaves the next start of a node open
+    near_miss: The node is restarted soon after the change
+    budget: 3720
+    job: node
+    series:
+      vault_start_check_in_doubt: [0, 1, 1 1 1 0]
+
   - alert: VaultStartCheckStale
     fault: The next start was last checked three days ago
     near_miss: It was checked yesterday

@@ -78,7 +78,11 @@ OF_ANY_SEAL = {
     "ExecStart=/root/prepare > /etc/systemd/system/prepare.service; systemctl start prepare; rm /root/prepare; "
     + drop_in("[Unit]", "Requires=prepare.service", "After=prepare.service"),
 }
-UNKNOWN_ON_OPENBAO = {"audit_edited": f"sed -i '/file_path/a elide_list_responses = \"true\"' {CONFIG}"}
+OF_OPENBAO = {
+    "audit_edited": f"sed -i '/file_path/a elide_list_responses = \"true\"' {CONFIG}",
+    "audit_path_twice": f'sed -i \'1i audit "file" "main" {{ options {{ file_path = "stdout" }} }}\' {CONFIG}',
+    "audit_prefix": f'sed -i \'s/"main"/"new"/; /file_path/a prefix = "a"\' {CONFIG}',
+}
 OF_AUTO_UNSEAL = {"seal_stanza_removed": f"sed -i '/^seal /,$d' {CONFIG}"}
 OF_SEAL = {
     "shamir": {},
@@ -249,14 +253,15 @@ class Node(World):
 
 def draw(product, seal):
     """Return the damages of a product and a seal. Without LAB_EXTRA, they share the common ones."""
-    unknown = UNKNOWN_ON_OPENBAO if product == "openbao" else {}
+    own = OF_OPENBAO if product == "openbao" else {}
     if named := os.environ.get("LAB_DAMAGES"):
-        return [name for name in named.split(",") if name in {**HARMLESS, **OF_ANY_SEAL, **OF_SEAL[seal], **unknown}]
+        return [name for name in named.split(",") if name in {**HARMLESS, **OF_ANY_SEAL, **OF_SEAL[seal], **own}]
     common = [name for name in (*HARMLESS, *OF_ANY_SEAL) if name != "nothing"]
     random.Random(SEED).shuffle(common)  # noqa: S311
     if os.environ.get("LAB_EXTRA") != "1":
         common = common[KINDS.index((product, seal)) :: len(KINDS)]
-    return ["nothing", *OF_SEAL[seal], *common, *(unknown if seal == "transit" else ())]
+        own = list(own)[list(OF_SEAL).index(seal) :: len(OF_SEAL)]
+    return ["nothing", *OF_SEAL[seal], *common, *own]
 
 
 KINDS = [(product, seal) for product in ("openbao", "vault") for seal in OF_SEAL]
@@ -282,10 +287,10 @@ def test_the_verdict_equals_the_outcome_of_a_reboot(product, seal, monkeypatch):
             accepted, refused = node.check_as_a_standby()
             assert ("'passed'" in accepted, "'failed'" in refused) == (True, True), (accepted, refused)
         for name in draw(product, seal):
-            if name in ("key_as_credential", *UNKNOWN_ON_OPENBAO):
+            if name in ("key_as_credential", *OF_OPENBAO):
                 # As the timer does after a restart, this records the settings with which the server has started.
                 node.run(node.host, _CHECK)
-            node.run(node.host, {**HARMLESS, **OF_ANY_SEAL, **OF_SEAL[seal], **UNKNOWN_ON_OPENBAO}[name])
+            node.run(node.host, {**HARMLESS, **OF_ANY_SEAL, **OF_SEAL[seal], **OF_OPENBAO}[name])
             node.resume()
             with node.client() as ledger:
                 verdict = node.run(node.host, _CHECK)
@@ -294,7 +299,7 @@ def test_the_verdict_equals_the_outcome_of_a_reboot(product, seal, monkeypatch):
             assert not [secret for secret in node.withheld.values() if secret in verdict]
             serves = node.serves_after_a_reboot()
             print(f"{product} {seal} {name}: serves={serves}, {verdict}", flush=True)  # noqa: T201
-            expected = "passed" if serves else "not checked" if name in UNKNOWN_ON_OPENBAO else "failed"
+            expected = "passed" if serves else "failed"
             if serves != (name in HARMLESS) or not verdict.startswith(expected):
                 wrong.append((name, serves, verdict))
             node.repair()

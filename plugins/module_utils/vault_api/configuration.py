@@ -181,6 +181,8 @@ def _read_audit_device(stanza: Stanza) -> tuple[str, dict[str, str]]:
     kind = settings.pop("type", "") or stanza.type
     path = str(settings.pop("path", "") or "".join(stanza.item.keys[2:3]))
     blocks = settings.pop("options", [])
+    # OpenBao ignores other settings, and a default equals no setting.
+    settings = {name: settings[name] for name in ("description", "local") if settings.get(name, "") not in ("", False)}
     for block in blocks if isinstance(blocks, list) else ():
         settings.update(block if isinstance(block, dict) else {})
     texts = {name: str(value).lower() if isinstance(value, bool) else str(value) for name, value in settings.items()}

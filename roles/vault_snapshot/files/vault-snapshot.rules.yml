@@ -240,6 +240,16 @@ groups:
       summary: After a restart of its nodes, Vault would have no quorum.
       description: Stop all patching, and restart no node. The causes are in the journal of custodes-start-check.service on the nodes.
       runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-would-not-start.md
+  - alert: VaultStartInDoubt
+    expr: vault_start_check_in_doubt == 1
+    for: 1h
+    keep_firing_for: 1m
+    labels:
+      severity: warning
+    annotations:
+      summary: Vault on {{ $labels.instance }} may not start again after a change.
+      description: The check cannot judge that change. The journal of custodes-start-check.service has the reason.
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-would-not-start.md
   - alert: VaultStartCheckStale
     expr: time() - vault_start_check_timestamp_seconds > (2 * 86400)
     keep_firing_for: 1m

@@ -30,7 +30,8 @@ DISTINCT_NAMES = (
     "VaultRestoreTestFailed|VaultRestoreTestStale|VaultSnapshotDestinationFailed|VaultSnapshotFailed|"
     "VaultSnapshotMetricsMissing|VaultSnapshotShrinking|VaultSnapshotStale|VaultStandbySiteLagging|"
     "VaultDiskTooSmall|VaultLeasesGrowing|VaultRestoreTestSlow|VaultAuditDeviceDisabled|VaultBucketAtRisk|"
-    "VaultLogArchiveNodeUnready|VaultQuorumWouldNotStart|VaultStartCheckStale|VaultWouldNotStart"
+    "VaultLogArchiveNodeUnready|VaultQuorumWouldNotStart|VaultStartCheckStale|VaultWouldNotStart|"
+    "VaultStartInDoubt"
 )
 COMPONENTS = "alertmanager|certificates|fluent_bit|grafana|loki|prometheus|vault"
 LABELS = (

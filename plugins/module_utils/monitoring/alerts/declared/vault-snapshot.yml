@@ -409,6 +409,16 @@ rules:
       summary: After a restart of its nodes, Vault would have no quorum.
       description: Stop all patching, and restart no node. The causes are in the journal of custodes-start-check.service on the nodes.
 
+  - alert: VaultStartInDoubt
+    runbook: vault-would-not-start
+    expr: vault_start_check_in_doubt == 1
+    for: 1h
+    keep_firing_for: 1m
+    labels: {severity: warning}
+    annotations:
+      summary: Vault on {{ $labels.instance }} may not start again after a change.
+      description: The check cannot judge that change. The journal of custodes-start-check.service has the reason.
+
   - alert: VaultStartCheckStale
     runbook: vault-would-not-start
     expr: time() - vault_start_check_timestamp_seconds > $threshold

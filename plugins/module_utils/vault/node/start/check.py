@@ -124,12 +124,13 @@ def check_start(run: Runner, service: str, scope: Scope | None = None) -> Outcom
                 problems.append(problem)  # noqa: PERF402
         if setting := find_obstacle(start):
             raise VaultConfigError(f"a second server cannot use its setting {setting}")
+        problems += [Problem(text, is_certain=not uncopied) for text in _iter_invalid_certificates(start)]
         evidence, output = _try_start(Systemd(run), start, scope)
         if evidence == MIGRATION and not scope.may_migrate:
             problems.append(Problem(MIGRATION))
         doubts += iter_doubts(start)
         if scope.reboots and not start.is_held:
-            doubts += iter_unproven(Systemd(run), start)
+            doubts += iter_unproven(Systemd(run), start, is_openbao="==> OpenBao server" in output)
         if not start.identity.data_path:
             obstacle = "The check can try only the storage raft"
     except StartError as error:
@@ -177,12 +178,10 @@ def _try_start(systemd: Systemd, start: NextStart, scope: Scope) -> tuple[str, s
         running = find_server(systemd.find(start.service).main_pid, port=0)
     listeners = list_tcp_listeners(start.config)
     _check_overlap(listeners)
-    for listener in listeners:
-        _check_certificate(start, listener)
-        if not scope.replacements:
-            _check_address(listener, running)
     tests = [("r", path) for path in start.list_own_inputs()]
     if not scope.replacements:
+        for listener in listeners:
+            _check_address(listener, running)
         tests += [("w", path) for path in _iter_outputs(start, running)]
     entries = scope.entries
     if entries is None:
@@ -221,18 +220,17 @@ def _iter_outputs(start: NextStart, running: ServerProcess | None) -> Iterator[s
     return (path for path in paths if not is_within(path, *start.managed_directories))
 
 
-def _check_certificate(start: NextStart, listener: Listener) -> None:
-    """A server starts with an expired certificate, but no client connects. Raises StartError."""
-    if not listener.has_tls:
-        return
-    path = start.locate(listener.get("tls_cert_file"))
-    # The second server reports a file that is missing or damaged.
-    with suppress(OSError, ValueError, IndexError):
-        text = read_regular(os.path.realpath(path), MAX_BYTES).decode(errors="replace")
-        leaf = parse_certificate(to_der(split_certificates(text)[0]))
-        if not leaf.not_before <= time.time() <= leaf.not_after:
-            period = f"from {format_time(leaf.not_before)} to {format_time(leaf.not_after)}"
-            raise StartError(f"The certificate in {path} is valid only {period}.")
+def _iter_invalid_certificates(start: NextStart) -> Iterator[str]:
+    """A server starts with an expired certificate, but no client connects."""
+    for listener in (one for one in list_tcp_listeners(start.config) if one.has_tls):
+        path = start.locate(listener.get("tls_cert_file"))
+        # The second server reports a file that is missing or damaged.
+        with suppress(OSError, ValueError, IndexError):
+            text = read_regular(os.path.realpath(path), MAX_BYTES).decode(errors="replace")
+            leaf = parse_certificate(to_der(split_certificates(text)[0]))
+            if not leaf.not_before <= time.time() <= leaf.not_after:
+                period = f"from {format_time(leaf.not_before)} to {format_time(leaf.not_after)}"
+                yield f"The certificate in {path} is valid only {period}."
 
 
 def _check_overlap(listeners: Sequence[Listener]) -> None:
@@ -256,6 +254,8 @@ def _check_address(listener: Listener, running: ServerProcess | None) -> None:
             # This socket never listens, so it keeps no server from the port.
             probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             probe.bind(address)
+    except UnicodeError as error:
+        raise StartError(f"The server cannot listen on {listener.host}, which is not a valid name.") from error
     except OSError as error:
         if error.errno != errno.EADDRINUSE or listener.port not in own_ports:
             raise StartError(

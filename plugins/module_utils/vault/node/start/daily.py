@@ -16,9 +16,10 @@ from ....base.errors import FileError
 from ....base.host import textfile
 from ....base.host.commands import Runner
 from ....base.host.systemd import Systemd
-from ..check_results import FAILED, PASSED
+from ..check_results import FAILED, NOT_CHECKED, PASSED
 from ..raft_data import PEERS
 from .check import UNREADABLE, Membership, Outcome, check_start, read_membership
+from .left_out import is_newer_than_server
 from .on_disk import read_start
 
 _PERIOD, _TURN = 600, 60
@@ -35,27 +36,40 @@ def run_check(
     """
     # A reboot deletes this file, and may have changed anything.
     state_file = f"/run/custodes-start-check-{service}.json"
-    membership = read_membership(run, service)
+    membership, state = read_membership(run, service), {}
+    with suppress(FileNotFoundError, FileError):
+        state = read_own_json(state_file)
     if if_due:
         is_written = not metrics_file or os.path.exists(metrics_file)
-        if is_written and _is_current(state_file, _take_fingerprint(run, service, membership)):
+        is_recent = 0 <= time.time() - state.get("time", 0) < _MAX_AGE
+        if is_written and is_recent and state.get("fingerprint") == _take_fingerprint(run, service, membership):
             return None
         time.sleep(max(_find_turn(membership) - time.time() % _PERIOD, 0))
-    fingerprint = _take_fingerprint(run, service, membership)
+    fingerprint, unit = _take_fingerprint(run, service, membership), Systemd(run).find(service)
     outcome = check_start(run, service)
+    # 0 has passed, 1 is open, and 2 has a failure, which may be uncertain. Some nodes never do better than 1 or 2.
+    rank = (outcome.result != PASSED) + outcome.has_failed
+    best_rank = min(rank, state.get("best_rank", {}).get(unit.invocation, rank))
+    is_open = outcome.result == NOT_CHECKED and bool(unit.main_pid)
+    is_in_doubt = is_open and (rank > best_rank or is_newer_than_server(unit, _list_settings(service)))
     if metrics_file:
-        textfile.write(metrics_file, render_metrics(outcome, membership, labels, time.time()))
-    write_json(state_file, {"fingerprint": "" if outcome.result == FAILED else fingerprint, "time": time.time()})
+        textfile.write(metrics_file, render_metrics(outcome, membership, labels, time.time(), is_in_doubt=is_in_doubt))
+    if outcome.result == FAILED or is_in_doubt:
+        fingerprint = ""
+    write_json(state_file, {"fingerprint": fingerprint, "time": time.time(), "best_rank": {unit.invocation: best_rank}})
     return outcome
 
 
-def render_metrics(outcome: Outcome, membership: Membership, labels: Mapping[str, str], now: float) -> str:
+def render_metrics(
+    outcome: Outcome, membership: Membership, labels: Mapping[str, str], now: float, *, is_in_doubt: bool = False
+) -> str:
     """Return the content of the metrics file."""
     # Broken files hide the node's ID, and must not keep it from counting against the quorum.
     may_vote = outcome.result == FAILED and bool(membership.voters) and membership.node_id not in membership.members
     gauges = [
         ("passed", "Whether the check has shown that the server would start again.", outcome.result == PASSED),
         ("failed", "Whether the check has shown that the server would not start again.", outcome.result == FAILED),
+        ("in_doubt", "Whether the check cannot judge a change since the server's start.", is_in_doubt),
         ("is_voter", "Whether this node votes.", may_vote or membership.node_id in membership.voters),
         ("voters", "Number of voters in this node's data.", len(membership.voters)),
         ("timestamp_seconds", "Time of the last check.", now),
@@ -69,11 +83,15 @@ def _find_turn(membership: Membership) -> int:
     return position * _TURN % _PERIOD
 
 
-def _is_current(state_file: str, fingerprint: str) -> bool:
-    with suppress(FileNotFoundError, FileError):
-        state = read_own_json(state_file)
-        return bool(state["fingerprint"] == fingerprint and 0 <= time.time() - state["time"] < _MAX_AGE)
-    return False
+def _list_settings(service: str) -> list[str]:
+    """Return the files of a start that no routine replaces, unlike a certificate, as far as they can be found."""
+    paths: list[str] = []
+    with suppress(*UNREADABLE):
+        start = read_start(service)
+        paths += [*start.unit_files, *start.environment_files]
+        paths += [file.name for file in start.config.files]
+        paths.append(os.path.join(start.identity.data_path, PEERS))
+    return paths
 
 
 def _take_fingerprint(run: Runner, service: str, membership: Membership) -> str:

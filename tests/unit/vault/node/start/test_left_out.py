@@ -32,6 +32,8 @@ Type=notify
 ExecStart=/bin/vault server -config=HERE/server.hcl
 """
 PREPARE = "Type=oneshot\nExecStart={ path=%s ; argv[]=prepare ; ignore_errors=no ; pid=0 }"
+EDITED = CONFIG.replace("options {", 'options { elide_list_responses = "true"')
+PREFIXED = 'audit "syslog" "new" { options { prefix = "a" } }'
 PID = 'pid_file = "/run/by-hand/pid"'
 
 
@@ -39,7 +41,7 @@ PID = 'pid_file = "/run/by-hand/pid"'
 def node(tmp_path, monkeypatch):
     state = SimpleNamespace(started=time.time() + 60, prepare=PREPARE % "/bin/sh", journal="", invocation="one")
 
-    state.environment = "LANG=C\n"
+    state.environment, state.output = "LANG=C\n", "==> OpenBao server configuration:"
 
     def run(command, environment=None):
         if command[:2] == ["systemctl", "show"] and command[-1] == "multiuser.target":
@@ -53,6 +55,7 @@ def node(tmp_path, monkeypatch):
         return Completed(0, state.journal if command[0] == "journalctl" else "enabled")
 
     def resolve(host, _port):
+        host.encode("idna")
         if host == "gone":
             raise socket.gaierror(socket.EAI_NONAME, "unknown")
 
@@ -65,7 +68,7 @@ def node(tmp_path, monkeypatch):
     (tmp_path / "data/raft").mkdir(parents=True)
     monkeypatch.setattr(on_disk, "UNIT_DIRECTORIES", (str(tmp_path),))
     monkeypatch.setattr(boot, "UNIT_DIRECTORIES", (str(tmp_path),))
-    monkeypatch.setattr(check, "_try_start", lambda *_arguments: ("Unsealed", ""))
+    monkeypatch.setattr(check, "_try_start", lambda *_arguments: ("Unsealed", state.output))
     monkeypatch.setattr(boot, "_iter_mount_problems", lambda *_arguments: [])
     monkeypatch.setattr(boot, "is_in_memory", lambda _run, path: path.startswith("/run/"))
     monkeypatch.setattr(left_out, "_RECORD", f"{tmp_path}/{{}}.json")
@@ -83,6 +86,7 @@ def node(tmp_path, monkeypatch):
         ('listener "unix" { address = "/run/by-hand/api" }', "", "failed", "/run/by-hand"),
         ('log_file = "/run/by-hand/log"', "", "not checked", "/run/by-hand"),
         ('telemetry { dogstatsd_addr = "gone:8125" }', "", "failed", "dogstatsd_addr"),
+        ('telemetry { dogstatsd_addr = "two..dots:8125" }', "", "failed", "dogstatsd_addr"),
         ('telemetry { dogstatsd_addr = "here:8125" statsd_address = "gone:1" }', "", "passed", ""),
         ('plugin "secret" "a" { command = "gone" }', "", "not checked", "is missing"),
         (
@@ -106,11 +110,49 @@ def test_only_the_settings_of_the_running_server_pass(node):
     node.started = 0
     assert node.judge(f"ui = true\n{CONFIG}") == "passed"
     assert node.judge(CONFIG.partition("audit")[0]) == "passed"
-    assert node.judge(CONFIG.replace("options {", 'options { elide_list_responses = "true"')) == "not checked"
-    assert "try audit file main," in node.outcome.detail
+    assert node.judge(CONFIG.replace("main", "new")) == "not checked"
+    assert "try audit file new," in node.outcome.detail
     assert node.judge(CONFIG.replace("peer", "other")) == "not checked"
     node.invocation = "two"
     assert node.judge() == "not checked"
+
+
+@pytest.mark.parametrize(
+    ("config", "result"),
+    [
+        (EDITED, "failed"),
+        (CONFIG.replace('"file"', '"socket"'), "failed"),
+        (CONFIG.replace("options {", "local = true options {"), "failed"),
+        (CONFIG.replace("options {", 'description = "new" options {'), "failed"),
+        (CONFIG + 'audit "syslog" "main/" {}', "failed"),
+        (CONFIG + PREFIXED, "failed"),
+        (f"allow_audit_log_prefixing = true\n{CONFIG}{PREFIXED}", "not checked"),
+        (CONFIG.replace("options {", 'local = false description = "" misplaced = 1 options {'), "not checked"),
+    ],
+)
+def test_an_audit_stanza_that_openbao_refuses_fails(node, config, result):
+    assert node.judge() == "passed"
+    node.started = 0
+    assert [node.judge(config), node.judge(config), node.judge()] == [result, result, "passed"]
+    node.output = "==> Vault server configuration:"
+    assert node.judge(config) == "not checked"
+
+
+@pytest.mark.parametrize(
+    ("journal", "result"),
+    [
+        ("core: post-unseal setup failed", "not checked"),
+        ("[INFO]  core: disabled audit backend: path=main/", "not checked"),
+        ('{"@message":"disabled audit backend","@module":"core","path":"main/"}', "not checked"),
+        ("[INFO]  core: disabled audit backend: path=other/", "failed"),
+    ],
+)
+def test_an_edit_fails_only_while_the_server_has_the_former_device(node, journal, result):
+    assert node.judge() == "passed"
+    node.started, node.journal = 0, journal
+    assert node.judge(EDITED) == result
+    node.journal = ""
+    assert node.judge(EDITED) == result
 
 
 def test_a_server_that_has_failed_to_unseal_proves_nothing(node):
@@ -184,3 +226,9 @@ def test_two_listeners_must_not_need_one_port(second, overlaps):
     text = "".join(f'listener "tcp" {{ address = "{address}" }}\n' for address in ("0.0.0.0:8200", second))
     with pytest.raises(on_disk.StartError) if overlaps else nullcontext():
         check._check_overlap(check.list_tcp_listeners(on_disk.Configuration([("a.hcl", text)])))
+
+
+def test_a_listener_needs_a_valid_name():
+    config = on_disk.Configuration.parse('listener "tcp" { address = "two..dots:8200" }')
+    with pytest.raises(on_disk.StartError, match="cannot listen"):
+        check._check_address(check.list_tcp_listeners(config)[0], None)

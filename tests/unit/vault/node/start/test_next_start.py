@@ -3,9 +3,12 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The second server's files, the schedule and the verdict. tests/rebuild/test_restart.py has the real starts."""
 
+import socket
+import time
 from types import SimpleNamespace
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ServiceError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import Completed
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment import restart
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.facts import (
@@ -14,17 +17,20 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessm
     Voters,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.hosts import Host
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import checks
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.start import (
     check,
     daily,
     failover,
     on_disk,
     second_server,
+    trial,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.start.trial import Success
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.database import Member, write_entries
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.configuration import Configuration
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.next_start import inspect_start
+from lab.pki import Authority
 
 CONFIG = """
 pid_file = "/run/vault.pid"
@@ -102,7 +108,7 @@ def test_the_timer_checks_daily_after_a_change_and_after_a_failure(units, monkey
     monkeypatch.setattr(daily, "check_start", lambda *_arguments: check.Outcome(results[-1], ""))
     monkeypatch.setattr(daily, "read_membership", lambda *_service: check.Membership("c", ("a", "b", "c"), ("c",)))
     monkeypatch.setattr(daily, "write_json", states.__setitem__)
-    monkeypatch.setattr(daily, "read_own_json", states.__getitem__)
+    monkeypatch.setattr(daily, "read_own_json", lambda name: states.get(name, {}))
 
     def has_checked():
         return daily.run_check(run, "vault", str(units / "start.prom"), {}, if_due=True) is not None
@@ -115,6 +121,81 @@ def test_the_timer_checks_daily_after_a_change_and_after_a_failure(units, monkey
     (units / "vault.service.d/new.conf").touch()
     assert [has_checked(), has_checked()] == [True, True]
     assert "vault_start_check_failed 1" in (units / "start.prom").read_text()
+
+
+PASSES, OPEN = check.Outcome("passed", ""), check.Outcome("not checked", "")
+MAY_FAIL = check.Outcome("not checked", "", has_failed=True)
+
+
+@pytest.mark.parametrize(
+    ("outcomes", "is_edited", "pid", "is_in_doubt"),
+    [
+        ([OPEN, OPEN], False, 7, False),
+        ([MAY_FAIL, MAY_FAIL], False, 7, False),
+        ([OPEN], True, 7, True),
+        ([OPEN], True, 0, False),
+        ([PASSES], True, 7, False),
+        ([PASSES, OPEN, OPEN], False, 7, True),
+        ([OPEN, MAY_FAIL], False, 7, True),
+        ([PASSES, OPEN, PASSES], False, 7, False),
+    ],
+)
+def test_a_change_that_leaves_the_result_open_is_reported(units, monkeypatch, outcomes, is_edited, pid, is_in_doubt):
+    started = time.strftime("%a %Y-%m-%d %H:%M:%S UTC", time.gmtime(0 if is_edited else time.time() + 60))
+    unit, states = f"Id=vault.service\nMainPID={pid}\nInvocationID=one\nExecMainStartTimestamp={started}\n", {}
+    monkeypatch.setattr(daily, "read_membership", lambda *_service: check.Membership())
+    monkeypatch.setattr(daily, "write_json", states.__setitem__)
+    monkeypatch.setattr(daily, "read_own_json", lambda name: states.get(name, {}))
+
+    def show(_command, environment=None):
+        return Completed(0, unit)
+
+    def call(outcome, *, if_due):
+        monkeypatch.setattr(daily, "check_start", lambda *_arguments: outcome)
+        return daily.run_check(show, "vault", str(units / "start.prom"), {}, if_due=if_due)
+
+    for outcome in outcomes:
+        call(outcome, if_due=False)
+    assert f"vault_start_check_in_doubt {is_in_doubt:d}" in (units / "start.prom").read_text()
+    assert (call(outcomes[-1], if_due=True) is not None) == is_in_doubt, "the timer repeats the check"
+
+
+def test_an_expired_certificate_hides_no_other_defect(units, monkeypatch):
+    def fail(*_arguments):
+        raise on_disk.StartError("private key does not match")
+
+    certificate, _key = Authority(units / "ca").issue("node", expired=True)
+    (units / "server.hcl").write_text(CONFIG.replace("tls_disable = true", f'tls_cert_file = "{certificate}"'))
+    monkeypatch.setattr(check, "run_trial", fail)
+    monkeypatch.setattr(check, "find_server", lambda *_pid, **_port: None)
+    result, detail, *_rest = check.check_start(run, "vault", RESTART)
+    assert (result, "is valid only" in detail, "does not match" in detail) == ("failed", True, True), detail
+
+
+@pytest.mark.parametrize(("variable", "error"), [("", on_disk.StartError), ("HTTPS_PROXY=proxy", ServiceError)])
+def test_a_kms_that_hangs_is_a_failure_unless_the_server_uses_a_proxy(units, monkeypatch, variable, error):
+    systemd = SimpleNamespace(
+        attempt=lambda *_words: Completed(0, ""),
+        read=lambda _name: SimpleNamespace(has_ended=False),
+        lift_start_limit=lambda _name: None,
+    )
+    monkeypatch.setattr(trial, "_UNIT_FILE", str(units / "second.service"))
+    monkeypatch.setattr(trial, "DIRECTORY", str(units / "second"))
+    monkeypatch.setattr(trial, "_ask_status", lambda _port: {})
+    monkeypatch.setattr(checks, "CONNECT_TIMEOUT", 0.2)
+    (units / "vault.service.d/new.conf").write_text(f"[Service]\nEnvironment={variable}\n")
+    # The kernel accepts the connection, and nothing answers.
+    with socket.create_server(("127.0.0.1", 0)) as kms:
+        address = f'address = "http://127.0.0.1:{kms.getsockname()[1]}"'
+        (units / "server.hcl").write_text(CONFIG.replace('key_name = "seal"', address))
+        with pytest.raises(error, match="not ready after 0 s"):
+            trial.run_trial(systemd, on_disk.read_start("vault"), {}, [], 0)
+
+
+def test_a_slow_server_proves_nothing_while_its_kms_answers(units, monkeypatch):
+    (units / "server.hcl").write_text(CONFIG.replace('key_name = "seal"', 'address = "http://127.0.0.1:1"'))
+    monkeypatch.setattr(trial, "check_kms", lambda _url: {"clock_offset": 0})
+    assert isinstance(trial._explain_timeout(on_disk.read_start("vault"), 1), ServiceError)
 
 
 @pytest.mark.parametrize(
