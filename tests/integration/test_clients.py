@@ -12,13 +12,17 @@ from contextlib import ExitStack
 from dataclasses import replace
 from datetime import datetime
 from types import SimpleNamespace
+from urllib.parse import urlsplit
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild import clients
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api import environment
 from lab import recovery as lab_recovery
 from lab.balancer import balance_connections
 from lab.pki import Authority
 from lab.playbook import make_origin
 from lab.recovery import Recovery
+from unit.closed_port import CLOSED
 
 
 @pytest.fixture(scope="module")
@@ -36,8 +40,8 @@ def takeover(lab, old, tmp_path):
         members = list(old.cluster.nodes)
         url = f"https://127.0.0.1:{stack.enter_context(balance_connections(members))}"
         options = {"nodes": new.addresses, "origin_isolated": True, "takeover": True, "wait_timeout": 5}
-        clients = {"url": url, "client_ca_cert": str(old.cluster.ca_file)}
-        recovery = Recovery.of(old, tmp_path, hosts=False, clients=clients, auth={"token": old.root_token}, **options)
+        recorded = {"url": url, "client_ca_cert": str(old.cluster.ca_file)}
+        recovery = Recovery.of(old, tmp_path, hosts=False, clients=recorded, auth={"token": old.root_token}, **options)
         yield SimpleNamespace(run=recovery.run, directory=recovery.directory, members=members, new=new, url=url)
 
 
@@ -91,6 +95,33 @@ def test_the_command_runs_and_a_terminal_waits_if_that_fails(takeover, monkeypat
     assert f"{takeover.url} to {takeover.new.addresses[0]}" in shown[0]
     assert datetime.fromisoformat(finished.record["clients"]["served_at"]).timestamp() > moved_at[0]
     assert "vault_failover_command failed" in finished.output
+
+
+def test_each_address_of_the_name_must_lead_to_the_cluster_without_the_shell_s_proxy(takeover, old, monkeypatch):
+    """DNS is simulated. The system gives each connection to localhost its first address."""
+    takeover.members[:] = takeover.new.nodes
+    port = urlsplit(takeover.url).port
+    monkeypatch.setattr(clients, "resolve_name", lambda _name: ["127.0.0.1", "127.0.0.2", "::1"])
+
+    def find_problem():
+        return takeover.run(client_addr=f"https://localhost:{port}", wait_timeout=0).record["clients"]["problem"]
+
+    assert "do not respond: 127.0.0.2." in find_problem()
+    second = list(old.cluster.nodes)
+    with balance_connections(second, "127.0.0.2", port):
+        assert "127.0.0.2 of localhost still leads to another cluster" in find_problem()
+        monkeypatch.setenv("HTTPS_PROXY", f"http://{CLOSED}")
+        monkeypatch.setattr(environment, "is_direct", lambda _environ, host, _port: host != "localhost")
+        assert "ignores HTTPS_PROXY" in find_problem()
+        second[:] = takeover.new.nodes
+        assert find_problem() == ""
+
+
+def test_the_recovery_time_ends_while_the_command_still_runs(takeover, tmp_path):
+    takeover.members[:] = takeover.new.nodes
+    finished = takeover.run(move_command=f"sleep 3; touch {tmp_path}/ended")
+    served_at = datetime.fromisoformat(finished.record["clients"]["served_at"])
+    assert served_at.timestamp() < (tmp_path / "ended").stat().st_mtime
 
 
 def test_a_rehearsal_moves_no_client(takeover, tmp_path):

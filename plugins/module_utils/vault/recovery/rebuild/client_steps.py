@@ -50,6 +50,7 @@ def is_open(context: Context) -> bool:
 
 def move(context: Context) -> None:
     """Run the team's command, and wait for the clients. The data is readable, so no problem fails the step."""
+    probe = _start_probe(context)
     failure = _run_command(context)
     if context.settings.move_command:
         context.record(COMMAND_STEP, problem=failure)
@@ -59,9 +60,9 @@ def move(context: Context) -> None:
         _record(context, Clients(url="", served_at=None, problem=failure or (_UNKNOWN_ADDRESS if is_expected else "")))
     elif _has_temporary_certificates(context):
         # The playbook that replaces them needs the updated kit, so the wait follows the backups.
-        _record(context, _test(context, context.settings.canaries))
+        _record(context, _test(context, context.settings.canaries, probe=probe))
     else:
-        _record(context, _await(context, context.settings.canaries, failure))
+        _record(context, _await(context, context.settings.canaries, failure, probe))
 
 
 def test_again(context: Context) -> None:
@@ -91,6 +92,13 @@ def _has_real_certificates(context: Context) -> bool:
     return False
 
 
+def _start_probe(context: Context) -> Probe | None:
+    """The clients may work long before the team's command ends. After an error, `_test` tries again."""
+    with suppress(CustodesError):
+        return Probe(context) if get_address(context.settings) else None
+    return None
+
+
 def _run_command(context: Context) -> str:
     """Return how the command has failed, or ""."""
     if not context.settings.move_command:
@@ -104,19 +112,21 @@ def _advise(context: Context) -> str:
     return f"Point {get_address(context.settings)} to {', '.join(context.nodes)}."
 
 
-def _await(context: Context, canaries: Sequence[str], failure: str) -> Clients:
+def _await(context: Context, canaries: Sequence[str], failure: str, probe: Probe | None) -> Clients:
     has_moved = context.settings.move_command and not failure
     if not has_moved:
         context.say([f"{failure} {_advise(context)}".strip()])
     seconds = context.settings.wait_timeout if has_moved else min(_GRACE_SECONDS, context.settings.wait_timeout)
-    return _test(context, canaries, seconds, _advise(context))
+    return _test(context, canaries, seconds, _advise(context), probe)
 
 
-def _test(context: Context, canaries: Sequence[str], seconds: float = 0, advice: str = "") -> Clients:
+def _test(
+    context: Context, canaries: Sequence[str], seconds: float = 0, advice: str = "", probe: Probe | None = None
+) -> Clients:
     """Wait for the clients for some seconds. With `advice`, then go on waiting for an operator."""
     url = get_address(context.settings)
     try:
-        probe = Probe(context)
+        probe = probe or Probe(context)
         with activity.waiting(f"until {url} leads to the recovered cluster"):
             probe.wait(seconds)
         # A terminal at which no operator sits must not delay the backups for ever.
@@ -153,6 +163,7 @@ def close_record(context: Context) -> None:
         return
     path, record = found
     context.say([f"The takeover of {record['started_at']} waits for its clients. This run restores nothing."])
+    context.say(["It tests only the clients, so the record keeps its other open points."])
     if context.run.check_mode:
         context.report(OpenPoint("The clients were not shown to work.", Fix("Run this command without --check.")))
         end_steps.discard(context)
@@ -162,7 +173,10 @@ def close_record(context: Context) -> None:
         canaries = context.settings.canaries or _list_static_canaries(record)
         clients = _test(context, canaries)
         if not clients["served_at"]:
-            clients = _await(context, canaries, _run_command(context))
+            probe = _start_probe(context)
+            if failure := _run_command(context):
+                context.note(failure)
+            clients = _await(context, canaries, failure, probe)
     has_replaced = bool(record.get("has_temporary_certificates")) and _has_real_certificates(context)
     now = datetime.now(timezone.utc)
     record = complete_record(record, clients, context.end_job(), now, has_replaced_certificates=has_replaced)
