@@ -174,12 +174,12 @@ class RunReader:
             second.check()
             nodes = second.running
         admin = _read_admin(variables, nodes)
-        kit_chooses = kit.is_inside and not variables.get("vault_protect_vault", {}).get("url")
-        if kit_chooses and nodes and _has_dead_shell_address(admin):
+        is_chosen = bool(variables.get("vault_protect_vault", {}).get("url"))
+        if kit.is_inside and not is_chosen and nodes and _has_dead_shell_address(admin):
             admin["url"] = nodes[0].configured_address or admin["url"]
         if second:
             admin["url"] = second.choose_url(admin["url"])
-        if kit_chooses and admin["url"] != read_option(os.environ, "url"):
+        if not is_chosen and admin["url"] != read_option(os.environ, "url"):
             require_own_token(admin, [host.configured_address for host in hosts.values()], os.environ)
         if admin.get("kubernetes"):
             variables = self._read_role_variables("localhost", PodSettings.list_variables()) | variables

@@ -111,7 +111,10 @@ def test_the_token_for_a_dead_vault_addr_goes_only_to_the_same_cluster(read_run,
         read_run({})
 
 
-def test_the_token_for_another_cluster_does_not_go_to_the_kits_pods(read_run, monkeypatch):
+@pytest.mark.parametrize("is_in_kit", [True, False])
+def test_the_token_for_another_cluster_does_not_go_to_the_pods(read_run, monkeypatch, is_in_kit):
+    if not is_in_kit:
+        monkeypatch.setattr(current_kit, "find_kit", lambda _sources: None)
     monkeypatch.setenv("VAULT_TOKEN", "of the shell")
     monkeypatch.setenv("VAULT_ADDR", "https://staging:8200")
     monkeypatch.setattr(run_reader, "select_pods", dict)
