@@ -11,9 +11,11 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
+from urllib.parse import urlsplit
 
 from ..base.errors import TlsError
 from ..formats.pem import decode_certificates, has_private_key, select_certificates
+from ..net.addresses import normalize_address
 from ..net.tls import find_system_trust_store
 from .chain import Bundle, get_alt_names, matches_host, parse_certificates, verify_chain
 
@@ -79,6 +81,12 @@ def list_requested_names(request: x509.CertificateSigningRequest) -> list[str]:
     """Return the names and addresses in a node's signing request, in their order."""
     extension = request.extensions.get_extension_for_class(x509.SubjectAlternativeName)
     return [str(name.value) for name in extension.value]
+
+
+def list_client_names(url: str, certificates: Sequence[str]) -> list[str]:
+    """Return the host of the clients' address if one of these certificates has it, because its successor needs it."""
+    name = urlsplit(normalize_address(url)).hostname
+    return [name] if name and any(matches_host(name, read_leaf(pem)) for pem in certificates) else []
 
 
 def list_shared_names(certificates: Sequence[str], node_names: Iterable[str]) -> list[str]:

@@ -26,7 +26,7 @@ from ...module_utils.base.errors import CustodesError, TlsError, VaultConfigErro
 from ...module_utils.net.addresses import normalize_address
 from ...module_utils.pki import own_pki
 from ...module_utils.pki.chain import get_alt_names, matches_host
-from ...module_utils.pki.node_certificates import NodeCertificate, read_leaf
+from ...module_utils.pki.node_certificates import NodeCertificate, list_client_names, read_leaf
 from ...module_utils.report.model import OpenPoint
 from ...module_utils.vault.kit.location import find_kit
 from ...module_utils.vault.kit.servers import read_servers
@@ -208,6 +208,8 @@ def _sign(task: Task, node: Result, names: list[str]) -> NodeCertificate | None:
 
 
 def _create_requests(task: Task, node: Result, names: list[str]) -> list[str]:
+    url = _get(task, "vault_client_addr") or (_get(task, "vault_recovery_clients") or {}).get("url") or ""
+    names = [*names, *list_client_names(url, [node["chain"]])]
     return list(_call_node(task, names=names, optional_names=get_alt_names(read_leaf(node["chain"])))["requests"])
 
 

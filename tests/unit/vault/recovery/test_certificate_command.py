@@ -4,12 +4,16 @@
 """Test the team's command that signs the request of a node."""
 
 from datetime import UTC, datetime, timedelta
+from types import SimpleNamespace
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.own_pki import Refusal
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild import certificate_steps
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild.certificate_command import (
     sign_by_command,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild.progress import RebuildRun
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.server import certificates
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
@@ -63,3 +67,18 @@ def test_no_certificate_that_clients_would_reject_is_accepted(authority, tmp_pat
         result = sign_by_command(command, "new", REQUESTS, authority.ca_file.read_text())
         assert isinstance(result, Refusal)
         assert reason in result.reason
+
+
+@pytest.mark.parametrize(("url", "front"), [("https://lb.test:8200", ["lb.test"]), ("https://own.test", []), ("", [])])
+def test_a_new_certificate_needs_the_clients_name_if_the_old_one_had_it(authority, monkeypatch, url, front):
+    old = authority.issue("old", ["old.test", "lb.test"])[0].read_text()
+    server = {"tls": [{"old_certificate": old}], "names": ["new.test"]}
+    plans, reports = {"new": {"server": server, "old_names": []}}, {"new": {"chain": "", "survey": {"ip": "::1"}}}
+    settings = SimpleNamespace(client_addr="", clients={"url": url}, tls_server_name=None)
+    journal = {RebuildRun: RebuildRun({"old": server}, plans=plans, reports=reports)}
+    key = certificate_steps.describe_key(SimpleNamespace(settings=settings, journal=journal), "new")
+    assert key["names"] == ["new.test", *front]
+
+    monkeypatch.setattr(certificates, "_get", lambda _task, name: {"vault_recovery_clients": {"url": url}}.get(name))
+    monkeypatch.setattr(certificates, "_call_node", lambda _task, names, **_others: {"requests": names})
+    assert certificates._create_requests(None, {"chain": old}, ["new.test"]) == ["new.test", *front]

@@ -8,13 +8,11 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 from typing import Any
-from urllib.parse import urlsplit
 
 from ....base.disk.files import new_file
 from ....formats.pem import split_certificates
 from ....net.addresses import is_address
-from ....pki.chain import matches_host
-from ....pki.node_certificates import list_shared_names, read_key_type, read_leaf, read_system_bundle
+from ....pki.node_certificates import list_client_names, list_shared_names, read_key_type, read_system_bundle
 from ....pki.own_pki import Refusal, sign_node
 from ....report.commands import format_playbook
 from ..engine.context import Context
@@ -46,12 +44,10 @@ def describe_key(context: Context, host: str) -> dict[str, Any]:
     # Clients may verify the name of a load balancer.
     optional = [host, *list_shared_names(old, plan["old_names"]), progress.reports[host]["survey"]["ip"]]
     # The name of a single node counts as its own, but it moves to the new node with the clients.
-    front = urlsplit(get_address(context.settings)).hostname
-    if front and any(matches_host(front, read_leaf(pem)) for pem in old):
-        optional.insert(0, front)
+    front = list_client_names(get_address(context.settings), old)
     return {
         "type": read_key_type(plan["server"]["tls"][0]["old_certificate"]),
-        "names": list(filter(None, [*plan["server"]["names"], context.settings.tls_server_name])),
+        "names": list(filter(None, [*plan["server"]["names"], context.settings.tls_server_name, *front])),
         "optional_names": [name for name in optional if is_address(name) or _DNS_NAME.fullmatch(name)],
     }
 
