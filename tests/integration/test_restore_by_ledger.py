@@ -6,7 +6,6 @@
 LAB_SEED selects the losses. The ledger has what the clients have written, and only the API is its judge.
 """
 
-import json
 import random
 import signal
 import time
@@ -15,6 +14,7 @@ from dataclasses import dataclass, field
 from itertools import count
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultUnreachableError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import parse_time
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects import last_state, versioned_secrets
@@ -258,20 +258,23 @@ def test_an_earlier_expiry_is_in_the_plan_and_an_open_point(world):
     assert not any(one["deletion_time"] for one in world.live.read("brief/metadata/gone")["versions"].values())
 
 
-def test_a_failed_replay_leaves_no_old_value_current(world):
+def test_a_failed_replay_leaves_no_old_value_current(world, monkeypatch):
     world.create("refused", 2)
     world.back_up()
     world.delete("secret/metadata/refused")
-    rules = {"*": ["create", "read", "update", "list", "sudo"], "secret/data/*": ["create", "read"]}
-    policy = json.dumps({"path": {path: {"capabilities": names} for path, names in rules.items()}})
-    world.live.write("sys/policies/acl/creator", {"policy": policy})
-    token = world.client.request("POST", "auth/token/create", json={"policies": ["creator"]})["auth"]["client_token"]
-    admin, world.client = world.client, VaultClient(world.client.connection, token)
-    assert "The current version is deleted" in world.restore("secret/refused")[1]["msg"]
+    write = versioned_secrets.Secret.write
+
+    def write_only_the_first(secret, version, value):
+        if version > 1:
+            raise VaultUnreachableError("simulated")
+        write(secret, version, value)
+
+    with monkeypatch.context() as patch:
+        patch.setattr(versioned_secrets.Secret, "write", write_only_the_first)
+        assert "The current version is deleted" in world.restore("secret/refused")[1]["msg"]
     assert world.read("refused").settings["max_versions"] == 10
     assert world.live.read("secret/data/refused") is None
 
-    world.client = admin
     world.restore("secret/refused")
     assert world.list_wrong() == []
 
