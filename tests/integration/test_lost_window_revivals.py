@@ -5,6 +5,7 @@
 
 import json
 import time
+from dataclasses import replace
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import format_exact_time
@@ -105,7 +106,7 @@ class World:
         return self.cluster.nodes[0].request("POST", "auth/userpass/login/leaked", json={"password": "old"}).ok
 
     def review(self, log, token=None, exclude_actors=(), checked=()):
-        """Return the reason of each open withdrawal, and whether the run succeeds."""
+        """Return the reason of each open withdrawal, and whether nothing else is open than the lost key."""
         connection = Connection(self.cluster.addresses[0], str(self.cluster.ca_file), proxies={})
         options = {"start": format_exact_time(self.start), "end": format_exact_time(self.end), "overlap": 300}
         options |= {"recovery": None, "until": None, "exclude_actors": exclude_actors, "protect": []}
@@ -115,7 +116,11 @@ class World:
         result = job.review(VaultClient(connection, token or self.token["client_token"]), options)
         reasons = {row["name"]: row["reason"] for row in result["record"]["withdrawals"]}
         assert not reasons or "none found" not in json.dumps(result)
-        return reasons, judge(summary.build_report(result)).is_success
+        report = summary.build_report(result)
+        # No repair brings back the key version of the lost rotation.
+        (loss,) = (one for one in report.remarks if one.text.startswith("DATA LOSS: transit key rotated"))
+        assert not judge(report).is_success
+        return reasons, judge(replace(report, remarks=[one for one in report.remarks if one != loss])).is_success
 
 
 def test_each_revived_access_is_open_until_it_is_withdrawn_again(lab, tmp_path, request):
