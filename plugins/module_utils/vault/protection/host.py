@@ -207,7 +207,7 @@ def inspect_host(options: Mapping[str, Any], run: Runner) -> Facts:
         if options.get("tests_access"):
             facts["access_problem"] = find_access_problem(_locate_agent(suffix), run)
     service = facts["server"].get("service") or options["service"] or facts["configs"]["snapshot"].get("service")
-    if options.get("tests_start") and service:
+    if options.get("tests_start") and service and os.path.isdir("/run/systemd/system"):
         facts["start"] = describe_node(run, service)
     facts["data_free_bytes"] = read_free_bytes(facts["server"].get("data_path", ""))
     facts["escrows"] = _ask_for_escrows(facts["configs"]["restore-test"], run)
