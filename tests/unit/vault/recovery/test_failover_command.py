@@ -3,6 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Run the user's command of a failover in a real shell."""
 
+import multiprocessing
 import os
 import select
 
@@ -25,6 +26,16 @@ def test_the_timeout_ends_the_children(tmp_path):
     assert select.select([reader], [], [], 30)[0]
     assert os.read(reader, 1) == b""
     os.close(reader)
+
+
+def test_a_killed_playbook_leaves_no_process_of_the_command(tmp_path):
+    os.mkfifo(fifo := tmp_path / "fifo")
+    playbook = multiprocessing.get_context("fork").Process(target=run_shell, args=(f"sleep 60 > {fifo}", {}))
+    playbook.start()
+    with fifo.open("rb") as reader:
+        playbook.kill()
+        playbook.join()
+        assert select.select([reader], [], [], 20)[0]
 
 
 def test_a_failed_command_does_not_wait_for_its_children():

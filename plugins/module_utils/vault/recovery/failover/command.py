@@ -11,6 +11,7 @@ import subprocess
 import time
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from typing import Any
 
 from ....base.hiding.redaction import Redactor
 from ....base.text import shorten_output
@@ -18,6 +19,8 @@ from ....vault_api.server_log import hide_credentials
 
 TIMEOUT = 300.0
 _POLL_SECONDS = 0.2
+_GUARD = 'read -r line || kill -KILL "-$1"'
+"""Ends the command's processes unless it gets a line. That also works if Ansible kills this process at Ctrl-C."""
 
 
 def move_clients(command: str, site: str, nodes: Sequence[str]) -> str:
@@ -30,27 +33,24 @@ def run_shell(command: str, variables: Mapping[str, str], timeout: float = TIMEO
     """Run a shell command with these additional environment variables. Return how it has failed, or ""."""
     # The shell reads the command from its input, because the command may contain a secret.
     script = f"{{\n{command}\n}} < /dev/null\n".encode()
-    with subprocess.Popen(  # pylint: disable=ansible-bad-function
-        ["/bin/sh", "-s"],
-        stdin=subprocess.PIPE,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        env={**os.environ, **variables},
-        start_new_session=True,
-    ) as shell:
-        try:
-            printed = _wait(shell, script, timeout)
-        except subprocess.TimeoutExpired:
-            _end_group(shell.pid)
-            return f"did not end within {timeout:g} s, so the playbook has ended its processes"
-        except BaseException:
-            _end_group(shell.pid)
-            raise
+    output_options = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
+    with _start_shell("-s", env={**os.environ, **variables}, **output_options) as shell:  # noqa: SIM117
+        with _start_shell("-c", _GUARD, "sh", str(shell.pid), stderr=subprocess.DEVNULL) as guard:
+            try:
+                printed = _wait(shell, script, timeout)
+            except subprocess.TimeoutExpired:
+                return f"did not end within {timeout:g} s, so the playbook has ended its processes"
+            guard.communicate(b"\n")
     if not shell.returncode:
         return ""
     output = Redactor({"command": command}).text(printed.decode(errors="replace"))
     output = shorten_output(hide_credentials(output))
     return f"failed with status {shell.returncode}: {output or 'no output'}"
+
+
+def _start_shell(*arguments: str, **options: Any) -> subprocess.Popen[bytes]:
+    # pylint: disable-next=ansible-bad-function
+    return subprocess.Popen(["/bin/sh", *arguments], stdin=subprocess.PIPE, start_new_session=True, **options)
 
 
 def _wait(shell: subprocess.Popen[bytes], script: bytes | None, timeout: float) -> bytes:
