@@ -77,6 +77,8 @@ def test_only_the_recovered_cluster_closes_the_open_point(takeover, old, tmp_pat
     assert client.read("kv1/later")["data"] == {"value": "after the takeover"}
     assert (closed.rc, ["backups" in text for text in list_open_points(record)]) == (2, [True])
     assert takeover.url not in str(record["required_actions"])
+    assert "has served secrets" in first.output
+    assert "has served secrets" not in closed.output
 
 
 def test_the_command_runs_and_a_terminal_waits_if_that_fails(takeover, monkeypatch, tmp_path):

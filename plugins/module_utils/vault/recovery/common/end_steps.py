@@ -18,7 +18,7 @@ from ..report.builder import RunResult
 from ..report.files import require_canary_step, write_metrics, write_record
 from ..report.next_steps import Situation
 from ..report.record import RECOVERED
-from ..report.result import build_report
+from ..report.result import build_later_report, build_report
 from ..report.watchers import advise_on_watchers
 from .leftovers import remove_leftovers
 from .lock_steps import unlock
@@ -33,10 +33,11 @@ def finish(context: Context) -> None:
     show_result(context, end_run(context, RECOVERED), is_takeover=bool(context.takes_over))
 
 
-def show_result(context: Context, result: dict[str, Any], *, is_takeover: bool) -> None:
-    """End the run with the result of `write_record`."""
+def show_result(context: Context, result: dict[str, Any], *, is_takeover: bool, is_later: bool = False) -> None:
+    """End the run with the result of `write_record`. A run that `is_later` has only completed that record."""
     context.outcome.update(record=result["record"], record_files=result["record_files"], is_takeover=is_takeover)
-    report = build_report(context.clean(result["record"]))
+    build = build_later_report if is_later else build_report
+    report = build(context.clean(result["record"]))
     if context.terminal.is_verbose:
         context.show(render_lines(report))
     context.show(render_brief(report))

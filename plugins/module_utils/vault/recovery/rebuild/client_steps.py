@@ -163,7 +163,6 @@ def close_record(context: Context) -> None:
         return
     path, record = found
     context.say([f"The takeover of {record['started_at']} waits for its clients. This run restores nothing."])
-    context.say(["It tests only the clients, so the record keeps its other open points."])
     if context.run.check_mode:
         context.report(OpenPoint("The clients were not shown to work.", Fix("Run this command without --check.")))
         end_steps.discard(context)
@@ -182,7 +181,7 @@ def close_record(context: Context) -> None:
     record = complete_record(record, clients, context.end_job(), now, has_replaced_certificates=has_replaced)
     result = save_record(record, path.with_suffix(""))
     context.journal.discard()
-    end_steps.show_result(context, result, is_takeover=True)
+    end_steps.show_result(context, result, is_takeover=True, is_later=True)
 
 
 def _has_cluster(context: Context, record: RecoveryRecord) -> bool:

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from ....base.text import count
 from ....base.times import format_time, parse_timestamp
@@ -49,6 +50,12 @@ def build_report(record: RecoveryRecord) -> Report:
         facts=list(_iter_facts(record)),
         remarks=read_remarks(record),
     )
+
+
+def build_later_report(record: RecoveryRecord) -> Report:
+    """Return the report of a later run, which knows only whether the clients work now."""
+    scope = "This run has checked nothing else, so the other open points are those of the takeover."
+    return replace(build_report(record), summary=" ".join([*_iter_clients(record), scope]))
 
 
 def describe_service(product: str, readable_at: float | None, *, has_temporary_certificates: bool) -> str:
