@@ -21,3 +21,6 @@ breaking_changes:
   - >-
     Monitoring: ``assess_monitoring`` and ``deploy_monitoring`` fail for a Vault node of the inventory that no Prometheus scrapes or probes. Add its
     target, or add ``vault_down`` and ``vault_sealed`` to ``monitoring_assess_skip``.
+bugfixes:
+  - >-
+    Failover: ``vault_failover_command`` ends with the playbook. After Ctrl-C, it went on, and could move the clients at any later time.
