@@ -52,7 +52,8 @@ def test_protect_vault_pages_nobody(world):
 
 def test_a_broken_scanner_is_named_and_fails_no_play(world):
     world.run(world.hosts[0], "echo '# changed' >> /etc/systemd/system/custodes-sweep.service")
-    output = world.protect().flat_output
+    # A run without a change leaves its notes on the page.
+    output = world.protect(vault_rpo="1h").flat_output
     assert "may report the changes of this play" in output
     assert "custodes-sweep.service differs" in output
 
