@@ -29,6 +29,7 @@ def type_from_readme(world, playbook, directory):
     commands = re.findall(r"(?m)^ansible-playbook .*", (ROOT / "README.md").read_text())
     command = next(one for one in commands if playbook in one).replace("s3://BUCKET/prod", shlex.quote(world.store))
     answers = {
+        "Waiting for the clients": "",
         "Risk: An intruder on a node": "yes",
         "Key for the kit": "",
         "(?i)password": KIT_PASSWORD,
