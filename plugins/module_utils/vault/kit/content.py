@@ -110,7 +110,6 @@ collections_path = collections:{UPDATE}:~/.ansible/collections:/usr/share/ansibl
 callback_result_format = yaml
 forks = 10
 internal_poll_interval = 0.01
-interpreter_python = auto_silent
 localhost_warning = false
 nocows = true
 stdout_callback = custodes.security_dr.brief

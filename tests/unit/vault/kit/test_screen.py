@@ -91,13 +91,11 @@ def test_the_screen_gets_the_text_and_the_warnings_and_the_log_gets_the_tasks(ru
     ],
 )
 def test_the_warning_about_a_discovered_python_reaches_only_the_log(run, tmp_path, task, status):
-    (tmp_path / "ansible.cfg").write_text(ANSIBLE_CFG.replace("auto_silent", "auto"))
     assert "discovered Python" not in run(f"- {{hosts: a, gather_facts: false, tasks: [{task}]}}", status)
     assert "discovered Python" in (tmp_path / "log").read_text()
 
 
-def test_another_warning_of_the_task_that_discovers_python_reaches_the_screen(run, tmp_path):
-    (tmp_path / "ansible.cfg").write_text(ANSIBLE_CFG.replace("auto_silent", "auto"))
+def test_another_warning_of_the_task_that_discovers_python_reaches_the_screen(run):
     playbook = "- {hosts: a, gather_facts: false, tasks: [{find: {paths: missing}}]}"
     output = run(playbook, 0)
     assert "[WARNING]: Skipped 'missing'" in output
