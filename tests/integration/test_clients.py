@@ -105,10 +105,13 @@ def test_each_address_of_the_name_must_lead_to_the_cluster_without_the_shell_s_p
     port = urlsplit(takeover.url).port
     monkeypatch.setattr(clients, "resolve_name", lambda _name: ["127.0.0.1", "127.0.0.2", "::1"])
 
-    def find_problem():
-        return takeover.run(client_addr=f"https://localhost:{port}", wait_timeout=0).record["clients"]["problem"]
+    def find_problem(wait_timeout=0):
+        finished = takeover.run(client_addr=f"https://localhost:{port}", wait_timeout=wait_timeout)
+        assert "clients" in finished.record, finished.output
+        return finished.record["clients"]["problem"]
 
-    assert "do not respond: 127.0.0.2." in find_problem()
+    # The first run also waits for the restored node.
+    assert "do not respond: 127.0.0.2." in find_problem(wait_timeout=5)
     second = list(old.cluster.nodes)
     with balance_connections(second, "127.0.0.2", port):
         assert "127.0.0.2 of localhost still leads to another cluster" in find_problem()
