@@ -149,7 +149,8 @@ def test_the_documented_policy_sees_what_a_weak_token_cannot(world):
             assert ("token is not valid" in rows[name]["why"]) == (token == "hvs.invalid")
     verdicts = [{name: row.get("verdict") for name, row in world.assess(one).items()} for one in (enough, None)]
     assert verdicts[0] == verdicts[1]
-    assert "unknown" not in verdicts[0].values()
+    # No token shows the files of a host.
+    assert [name for name, verdict in verdicts[0].items() if verdict == "unknown"] == ["all_restart"]
 
 
 @pytest.mark.both_products

@@ -123,5 +123,5 @@ def test_another_user_recovers_with_the_installed_collection(artifact: Path, lab
     (record,) = kit.glob("vault-recovery/recovery-*.json")
     assert record.stat().st_uid == user.pw_uid
     documented = {path.partition("/")[2] for path in read_api() if path.startswith("recovery-record/")}
-    optional = {"failover", "newer_command", "kit_warnings", "variable_warnings", "moved_to"}
+    optional = {"clients", "failover", "newer_command", "kit_warnings", "variable_warnings", "moved_to"}
     assert {"status"} <= documented - optional <= set(json.loads(record.read_text()))
