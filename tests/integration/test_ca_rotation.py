@@ -396,6 +396,7 @@ def test_roots_in_files_are_rotated(tmp_path: Path) -> None:
     # An unreachable server does not count as a user of the old root, so the old root is not added again.
     endpoints = [*site.rotate.variables["ca_rotation_endpoints"], {"host": "127.0.0.1", "port": 1}]
     confirmation = {"ca_rotation_hosts": "here", "ca_rotation_retire": "old"}
+    confirmation["custodes_accept_risks"] = "open_users:127.0.0.1:1"
     assert_refused(
         site.rotate.run(**confirmation, ca_rotation_endpoints=endpoints), "1 of 2 certificates have problems"
     )
