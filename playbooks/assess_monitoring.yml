@@ -22,11 +22,6 @@
       register: __custodes_start
       tags: always
 
-    - name: End if a site.yml selects nothing of this playbook
-      ansible.builtin.meta: end_play
-      when: __custodes_start.is_left_out | default(false)
-      tags: always
-
     - name: Choose the host that runs promtool
       custodes.security_dr._call:
         on_controller: monitoring.assessment.choose_assessor
@@ -34,6 +29,7 @@
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
       register: __monitoring_assessor
+      when: not __custodes_start.is_left_out | default(false)
       vars:
         __monitoring_patterns: >-
           {{ monitoring_hosts | default(groups.prometheus) | default('!all', true) | custodes.security_dr._call('inputs.hosts.patterns') }}
