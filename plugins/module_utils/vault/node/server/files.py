@@ -28,6 +28,7 @@ from ....base.door.marks import FilePath, Private
 from ....base.errors import VaultConfigError
 from ....base.hiding.redaction import find_inline_secrets
 from ....base.host.commands import Runner
+from ....base.host.credentials import encrypt_for_host
 from ....base.host.staging import staging_directory
 from ....base.host.systemd import Systemd
 from ....base.untrusted import DataError, load_json
@@ -195,10 +196,8 @@ class ServerFiles:
         for path, data in replaced.items():
             copy = os.path.join(directory, path.strip("/").replace("/", "_"))
             put(copy, Content(data, 0o600, *self._root))
-            # Before systemd 250, the copy stays plain. The default adds the TPM, whose key a firmware update can lock.
-            encrypted = self._run(["systemd-creds", "encrypt", "--with-key=host", "--name=", copy, "-"])
-            if encrypted.status == 0:
-                put(f"{copy}.cred", Content(encrypted.stdout.encode(), 0o600, *self._root))
+            if encrypted := encrypt_for_host(self._run, copy):
+                put(f"{copy}.cred", Content(encrypted, 0o600, *self._root))
                 put(copy, None)
 
     def newer_than(self, started_file: str) -> bool:

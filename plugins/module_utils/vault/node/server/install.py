@@ -19,6 +19,7 @@ from ....base.disk.service_paths import Permissions
 from ....base.errors import FileError
 from ....base.host import receipts
 from ....base.host.commands import Runner, require
+from ....base.host.credentials import encrypt_for_host
 from ....base.host.staging import staging_directory
 from ....base.host.user import find_user
 from ...streams import hash_chunks, iter_chunks, open_large
@@ -145,12 +146,10 @@ class Installer:
         copy = entry["boot_copy"]
         with staging_directory("boot-copy", FileError) as stage:
             service_paths.put(f"{stage}/plain", plain)
-            # The default adds the TPM, whose key a firmware update can lock.
-            encrypted = self._run(["systemd-creds", "encrypt", "--with-key=host", "--name=", f"{stage}/plain", "-"])
-        is_encrypted = encrypted.status == 0
-        service_paths.put(f"{copy}.cred", Content(encrypted.stdout.encode(), 0o600) if is_encrypted else None)
-        service_paths.put(copy, None if is_encrypted else plain)
-        if not is_encrypted and entry["kind"] != "certificate":
+            encrypted = encrypt_for_host(self._run, f"{stage}/plain")
+        service_paths.put(f"{copy}.cred", Content(encrypted, 0o600) if encrypted else None)
+        service_paths.put(copy, None if encrypted else plain)
+        if not encrypted and entry["kind"] != "certificate":
             self.plain_copies.append(copy)
 
     def _add_large(self, entry: Entry, permissions: Permissions, source: str) -> bool:
