@@ -16,5 +16,7 @@ security_fixes:
     Drills - The hosts of a fault get a login that ends with the fault, and none in a dry run. They got the monitoring's password, so replace that.
 bugfixes:
   - >-
+    Monitoring - The servers get their login also if host detection checks them. Each scanner counted as too old, even after its upgrade.
+  - >-
     Drills - A drill that is interrupted or killed before it has done anything, such as at its first prompt, leaves no record.
     Ctrl-C at a later prompt aborts the drill, which went on with its next part.

@@ -144,16 +144,21 @@ def open_parts(parts: Mapping[str, bytes], directory: str) -> Importer | None:
     return Importer(archives, cache)
 
 
+def read_agent_sources(paths: Sequence[str]) -> list[bytes]:
+    """Return these files of the installed agent, or [] if one cannot be read."""
+    # zipfile has many errors for a damaged file. Without O_NONBLOCK, a named pipe would block.
+    with suppress(Exception), os.fdopen(os.open(AGENT, os.O_RDONLY | os.O_NONBLOCK), "rb") as file:
+        agent = zipfile.ZipFile(file)
+        return [agent.open(f"custodes/{path}").read(_MAX_SOURCE_BYTES) for path in paths]
+    return []
+
+
 def open_agent(paths: Sequence[str], sha256: str) -> Importer | None:
     """Return the importer of these files of the installed agent, or None unless their `digest_files` is `sha256`.
 
     The agent is not trusted. Only its sources are used, from the copy in memory that has this digest.
     """
-    sources: list[bytes] = []
-    # zipfile has many errors for a damaged file. Without O_NONBLOCK, a named pipe would block.
-    with suppress(Exception), os.fdopen(os.open(AGENT, os.O_RDONLY | os.O_NONBLOCK), "rb") as file:
-        agent = zipfile.ZipFile(file)
-        sources = [agent.open(f"custodes/{path}").read(_MAX_SOURCE_BYTES) for path in paths]
+    sources = read_agent_sources(paths)
     if digest_files(sources) != sha256:
         return None
     buffer = io.BytesIO()

@@ -3,8 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Derive the keys and the certificates of the monitoring from its secrets, so that no host keeps a list of them.
 
-None of them expires. Each key lies beside a password or a secret that does not expire either, so an expiry would
-protect nothing, but a missed renewal would stop all alerts.
+None of them expires. docs/guides/monitoring.md gives the reasons.
 """
 
 from __future__ import annotations

@@ -5,10 +5,14 @@
 
 import json
 import os
+import sys
 from dataclasses import replace
 from unittest.mock import Mock
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent.version import VERSION
+from ansible_collections.custodes.security_dr.plugins.module_utils.base import code_bundle
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import Completed
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.api import Alertmanager
@@ -19,7 +23,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.al
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.login import clients, order, units
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.login.order import Host
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring import login
-from unit.fake_systemd import FakeSystemd, answer
+from unit.fake_systemd import FakeSystemd
 
 PASSWORD, OTHER = "a" * 48, "b" * 48
 OPEN = {"prometheus": False, "alertmanager": False}
@@ -123,14 +127,25 @@ def test_alerts_without_a_known_prometheus_have_an_unknown_sender():
 
 
 @pytest.mark.parametrize(
-    ("agent", "kinds"),
-    [("custodes 1.5.0", ["alertmanager"]), ("custodes 2.0.0", ["alertmanager"]), ("custodes 2.1.0", [])],
+    ("installed", "wanted", "kinds"),
+    [
+        (VERSION, VERSION, []),
+        ("2.1.0", "2.1.3", []),
+        ("2.0.0", "2.1.0", ["alertmanager"]),
+        (None, VERSION, ["alertmanager"]),
+    ],
 )
-def test_an_old_scanner_counts_as_a_client(tmp_path, monkeypatch, agent, kinds):
-    config = tmp_path / "detect.json"
+def test_only_an_old_scanner_counts_as_a_client(tmp_path, monkeypatch, installed, wanted, kinds):
+    def read(path):
+        source = zipapp.read_package_file(path)
+        return source.replace(VERSION.encode(), installed.encode()) if path == "agent/version.py" else source
+
+    config, agent = tmp_path / "detect.json", tmp_path / "custodes"
     config.write_text(json.dumps({"infrastructure": {"alertmanager": [{"name": "a"}], "prometheus": []}}))
+    agent.write_bytes(zipapp.build(sys.executable, read, compiled=False) if installed else b"damaged")
     monkeypatch.setattr(clients, "DETECTION_CONFIG", str(config))
-    assert clients.list_outdated_probes("2.1.0", answer(0, agent)) == kinds
+    monkeypatch.setattr(code_bundle, "AGENT", str(agent))
+    assert clients.list_outdated_probes(wanted) == kinds
 
 
 @pytest.mark.parametrize(("url", "is_risk"), [("https://me:sesame123@hook.example.com/", True), ("https://h/x", False)])

@@ -14,8 +14,8 @@ import re
 from collections.abc import Sequence
 from dataclasses import replace
 
+from ...base.code_bundle import read_agent_sources
 from ...base.disk import owned_files
-from ...base.host.commands import Runner
 from ...base.host.receipts import DETECTION_CONFIG
 from ...base.untrusted import MAX_BYTES, load_json
 from ...services.config import read_config
@@ -29,7 +29,6 @@ PROMETHEUS_CONFIG = "/etc/prometheus/prometheus.yml"
 WITHOUT_TLS = {kind: f"{kind}-without-tls" for kind in PACKAGES}
 EXPORTERS_WITH_TLS = "exporters-with-tls"
 """Each is the first alternative in the pattern of a relabeling rule, and marks that rule. The addresses follow."""
-_AGENT = "/usr/local/bin/custodes"
 
 
 def list_open_sections(server: Prometheus) -> dict[str, list[str]]:
@@ -95,13 +94,19 @@ def switch_to_tls(addresses: Sequence[str]) -> list[str]:
     return changed
 
 
-def list_outdated_probes(version: str, run: Runner) -> list[str]:
+def list_outdated_probes(version: str) -> list[str]:
     """Return the kinds of servers that host detection checks, if its agent is older than this version."""
     checks = load_json(read_text(DETECTION_CONFIG) or "{}", dict).get("infrastructure") or {}
     kinds = [kind for kind in PACKAGES if checks.get(kind)]
-    if kinds and _parse_release(run([_AGENT, "--version"])[1]) < _parse_release(version):
+    if kinds and _read_agent_release() < _parse_release(version):
         return kinds
     return []
+
+
+def _read_agent_release() -> tuple[int, int]:
+    """No command of the agent prints its version."""
+    source = b"".join(read_agent_sources(["agent/version.py"])).decode(errors="replace")
+    return _parse_release(source.rpartition("VERSION = ")[2])
 
 
 def _parse_release(text: str) -> tuple[int, int]:

@@ -77,7 +77,7 @@ def observe(
         _read_cluster(alertmanager, host)
     try:
         host.watchdog_passwords = clients.list_watchdog_passwords()
-        host.outdated_probes = clients.list_outdated_probes(version, run)
+        host.outdated_probes = clients.list_outdated_probes(version)
         is_awaited = "prometheus" in units and not units["prometheus"].exists
         if prometheus and not is_awaited:
             host.is_sender = True
