@@ -1,7 +1,7 @@
 ---
 minor_changes:
   - >-
-    brief callback - Ansible's warning about the Python that it has discovered on a host goes only to the log, from ansible-core 2.19 on.
+    brief callback - Ansible's warning about the Python that it has discovered on a host goes only to the log.
     The README no longer sets ``ANSIBLE_PYTHON_INTERPRETER``, which overrode ``interpreter_python`` in your ``ansible.cfg``.
   - >-
     docs - The runbook ``vault-lost.md`` begins with its commands. The rollback of a running cluster is now in ``vault-rollback.md``, and the

@@ -15,7 +15,7 @@ description:
   - Prints the progress, the playbook's own text, warnings and diffs. A failed run ends with its message.
   - With C(-v), it prints Ansible's default output. The file in Ansible's C(log_path) always gets the tasks.
   - Ansible's warning about the Python that it has discovered on a host goes only to that file.
-  - Before ansible-core 2.19, that warning and the messages of failed tasks and of C(debug) have Ansible's format.
+  - Before ansible-core 2.19, the messages of failed tasks and of C(debug) have Ansible's format.
   - To enable it, set C(ANSIBLE_STDOUT_CALLBACK=custodes.security_dr.brief).
   - The file C(ansible.cfg) of a recovery kit enables it too.
 extends_documentation_fragment:
@@ -50,6 +50,12 @@ class _QuietDisplay:
 
     def banner(self, text: str) -> None:
         Display().display(text, log_only=True)
+
+    def warning(self, text: str, *args: Any, **options: Any) -> None:
+        if _DISCOVERED_PYTHON in text:
+            Display().display(text, log_only=True)
+        else:
+            Display().warning(text, *args, **options)
 
     def __getattr__(self, name: str) -> Any:
         return getattr(Display(), name)
@@ -152,15 +158,12 @@ class CallbackModule(default.CallbackModule):  # type: ignore[misc]
             self._quiet.is_open = False
 
     def _hide_discovered_python(self, result: Any) -> None:
-        """Send that warning only to the log. The default callback shows either all warnings of a result or none."""
+        """From ansible-core 2.19 on, the default callback bypasses `_QuietDisplay.warning`."""
         warnings = result.result.get("warnings", []) if self._screen and can_read_results() else []
         if not any(_DISCOVERED_PYTHON in warning for warning in warnings):
             return
         for warning in result.result.pop("warnings"):
-            if _DISCOVERED_PYTHON in warning:
-                Display().display(warning, log_only=True)
-            else:
-                Display().warning(warning)
+            self._quiet.warning(warning)
 
     def _succeed(self, result: Any, as_default: Callable[[Any], None]) -> None:
         self._hide_discovered_python(result)

@@ -11,8 +11,10 @@ import subprocess
 import sys
 import threading
 from types import SimpleNamespace
+from unittest.mock import Mock, call
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.callback import brief
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import ANSIBLE_CFG, INVENTORY
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.terminal import screen
 from lab.playbook import ROOT, ansible_playbook
@@ -101,6 +103,16 @@ def test_another_warning_of_the_task_that_discovers_python_reaches_the_screen(ru
     assert "[WARNING]: Skipped 'missing'" in output
     assert "discovered Python" not in output
     assert "[WARNING]: Host 'a' is using the discovered Python" in run(playbook, 0, "-v")
+
+
+def test_a_warning_from_before_ansible_core_2_19_is_filtered_too(monkeypatch):
+    """Those versions give each warning of a result to the callback's display."""
+    display = Mock()
+    monkeypatch.setattr(brief, "Display", lambda: display)
+    discovered = "Platform linux on host a is using the discovered Python interpreter at /usr/bin/python3"
+    for warning in (discovered, "Another one."):
+        brief._QuietDisplay().warning(warning)
+    assert display.mock_calls == [call.display(discovered, log_only=True), call.warning("Another one.")]
 
 
 def test_a_playbook_without_text_ends_with_the_recap(run):
