@@ -27,6 +27,7 @@ options:
       - If not set, the module tries the file specified by O(token_path) and O(token_file), then the environment
         variables E(BAO_TOKEN) and E(VAULT_TOKEN), then the token helper of C(~/.bao) or C(~/.vault), and finally
         E(BAO_TOKEN_PATH) or C(~/.vault-token).
+      - The shell's token is not sent if E(VAULT_ADDR) or E(BAO_ADDR) leads to another cluster than the node's.
     type: str
   token_path:
     description:

@@ -8,7 +8,7 @@ from __future__ import annotations
 import os
 
 from ...module_utils.base.door.marks import on_controller
-from ...module_utils.vault.protection.discovery import KIT_CONNECTION
+from ...module_utils.vault.protection.discovery import CLIENT_VARIABLES, KIT_CONNECTION, get_clients_address
 from ...module_utils.vault_api.login.own_token import require_own_token
 from ...module_utils.vault_api.sites.record import GROUPS
 from ..ansible_core import Result
@@ -21,11 +21,12 @@ from ..inputs.variables import read_set, read_task_variables
 @on_controller
 def check_shell(task: Task) -> Result:
     """Fail if the kit's connection would take the token of another cluster. The operator's own address may."""
-    kit = read_task_variables(task.templar, task.variables, [KIT_CONNECTION, "vault_kit_url"])
+    kit = read_task_variables(task.templar, task.variables, [KIT_CONNECTION, "vault_kit_url", *CLIENT_VARIABLES])
     connection = controller_connection(kit[KIT_CONNECTION])
     if connection.get("url") == kit["vault_kit_url"]:
         allow_ssh(task.variables)
         hosts = [host for group in GROUPS.values() for host in task.variables["groups"].get(group, ())]
         nodes = [read_set(task.variables["hostvars"][host], ["vault_api_addr"]) for host in hosts]
-        require_own_token(connection, [url for node in nodes for url in node.values()], os.environ)
+        urls = [url for node in nodes for url in node.values()]
+        require_own_token(connection, [*urls, get_clients_address(kit)], os.environ)
     return {}

@@ -111,7 +111,8 @@ class Finder:
         selection = list(map(self._read, VARIABLES))
         if not self._is_in_kit:
             return {**given, **pod_route(given, *selection)}
-        kit = {name: self._read(name) for name in (discovery.KIT_CONNECTION, *discovery.KIT_LOGINS)}
+        names = (discovery.KIT_CONNECTION, *discovery.KIT_LOGINS, *discovery.CLIENT_VARIABLES)
+        kit = {name: self._read(name) for name in names}
         # Without the short form, a lost StatefulSet is a result of the assessment, which still reads the stores.
         try:
             given.update(pod_route({**kit[discovery.KIT_CONNECTION], **given}, *selection))

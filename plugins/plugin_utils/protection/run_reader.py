@@ -23,6 +23,7 @@ from ...module_utils.report.risks import Consent
 from ...module_utils.settings.declaration import Basis
 from ...module_utils.settings.parsers import to_bool
 from ...module_utils.vault.kit.content import VAULT_CA
+from ...module_utils.vault.protection.discovery import CLIENT_VARIABLES, get_clients_address
 from ...module_utils.vault.protection.nodes import Host
 from ...module_utils.vault.protection.run import Run
 from ...module_utils.vault.protection.second_site import SecondSite
@@ -180,7 +181,8 @@ class RunReader:
         if second:
             admin["url"] = second.choose_url(admin["url"])
         if not is_chosen and admin["url"] != read_option(os.environ, "url"):
-            require_own_token(admin, [host.configured_address for host in hosts.values()], os.environ)
+            of_clients = get_clients_address(read_set(self._variables["hostvars"]["localhost"], CLIENT_VARIABLES))
+            require_own_token(admin, [of_clients, *(host.configured_address for host in hosts.values())], os.environ)
         if admin.get("kubernetes"):
             variables = self._read_role_variables("localhost", PodSettings.list_variables()) | variables
         return Run(

@@ -30,6 +30,7 @@ from ...module_utils.pki.node_certificates import NodeCertificate, list_client_n
 from ...module_utils.report.model import OpenPoint
 from ...module_utils.vault.kit.location import find_kit
 from ...module_utils.vault.kit.servers import read_servers
+from ...module_utils.vault.protection.discovery import CLIENT_VARIABLES, get_clients_address
 from ...module_utils.vault.recovery.rebuild import certificate_command
 from ...module_utils.vault.recovery.restore.new_login import LIFETIME, create_login
 from ...module_utils.vault_api.client import VaultClient
@@ -208,7 +209,7 @@ def _sign(task: Task, node: Result, names: list[str]) -> NodeCertificate | None:
 
 
 def _create_requests(task: Task, node: Result, names: list[str]) -> list[str]:
-    url = _get(task, "vault_client_addr") or (_get(task, "vault_recovery_clients") or {}).get("url") or ""
+    url = get_clients_address({name: _get(task, name) for name in CLIENT_VARIABLES})
     names = [*names, *list_client_names(url, [node["chain"]])]
     return list(_call_node(task, names=names, optional_names=get_alt_names(read_leaf(node["chain"])))["requests"])
 
@@ -256,7 +257,8 @@ def _list_addresses(task: Task) -> list[str]:
 
 def _find_operator_token(task: Task, client: VaultClient) -> str | None:
     given = _get(task, "vault_recovery_pki_token") or (_get(task, _ANSWER) or {}).get("user_input")
-    return find_own_token(given or "", client, _list_addresses(task), os.environ)
+    of_clients = get_clients_address({name: _get(task, name) for name in CLIENT_VARIABLES})
+    return find_own_token(given or "", client, [*_list_addresses(task), of_clients], os.environ)
 
 
 def _try_operator_token(task: Task, client: VaultClient, pki: own_pki.OwnPki) -> own_pki.Refusal | None:

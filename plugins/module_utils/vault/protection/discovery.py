@@ -16,7 +16,7 @@ from ...base.hiding.secret_values import clean_secrets
 from ...settings.declaration import Options
 from ...vault_api.environment import list_set, read_option
 from ...vault_api.login import auth
-from ...vault_api.login.own_token import TOKEN_OPTIONS, is_shell_elsewhere, read_cluster_id
+from ...vault_api.login.own_token import TOKEN_OPTIONS, is_shell_elsewhere, read_cluster_id, require_own_token
 from ...vault_api.own_objects import RECOVERY, SNAPSHOT
 from ..kit.store_access import find_exported_key
 from ..stores.credentials import CREDENTIALS
@@ -28,6 +28,7 @@ from .observation import LOGINS
 KIT_CONNECTION = "vault_secrets_vault"
 """Every kit has the address and the CA of its cluster in this variable."""
 KIT_LOGINS = ("vault_protect_spare_auth", LOGINS[SNAPSHOT], LOGINS[RECOVERY])
+CLIENT_VARIABLES = ("vault_client_addr", "vault_recovery_clients")
 _LOGIN_OPTIONS = ("auth_method", *TOKEN_OPTIONS)
 
 
@@ -41,6 +42,11 @@ class Backup(NamedTuple):
     stores: Sequence[StoreSpec] = ()
     rpo: Any = None
     untested: Sequence[str] = ()
+
+
+def get_clients_address(variables: Mapping[str, Any]) -> str:
+    """Return the address in CLIENT_VARIABLES, or "". It belongs to the cluster even while it is down."""
+    return str(variables.get("vault_client_addr") or (variables.get("vault_recovery_clients") or {}).get("url") or "")
 
 
 def connect_from_kit(
@@ -61,7 +67,10 @@ def connect_from_kit(
             # That may be another cluster, which must not get the kit's logins.
             return given
         connection["url"] = serving or connection["url"]
+    urls.append(get_clients_address(kit))
     if any(map(given.get, _LOGIN_OPTIONS)):
+        if not given.get("url"):
+            require_own_token(connection, urls, environ)
         return connection
     is_elsewhere = not given.get("url") and is_shell_elsewhere(connection, urls, environ)
     return {**_choose_login(kit, environ, may_use_shell=not is_elsewhere), **connection}

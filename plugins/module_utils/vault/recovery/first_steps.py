@@ -8,11 +8,13 @@ They change nothing, so their failure gets no record.
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterator
 from contextlib import suppress
 
 from ...base.disk.files import read_json
 from ...base.errors import CustodesError, RecoveryError
+from ...vault_api.login.own_token import require_own_token
 from ...vault_api.sites.record import GROUPS
 from ..kit.location import MARKER, find_kit
 from ..kit.namespace import read_namespace
@@ -23,6 +25,7 @@ from .engine.procedure_options import ReplaceOptions
 from .engine.run import Operation
 from .engine.step import BaseStep, OnHosts, Work, skip_passed
 from .rebuild import namespace_steps, old_machines, survey
+from .rebuild.clients import get_address
 from .rebuild.conversion import read_converted
 from .rebuild.progress import KitRun, NamespaceRun, RebuildRun
 from .rebuild.questions import is_converted
@@ -175,7 +178,17 @@ def _identify_kit(context: Context) -> None:
         context.journal.put(KitRun(edition._asdict(), former))
 
 
+def _check_shell_token(context: Context) -> None:
+    """Only a kit with the clients' address can tell the cluster's own lost load balancer from another cluster."""
+    settings, kit = context.settings, context.inventory.kit
+    if kit and settings.login and (url := get_address(settings)):
+        in_kit = [host.get("vault_api_addr") or "" for host in context.inventory.read_kit_hosts(kit, "").values()]
+        addresses = [*settings.nodes, *(host.url for host in settings.production), *in_kit]
+        require_own_token({**settings.login, "url": url, "ca_cert": settings.ca_cert or None}, addresses, os.environ)
+
+
 def _open(context: Context) -> None:
+    _check_shell_token(context)
     missing_pods = context.journal.get(NamespaceRun).missing_urls
     opened = opening.start(context.settings, context.terminal, context.run.check_mode, missing_pods)
     for kind in (KitRun, NamespaceRun, RebuildRun, ReplaceRun):

@@ -26,7 +26,7 @@ from ..connection import Connection
 from ..families import describe_other_family, select_family, select_family_of
 from ..products import detect_product, read_variable
 from .refusals import explain_login, explaining_denials
-from .shell_token import ask_token_helper, locate_token_file
+from .shell_token import ask_token_helper, locate_token_file, refuse_other_cluster
 
 KUBERNETES_JWT = "/var/run/secrets/kubernetes.io/serviceaccount/token"
 """Path at which Kubernetes mounts the service account token of a pod."""
@@ -168,6 +168,7 @@ def find_token(options: Options, environment: Mapping[str, str], server: Optiona
 
     Raises:
         VaultConfigError: an option is set but empty, or the specified token file cannot be read.
+        VaultAuthError: the token is that of the shell, which is set up for another cluster than the server's.
         VaultError: the shell has variables of both products, and the server does not respond.
     """
     for option in ("token", "token_path", "token_file"):
@@ -183,12 +184,12 @@ def find_token(options: Options, environment: Mapping[str, str], server: Optiona
         environment = select_family(environment)
     else:
         environment = select_family_of(environment, server.connection.url, partial(_read_product, server))
-    if token := clean_secret(read_variable(environment, "TOKEN") or ""):
-        return token
-    if token := ask_token_helper(environment, options.get("url")):
-        return token
-    default = locate_token_file(environment)
-    return _read_secret(default, "the token file") if os.path.exists(default) else None
+    token = clean_secret(read_variable(environment, "TOKEN") or "") or ask_token_helper(environment, options.get("url"))
+    if not token and os.path.exists(default := locate_token_file(environment)):
+        token = _read_secret(default, "the token file")
+    if token and server is not None:
+        refuse_other_cluster(environment, server)
+    return token or None
 
 
 def _read_product(server: VaultClient) -> Optional[str]:

@@ -14,9 +14,12 @@ from functools import cache
 from typing import Optional
 
 from ...base.disk.files import read_regular
-from ...base.errors import VaultConfigError
+from ...base.errors import CustodesError, VaultAuthError, VaultConfigError
 from ...base.hiding.secret_values import clean_secret
-from ..environment import read_option
+from ...net.addresses import normalize_address
+from ..client import VaultClient
+from ..connection import Connection
+from ..environment import read_option, read_options
 from ..products import read_variable, variable_names
 
 HELPER_SECONDS = 120
@@ -27,6 +30,28 @@ _STRING_OR_COMMENT = r'("[^"\n]*")|(?:#|//).*|/\*(?s:.*?)(?:\*/|\Z)'
 def locate_token_file(environ: Mapping[str, str]) -> str:
     """Return the path at which a login without a helper saves its token."""
     return read_variable(environ, "TOKEN_PATH") or os.path.expanduser("~/.vault-token")
+
+
+def refuse_other_cluster(environ: Mapping[str, str], server: VaultClient) -> None:
+    """Raise VaultAuthError if the server and VAULT_ADDR report different clusters. The requests have no token.
+
+    An address that is down or sealed reports none. It may be this cluster's load balancer, so it forbids nothing.
+    """
+    url, receiver = read_option(environ, "url"), server.connection
+    if not url or normalize_address(url).rstrip("/") == receiver.url.rstrip("/"):
+        return
+    of_server = of_shell = None
+    with suppress(CustodesError):
+        if of_server := server.status("sys/health")[1].get("cluster_id"):
+            options = read_options(environ)
+            shell = Connection.from_options({**options, "ca_cert": options["ca_cert"] or receiver.ca_cert})
+            client = VaultClient(shell.for_polling(connect_timeout=2.0, timeout=5.0))
+            of_shell = client.status("sys/health")[1].get("cluster_id")
+    if of_shell and of_shell != of_server:
+        raise VaultAuthError(
+            f"Cannot send your token to {receiver.url}: VAULT_ADDR or BAO_ADDR leads to another cluster. If the token "
+            "is for this cluster, unset that variable, or set the option token. Otherwise, log in to this cluster."
+        )
 
 
 def ask_token_helper(environ: Mapping[str, str], url: Optional[str]) -> str:

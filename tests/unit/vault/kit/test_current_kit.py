@@ -99,7 +99,7 @@ def test_the_kits_node_replaces_only_a_dead_vault_addr(read_run, monkeypatch, cl
     assert read_run({"vault_protect_vault": chosen}).admin["url"] == used
 
 
-def test_the_token_for_a_dead_vault_addr_goes_only_to_the_same_cluster(read_run, monkeypatch):
+def test_the_token_for_a_dead_vault_addr_goes_only_to_the_same_cluster(read_run, variables, monkeypatch):
     monkeypatch.setenv("VAULT_TOKEN", "of the shell")
     monkeypatch.setattr(run_reader, "read_cluster_id", lambda _options: None)
     monkeypatch.setattr(own_token, "read_cluster_id", lambda _options: None)
@@ -109,6 +109,8 @@ def test_the_token_for_a_dead_vault_addr_goes_only_to_the_same_cluster(read_run,
     assert read_run({"vault_protect_vault": {"token": "own"}}).admin["url"] == "https://vault-1:8200"
     with pytest.raises(VaultConfigError, match="unset VAULT_ADDR"):
         read_run({})
+    variables["hostvars"]["localhost"]["vault_recovery_clients"] = {"url": "https://staging:8200"}
+    assert read_run({}).admin["url"] == "https://vault-1:8200"
 
 
 @pytest.mark.parametrize("is_in_kit", [True, False])

@@ -17,6 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.server import
     [
         ("", "", ["shell"]),
         ("https://b:8200", "", ["shell"]),
+        ("https://front", "", ["shell"]),
         ("https://staging", "", []),
         ("https://staging", "own", ["own"]),
     ],
@@ -26,7 +27,8 @@ def test_key_shares_take_the_place_of_the_token_of_another_cluster(monkeypatch, 
     monkeypatch.setenv("VAULT_ADDR", address)
     tokens = []
     monkeypatch.setattr(own_token, "read_cluster_id", lambda options: options["url"])
-    monkeypatch.setattr(certificates, "_get", lambda _task, name: {"vault_recovery_pki_token": given}.get(name))
+    of_host = {"vault_recovery_pki_token": given, "vault_client_addr": "https://front"}
+    monkeypatch.setattr(certificates, "_get", lambda _task, name: of_host.get(name))
     monkeypatch.setattr(certificates, "_read_pki", lambda _task: None)
     monkeypatch.setattr(certificates, "_connect_to_leader", lambda _task: VaultClient(Connection("https://a:8200")))
     monkeypatch.setattr(certificates, "is_allowed", lambda _client: True)

@@ -6,6 +6,7 @@
 from pathlib import Path
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import discovery
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.nodes import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import own_token
@@ -26,6 +27,7 @@ BUCKET = {"type": "s3", "bucket": "backups"}
         (KIT, ["up"], {"VAULT_TOKEN": "own", "VAULT_ADDR": "balancer"}, {"url": "up"}),
         (KIT, ["up"], {"VAULT_TOKEN": "own", "VAULT_ADDR": "other"}, {"url": "up", "role_id": "snapshot"}),
         (KIT, ["up"], {"VAULT_TOKEN": "own", "VAULT_ADDR": "staging"}, {"url": "up", "role_id": "snapshot"}),
+        ({**KIT, "vault_client_addr": "front"}, ["up"], {"VAULT_TOKEN": "own", "VAULT_ADDR": "front"}, {"url": "up"}),
         (KIT, [], {}, {"url": "lost", "role_id": "snapshot"}),
         (KIT, [], {"VAULT_ADDR": "other"}, {}),
     ],
@@ -36,6 +38,13 @@ def test_a_login_of_the_kit_goes_only_to_its_nodes(monkeypatch, tmp_path, kit, n
     for module in (discovery, own_token):
         monkeypatch.setattr(module, "read_cluster_id", lambda options: clusters.get(options["url"]))
     assert discovery.connect_from_kit({}, kit, nodes, environ) == expected
+
+
+def test_the_auth_method_token_does_not_take_the_token_of_another_cluster(monkeypatch):
+    for module in (discovery, own_token):
+        monkeypatch.setattr(module, "read_cluster_id", lambda options: {"up": "id"}.get(options["url"]))
+    with pytest.raises(VaultConfigError, match="unset VAULT_ADDR"):
+        discovery.connect_from_kit({"auth_method": "token"}, KIT, ["up"], {"VAULT_TOKEN": "a", "VAULT_ADDR": "other"})
 
 
 LOCKED = {**BUCKET, "access_key": None, "secret_key": None, "log_key": None, "proxies": {"https": None}}

@@ -4,13 +4,14 @@
 """The engine's requests and questions, with a procedure of this test."""
 
 import json
+from contextlib import nullcontext
 from dataclasses import replace
 from unittest import mock
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError, VaultConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery import procedures
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery import first_steps, procedures
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common import prompts
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import loop, opening
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.context import Terminal
@@ -25,6 +26,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import key_shares
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot import key_check
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import own_token
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery import terminal as recovery_terminal
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery.typed_answers import (
     add_answers,
@@ -88,6 +90,35 @@ def test_a_run_that_cannot_find_its_nodes_writes_no_file(tmp_path):
     with pytest.raises(RecoveryError, match="no route"):
         procedures.advance(opening.resume(settings, terminal, result), 2, [{"item": operation, "error": "no route"}])
     assert list(tmp_path.iterdir()) == []
+
+
+@pytest.mark.parametrize(
+    ("address", "is_in_kit", "is_refused"),
+    [
+        ("", True, False),
+        ("https://new", True, False),
+        ("https://lost", True, False),
+        ("https://front", True, False),
+        ("https://staging", True, True),
+        ("https://staging", False, False),
+    ],
+)
+def test_a_kit_refuses_the_token_for_an_unknown_address_that_is_down(
+    tmp_path, monkeypatch, address, is_in_kit, is_refused
+):
+    monkeypatch.setenv("VAULT_TOKEN", "of-shell")
+    monkeypatch.setenv("VAULT_ADDR", address)
+    monkeypatch.setattr(own_token, "read_cluster_id", lambda _options: None)
+    settings = Settings(str(tmp_path / "run"), "/backups", nodes=["https://new"], auth={"auth_method": "token"})
+    context = opening.prepare(replace(settings, clients={"url": "https://front"}), Terminal(print, print), True)
+    context.inventory = replace(
+        context.inventory,
+        kit=tmp_path if is_in_kit else None,
+        read_kit_hosts=lambda _kit, _group: {"a": {"vault_api_addr": "https://lost"}},
+    )
+    with pytest.raises(VaultConfigError, match="unset VAULT_ADDR") if is_refused else nullcontext():
+        first_steps._open(context)
+    assert context.nodes == ([] if is_refused else ["https://new"])
 
 
 @pytest.mark.parametrize("mistake", ["cut", "mistyped"])

@@ -16,6 +16,7 @@ from ..engine.context import Context
 from ..engine.procedure_options import ReplaceOptions
 from ..engine.run import Question
 from ..rebuild import questions
+from ..rebuild.clients import get_address
 from ..rebuild.progress import RebuildRun
 from .progress import ReplaceRun
 
@@ -64,7 +65,8 @@ def list_for_secrets(context: Context) -> list[Question]:
 def get_token(context: Context) -> str:
     """Return the operator's token. Raises CustodesError."""
     typed = context.settings.typed.get(_TOKEN) or ""
-    token = find_own_token(typed, context.client(context.nodes[0]), context.nodes, os.environ)
+    addresses = [*context.nodes, get_address(context.settings)]
+    token = find_own_token(typed, context.client(context.nodes[0]), addresses, os.environ)
     if not token:
         raise RecoveryError(
             f"Cannot replace a node without a token that may update {describe_permissions(context)}, because the "
