@@ -20,4 +20,5 @@ bugfixes:
   - Second site - a returned host that reaches the active site through the fence is an open point.
   - Single secrets - a KV version 2 secret that was deleted and created again before the newest backup is an open point. It counted as ``same``.
   - Single secrets - an error, Ctrl-C or SIGTERM during the restore of a secret's versions no longer leaves an old value current.
+  - Single secrets - the restore refuses a KV version 1 secret that a client has written since the comparison. It replaced that write.
   - Single secrets - the confirmation names the live objects that the restore replaces without check-and-set.

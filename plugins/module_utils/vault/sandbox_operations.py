@@ -29,6 +29,7 @@ from .kit.servers import SavedServers
 from .objects import last_state
 from .objects.confirmation import OTHER_CLUSTER
 from .objects.secrets_compare import Selection
+from .objects.secrets_objects import Digests
 from .objects.single_secrets import JOB_SPEC, Job, compare_snapshots, run_restore
 from .proof import bench, escrow
 from .proof.run import Record, prove
@@ -204,6 +205,7 @@ def _open_job(task: LoginTask, place: Place, live: Live | None) -> Iterator[Job]
     if live:
         options.update(directory=SECRETS_DIRECTORY, namespace=live.namespace)
     log_in = partial(nullcontext, _join(live, place)) if live else task.session
+    Digests.run_key = (options.get("digest_key") or "").encode()
     job = Job.from_options(options, log_in, os.environ)
     with place.equip(job.node, os.environ, task.report) as node:
         yield replace(job, node=node)

@@ -48,6 +48,7 @@ from .caller import Caller, open_caller, require_equipment
 Options = dict[str, Any]
 _COMPARISON = "vault.sandbox_operations.compare_with_cluster"
 _LOGIN_SPEC = CONNECTION_SPEC | AUTH_SPEC
+_DIGEST_KEY_BYTES = 32
 
 
 @on_controller
@@ -132,6 +133,7 @@ def create_escrow(task: Task, options: Private[Options], defaults: Private[Optio
 
 def _call_with_cluster(task: Task, job: str, given: Options) -> Result:
     """Of the login, a host that runs the sandbox for the controller gets only the token."""
+    given = {**given, "digest_key": run_state.get_secret("secret-digests", _DIGEST_KEY_BYTES)}
     with open_caller(task) as caller, ExitStack() as stack:
         given = _resolve(caller, _add_program(caller, given))
         if not (host := caller.place.host):

@@ -51,10 +51,21 @@ _KV_DEFAULTS: dict[str, Any] = {
     "delete_version_after": "0s",
     CUSTOM: {},
 }
-_DIGEST_KEY = os.urandom(32)
-"""The digest of a secret must not allow guessing the value, so it can be compared only within this process."""
+_PROCESS_KEY = os.urandom(32)
 
 State = dict[str, Any]
+
+
+class Digests:
+    """The digest of a secret must not allow guessing the value, so its key is never stored with it."""
+
+    run_key = b""
+    """The key of one run of the playbook. Without it, digests can be compared only within this process."""
+
+    @classmethod
+    def compute(cls, data: Mapping[str, Any]) -> str:
+        """Return the digest of a secret's fields."""
+        return hmac.digest(cls.run_key or _PROCESS_KEY, dump_exact_json(data).encode(), "sha256").hex()
 
 
 class Collection(NamedTuple):
@@ -223,7 +234,7 @@ def describe(kind: str, data: Mapping[str, Any], now: float = 0) -> State:
     if kind == KV2:
         return _describe_versions(data, now)
     if kind == KV1:
-        return {"value": hmac.digest(_DIGEST_KEY, dump_exact_json(data).encode(), "sha256").hex()}
+        return {"value": Digests.compute(data)}
     if kind == ISSUER:
         usage = sorted(str(data.get("usage") or "").split(","))
         return {"issuer_name": data.get("issuer_name"), "usage": usage, "revoked": bool(data.get("revoked"))}
@@ -270,7 +281,9 @@ def _is_live(version: Mapping[str, Any], now: float = 0) -> bool:
 
 
 def fingerprint(kind: str, state: Optional[State]) -> str:
-    """Return a text by which another process can detect a change. For KV version 1, it only shows the existence."""
-    if state is None or kind == KV1:
-        return "absent" if state is None else "present"
+    """Return a text by which another process detects a change. For KV version 1, that needs `Digests.run_key`."""
+    if state is None:
+        return "absent"
+    if kind == KV1 and not Digests.run_key:
+        return "present"
     return hashlib.sha256(json.dumps(state, sort_keys=True).encode()).hexdigest()[:32]

@@ -23,7 +23,10 @@ NOT_RESTORED = "not restored"
 CHANGED_MEANWHILE = "It has changed since the comparison, so it was not written. Run this again to compare it again."
 
 KeepCopy = Callable[[str, Mapping[str, Any]], str]
-"""Function that takes a path and its live content, stores them encrypted, and returns the name of the file."""
+"""Function that takes a path and its live content, stores them encrypted, and returns the name of the file.
+
+That takes much longer than a request, so a caller reads the object again before it writes.
+"""
 
 
 class Outcome(NamedTuple):
@@ -88,7 +91,6 @@ def replace_object(
     if state is not None and is_described:
         request = add_resets(request, state, wanted)
     copy = "" if before is None or has_defaults else keep_copy(path, before)
-    # Encrypting and storing the copy takes much longer than a request.
     if copy and secrets_objects.describe(kind, live.read(path) or {}) != state:
         raise SecretsError(CHANGED_MEANWHILE)
     if is_described:

@@ -74,6 +74,7 @@ JOB_SPEC: dict[str, dict[str, Any]] = {
     **NODE_SPEC,
     "directory": {"type": "path", "required": True},
     "max_requests_per_second": {"type": "float", "default": 500.0},
+    "digest_key": {"type": "str", "no_log": True},
 }
 _HARMLESS = (secrets_compare.NEWER, secrets_compare.UNKNOWN)
 PUBLIC_FIELDS = ("path", "kind", "status", "detail", "action", "grants_access", "snapshot_version", "live_version")

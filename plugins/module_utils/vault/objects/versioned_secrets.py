@@ -110,6 +110,8 @@ def restore(old: Secret, live: Secret, difference: Difference, keep_copy: KeepCo
     if fingerprint(KV2, after) != difference.seen:
         raise SecretsError(CHANGED_MEANWHILE)
     copy = keep_copy(live.path, after["settings"]) if after and CUSTOM in difference.settings else ""
+    if copy and live.describe() != after:
+        raise SecretsError(CHANGED_MEANWHILE)
     if after is None or is_empty:
         # An old version is current until the last write, so a signal must wait for it.
         mask = signal.pthread_sigmask(signal.SIG_BLOCK, (signal.SIGINT, signal.SIGTERM, signal.SIGHUP))

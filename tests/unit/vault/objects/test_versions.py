@@ -118,3 +118,15 @@ def test_a_secret_that_was_created_again_is_an_open_point_if_its_value_is_lost(v
     state = SimpleNamespace(title="1.snap", request=SimpleNamespace(text="1.snap"))
     last_state._Comparison._report_recreated(comparison, SimpleNamespace(last=state), earlier)
     assert ["vault_secrets_snapshot=1.snap" in str(one) for one in comparison.remarks] == [True] * is_lost
+
+
+def test_metadata_that_a_client_writes_during_the_safety_copy_stays():
+    def write_as_client(_path, _content):
+        live.settings = {"custom_metadata": {"owner": "theirs"}}
+        return "copy"
+
+    old, live = Kv("a"), Kv("b")
+    old.settings, live.settings = {"custom_metadata": {"owner": "old"}}, {"custom_metadata": {"owner": "new"}}
+    with pytest.raises(SecretsError, match="has changed"):
+        restore(Secret(old, MOUNT, "db"), Secret(live, MOUNT, "db"), compare(old, live), write_as_client)
+    assert live.settings == {"custom_metadata": {"owner": "theirs"}}

@@ -14,11 +14,14 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import reserved_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import SecretsError
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects import secrets_objects
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.engines import default_issuer
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.secrets_compare import compare_object
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.secrets_objects import (
     KV1,
     Cluster,
     Collection,
+    Digests,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.secrets_write_back import (
     RESTORED,
@@ -95,3 +98,47 @@ def test_a_write_during_the_safety_copy_is_not_replaced(cluster: Cluster) -> Non
     with pytest.raises(SecretsError, match="has changed"):
         restore(cluster, write_as_client)
     assert Storage.values["/v1/live/app"] == '{"a": 3}'
+
+
+@pytest.mark.parametrize("present", ['{"a": 2}', '{"a": 3}'])
+def test_another_process_sees_a_write_since_the_comparison(
+    cluster: Cluster, monkeypatch: pytest.MonkeyPatch, present: str
+) -> None:
+    monkeypatch.setattr(Digests, "run_key", b"key")
+    Storage.values.update({"/v1/old/app": '{"a": 1}', "/v1/live/app": '{"a": 2}'})
+    difference = compare_object(cluster, cluster, OLD, LIVE, "app")
+    assert difference
+    monkeypatch.setattr(secrets_objects, "_PROCESS_KEY", b"another process")
+    Storage.values["/v1/live/app"] = present
+    if present == '{"a": 2}':
+        assert write_back(cluster, cluster, difference, lambda _path, _content: "copy").result == RESTORED
+    else:
+        with pytest.raises(SecretsError, match="has changed"):
+            write_back(cluster, cluster, difference, lambda _path, _content: "copy")
+        assert Storage.values["/v1/live/app"] == present
+
+
+def test_a_stored_fingerprint_confirms_no_guess_after_the_run(
+    cluster: Cluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    Storage.values["/v1/live/app"] = '{"a": 2}'
+    fingerprints = set()
+    for key in (b"one run", b"another run"):
+        monkeypatch.setattr(Digests, "run_key", key)
+        fingerprints.add(secrets_objects.fingerprint(KV1, cluster.describe(LIVE, "app")))
+    assert len(fingerprints) == 2
+
+
+def test_a_default_issuer_that_changes_during_the_safety_copy_stays(
+    cluster: Cluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def write_as_client(_path: str, _content: Any) -> str:
+        Storage.values["/v1/live/config/issuers"] = '{"default": "theirs"}'
+        return "copy"
+
+    monkeypatch.setattr(default_issuer, "_read_wanted", lambda *_: {"default": "old"})
+    Storage.values["/v1/live/config/issuers"] = '{"default": "new"}'
+    (difference,) = default_issuer.compare(cluster, OLD, cluster, LIVE)
+    with pytest.raises(SecretsError, match="has changed"):
+        default_issuer.restore(cluster, OLD, cluster, difference, write_as_client)
+    assert "theirs" in Storage.values["/v1/live/config/issuers"]

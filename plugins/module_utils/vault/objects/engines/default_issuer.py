@@ -47,6 +47,8 @@ def restore(
     if not wanted or fingerprint(DEFAULT_ISSUER, present) != difference.seen:
         raise SecretsError(CHANGED_MEANWHILE)
     copy = keep_copy(path, present or {})
+    if live.read(path) != present:
+        raise SecretsError(CHANGED_MEANWHILE)
     live.write(path, wanted)
     if live.read(path) != wanted:
         raise SecretsError("It was written, but reading it back shows another default.")

@@ -192,6 +192,8 @@ class Identities:
             raise SecretsError(CHANGED_MEANWHILE)
         wanted, present = self._describe_both(one, old, live or {})
         copy = "" if live is None else keep_copy(one.path, live)
+        if copy and self._describe(one, self._read_live(one) or {}) != self._describe(one, live or {}):
+            raise SecretsError(CHANGED_MEANWHILE)
         self._write(one, add_resets(wanted, present, wanted))
         for alias in self._list_missing_aliases(one, old, live or {}):
             self._pairing.connect(alias)
