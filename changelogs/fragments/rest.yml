@@ -4,7 +4,8 @@ breaking_changes:
     Recovery: pods have the risk ``unseen_source`` if the run has no kit, or cannot ask the kit's Kubernetes context.
     Without a terminal, make sure that the source cluster is down, and add ``unseen_source`` to ``custodes_accept_risks``.
   - >-
-    Second site: a failover that must block a host has the risk ``open_fence`` if it finds a sign of NAT.
+    Second site: a failover that must block a host has the risk ``open_fence`` if it finds a sign of NAT, or on OpenBao cannot exclude NAT.
+    Run ``protect_vault``, so that the standby records the address from which the active site connects.
     Without a terminal, switch the lost hosts off, and add ``open_fence`` to ``custodes_accept_risks``.
 security_fixes:
   - >-

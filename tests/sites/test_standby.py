@@ -47,6 +47,13 @@ def assess(sites: Sites, directory: Path) -> dict[str, Any]:
     return {one["id"]: one for one in (*result["disasters"], *result["findings"])}
 
 
+def test_the_agent_records_the_address_from_which_the_leader_connects(sites: Sites) -> None:
+    address = sites.network.hosts[sites.wait_leader("a")]["address"]
+    script = "systemctl start custodes-standby.service; cat /var/lib/custodes-standby/.raft-callers"
+    for text in sites.network.run(B, script).values():
+        assert address in json.loads(text)["addresses"]
+
+
 def test_nodes_join_in_turn_and_a_voter_is_reported_and_demoted(sites: Sites, tmp_path: Path) -> None:
     voter, first, second = B
     leader = sites.wait_leader("a")

@@ -12,7 +12,7 @@ from contextlib import suppress
 from typing import NamedTuple, Union
 
 from ..base.host.budgets import Budget
-from .sockets import Socket, parse_packet, parse_tcp, parse_udp
+from .sockets import Socket, format_address, parse_incoming, parse_packet, parse_tcp, parse_udp
 
 MAX_USER_SOCKETS = 20_000
 """Maximum number of listeners and pool connections to keep for each user other than root; each takes 300 bytes."""
@@ -20,6 +20,7 @@ MAX_OPEN_FILES = 500_000
 """Maximum number of open files to check when searching for the processes that own sockets."""
 _EPHEMERAL = (32768, 60999)
 _PROTOCOLS = ("tcp", "tcp6", "udp", "udp6", "raw", "raw6", "packet")
+_TCP_TABLES = ("/proc/net/tcp", "/proc/net/tcp6")
 
 
 class Owners(NamedTuple):
@@ -177,12 +178,18 @@ class Network:
 
 def list_tcp_sockets(pids: Iterable[int | str] | None = None) -> list[Socket]:
     """Return the TCP listeners of this network namespace, or of these processes. Unlike a scan, this has no limits."""
-    tables = filter(os.path.exists, ("/proc/net/tcp", "/proc/net/tcp6"))
+    tables = filter(os.path.exists, _TCP_TABLES)
     listeners = [one for table in tables for one in parse_tcp(read_chunks(table), frozenset())[0]]
     if pids is None:
         return listeners
     links = {link for pid in pids for link in read_handles(pid).values()}
     return [one for one in listeners if f"socket:[{one.inode}]" in links]
+
+
+def list_tcp_peers(port: int) -> list[str]:
+    """Return the IP addresses that are connected to a port of this network namespace."""
+    tables = filter(os.path.exists, _TCP_TABLES)
+    return sorted({format_address(one.peer) for table in tables for one in parse_incoming(read_chunks(table), port)})
 
 
 def read_handles(pid: int | str) -> dict[str, str]:

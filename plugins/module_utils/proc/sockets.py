@@ -72,6 +72,13 @@ def parse_tcp(
     return [listener for group in listeners.values() for listener in group], connections
 
 
+def parse_incoming(chunks: Iterable[bytes], port: int) -> list[Socket]:
+    """Return the established TCP connections to a local port."""
+    # The port ends the local address. The peer and the state follow, as in ":2009 010200C0:9C40 01 ".
+    pattern = re.compile(rb":%04X \w+:\w{4} 01 " % port)
+    return [socket for chunk in chunks for socket in _parse_matching_lines(chunk, pattern, "tcp")]
+
+
 def parse_udp(chunks: Iterable[bytes], admit: Callable[[Socket], bool] = bool, protocol: str = "udp") -> list[Socket]:
     """Return the bound sockets that accept packets from any sender. The table of raw sockets has the same format."""
     return [sock for chunk in chunks for sock in _parse_matching_lines(chunk, _UNCONNECTED, protocol) if admit(sock)]

@@ -314,7 +314,7 @@ BY_JOB = {
         ),
         Kind(
             "open_fence",
-            "The old site uses addresses that the fence does not block, as with NAT. It can then reach the new site.",
+            "The old site may use addresses that the fence does not block, as with NAT, and so reach the new site.",
             "Have the lost hosts switched off, or block their outgoing address on the new site.",
         ),
         Kind(

@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -29,6 +28,7 @@ from ...net.ports import probe_ports
 from ...proc.network import list_tcp_sockets
 from ...report.model import Note, Remark
 from ...vault_api.configuration import Configuration
+from ...vault_api.sites.callers import list_callers
 from ...vault_api.sites.record import SiteRecord, read_site, write_site
 from . import export, firewall
 from .lock import RECOVERY_LOCK, lock_node
@@ -192,20 +192,12 @@ class SiteNode:
             found = [*self.result["addresses"].values(), *self.result["peer_addresses"].values()]
             every = {address for one in found for address in one}
             self.result["own_addresses"] = [address for address in every if is_own(address)]
-            self.result["callers"] = self._list_callers()
+            self.result["callers"] = [one for one in list_callers(self.result["cluster_address"]) if not is_own(one)]
         if new := [(url.hostname or "", url.port or 443) for url in map(urlsplit, work.new_urls)]:
             self.result["reaches_target"] = any(probe_ports(new, _PROBE_SECONDS))
             sources = {find_source(address) for name, _port in new for address in resolve_name(name)}
             self.result["sources"] = sorted(sources - {""})
         return bool(lock["changed"])
-
-    def _list_callers(self) -> list[str]:
-        """Return the addresses that are connected to the Raft port. Those of a lost host remain for some minutes."""
-        port = _split(self.result["cluster_address"].rpartition("/")[2])[1]
-        # A line is "0 0 [::ffff:192.0.2.1]:8201 [::ffff:192.0.2.2]:40000".
-        lines = self.run(["ss", "-Htn", "state", "established", f"sport = :{port}"]).stdout.splitlines()
-        peers = {re.sub(r"^\[(::ffff:)?|[]%].*|:\d+$", "", line.split()[3]) for line in lines}
-        return sorted(peer for peer in peers if not is_own(peer))
 
     def _read_peers(self) -> list[dict[str, Any]]:
         return read_peers(self.data_path / DATABASE)[1] if (self.data_path / DATABASE).exists() else []

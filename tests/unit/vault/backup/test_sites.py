@@ -20,6 +20,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.filesystem import FilesystemStore
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites import callers
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites import record as sites
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.site_state import read_site_state
 from lab.stores import open_store
@@ -279,6 +280,17 @@ class TestNonVoter:
         vault.clear("GET", "sys/leader", URL).on("GET", "sys/leader", call=lambda _: Answer(200, next(states)), at=URL)
         assert bool(estate.stand_by().problems) != follows
         assert set(estate.metrics()) == {"active", "copy_max_age_seconds", *["copy_timestamp_seconds"] * follows}
+
+    def test_remembers_the_address_of_the_leader(self, estate, vault, monkeypatch):
+        estate.become("b", follows=True)
+        estate.stage.mkdir(exist_ok=True)
+        state = {"leader_address": OTHER, "leader_cluster_address": "https://a1:9201", "raft_applied_index": 50}
+        node(vault, OTHER, 200)
+        vault.clear("GET", "sys/leader", URL).on("GET", "sys/leader", state, at=URL)
+        vault.clear("GET", "sys/leader", OTHER).on("GET", "sys/leader", {**state, "is_self": True}, at=OTHER)
+        monkeypatch.setattr(callers, "list_tcp_peers", lambda port: ["192.0.2.1"] * (port == 9201))
+        assert estate.stand_by().problems == []
+        assert callers.list_callers("b1:1") == ["192.0.2.1"]
 
     def test_former_leader_proves_nothing(self, estate, vault):
         estate.become("b", follows=True)

@@ -74,6 +74,7 @@ class Sites:
                 "addresses": ADDRESSES,
                 "peer_addresses": {},
                 "own_addresses": [],
+                "callers": ADDRESSES["a1"],
             }
             self.members[name] = Member(name, name[0], health, report)
             if not runs:
@@ -147,7 +148,6 @@ def test_reachable_old_hosts_are_stopped_and_the_others_are_blocked(sites):
 @pytest.mark.parametrize(
     ("lost", "host", "seen", "count"),
     [
-        (A, "b1", {}, 0),
         (A, "b1", {"callers": ["192.0.2.1"]}, 0),
         (A, "b1", {"callers": ["198.51.100.7"]}, 1),
         (["a1"], "a2", {"sources": ["192.0.2.2"]}, 0),
@@ -159,6 +159,14 @@ def test_a_sign_of_nat_is_a_risk_if_a_host_must_be_blocked(sites, lost, host, se
     case = sites.kill(lost).report([host], **seen).plan(lost=lost).case
     risks = find_fence_risks(View(list(sites.members.values()), "b", lost, {}), case)
     assert [risk.name for risk in risks] == ["open_fence"] * count
+
+
+@pytest.mark.parametrize("callers", [[], ["192.0.2.9"]], ids=["none", "only the own site"])
+@pytest.mark.parametrize("earlier", [{}, {"stopping": True}])
+def test_unseen_nat_is_a_risk_if_the_old_site_knows_the_new_one(sites, callers, earlier):
+    case = sites.kill(A).report(B, callers=callers, peer_addresses={"b2": ["192.0.2.9"]}).plan(lost=A).case
+    risks = find_fence_risks(View(list(sites.members.values()), "b", A, earlier), case)
+    assert [risk.name for risk in risks] == ["open_fence"] * (isinstance(case, Promote) and not earlier)
 
 
 @pytest.mark.parametrize(("reaches", "held", "hosts"), [(True, False, A), (False, False, []), (True, True, [])])

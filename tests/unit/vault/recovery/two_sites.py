@@ -51,6 +51,7 @@ class TwoSites:
             "addresses": ADDRESSES,
             "peer_addresses": {},
             "own_addresses": [],
+            "callers": ADDRESSES["a1"],
         }
 
     def report(self, names, **fields):

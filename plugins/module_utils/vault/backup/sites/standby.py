@@ -21,6 +21,7 @@ from ....report.outcome import Outcome
 from ....vault_api.client import VaultClient
 from ....vault_api.connection import Connection
 from ....vault_api.sites import record as sites
+from ....vault_api.sites.callers import remember_callers
 from ...stores.installed import read_destinations
 from ..schedule import DEFAULT_RPO, read_rpo
 from .own_site import read_own_record
@@ -89,6 +90,8 @@ def _wait_for_leader_state(node: VaultClient, sleep: Callable[[float], None]) ->
         raise VaultError(
             f"{node.connection.url} follows {leader.connection.url}, which reports no Raft index as a leader."
         )
+    # The nodes of a cluster usually have the same Raft port, and no request returns this node's own.
+    remember_callers(state.get("leader_cluster_address") or "")
     for _second in range(MAX_LAG_SECONDS):
         if (behind := state["raft_applied_index"] - _read_state(node)["raft_applied_index"]) <= 0:
             return
@@ -101,7 +104,10 @@ def _wait_for_leader_state(node: VaultClient, sleep: Callable[[float], None]) ->
 
 def _read_state(node: VaultClient) -> dict[str, Any]:
     answer = node.request("GET", "sys/leader")
-    return {**sanitize(answer, {"raft_applied_index": int}), "is_self": answer.get("is_self") is True}
+    return {
+        **sanitize(answer, {"raft_applied_index": int, "leader_cluster_address": str}),
+        "is_self": answer.get("is_self") is True,
+    }
 
 
 def _write_metrics(config: Mapping[str, Any], record: sites.SiteRecord, copy_time: float | None) -> None:

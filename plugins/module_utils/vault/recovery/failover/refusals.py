@@ -179,19 +179,28 @@ def _check_fence(sites: Sites, case: Case) -> Iterator[str]:
 
 
 def find_fence_risks(sites: Sites, case: Case) -> Iterator[Risk]:
-    """Yield a risk if there is a sign that the hosts to block send from other addresses than the blocked ones."""
+    """Yield a risk if the hosts to block may send from other addresses than the blocked ones."""
     if not (case.fences and sites.unreachable):
         return
-    known = {address for found in sites.find_addresses().values() for address in found}
+    listed = {address for found in sites.find_addresses().values() for address in found}
+    known = set(listed)
     for member in sites.target:
         known.update(address for found in member.report["peer_addresses"].values() for address in found)
-    used = {address for member in sites.target for address in member.report.get("callers", ())}
-    used.update(address for member in sites.others for address in member.report.get("sources", ()))
-    if unknown := ", ".join(sorted(used - known)):
+    callers = {address for member in sites.target for address in member.report.get("callers", ())}
+    sources = {address for member in sites.others for address in member.report.get("sources", ())}
+    # The nodes of a stopped standby were no Raft peers of the old site, so that site never calls them.
+    needs_proof = sites.follows and not sites.is_committed
+    if unknown := ", ".join(sorted((callers | sources) - known)):
         yield Risk(
             "open_fence",
             f"The fence may miss {_join(sites.unreachable)}, because {sites.site} is contacted from {unknown}, which "
             "is no node's listed address. That is a sign of NAT, or of a second network.",
+        )
+    elif needs_proof and listed.isdisjoint(callers):
+        yield Risk(
+            "open_fence",
+            f"The fence may miss {_join(sites.unreachable)}, because no host of {sites.site} has seen from which "
+            f"address {sites.old_site} connects. NAT cannot be excluded.",
         )
 
 
