@@ -21,6 +21,14 @@ breaking_changes:
   - >-
     Monitoring: ``assess_monitoring`` and ``deploy_monitoring`` fail for a Vault node of the inventory that no Prometheus scrapes or probes. Add its
     target, or add ``vault_down`` and ``vault_sealed`` to ``monitoring_assess_skip``.
+  - >-
+    Recovery: a takeover, ``replace_vault_node`` and ``install_vault_certificates`` refuse a ``vault_server_tls_cert`` without the name in the clients'
+    address, if the previous certificates had it. Reissue the certificate with that name.
+  - >-
+    Protection: ``protect_vault`` fails if it reaches the clients' address only through ``HTTPS_PROXY``, because a takeover ignores that variable. If
+    your clients use the proxy, export ``VAULT_PROXY_ADDR``.
 bugfixes:
+  - >-
+    Recovery: within 24 hours of a takeover, the same command does not plan another restore of ``latest``.
   - >-
     Failover: ``vault_failover_command`` ends with the playbook. After Ctrl-C, it went on, and could move the clients at any later time.

@@ -11,6 +11,7 @@ breaking_changes:
     ``vault_recovery_takeover`` to ``true``, or to ``false`` for a rehearsal.
   - >-
     Recovery: the servers of a rehearsal on blank hosts cannot reach production's databases, so it no longer needs the risk ``leases``. Install
-    ``nftables`` on these hosts, or accept the risk ``not_isolated``. List an HSM, a proxy or a login's server in ``vault_recovery_reachable``.
+    ``nftables`` and ``iproute2`` on these hosts, or accept the risk ``not_isolated``. List an HSM, a proxy or a login's server in
+    ``vault_recovery_reachable``.
   - >-
     Recovery: if the previous nodes had a firewall, a new host without one is an open point. Set up the firewall before the recovery.

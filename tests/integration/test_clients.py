@@ -15,8 +15,8 @@ from types import SimpleNamespace
 from urllib.parse import urlsplit
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild import clients
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api import environment
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes import shared_addresses
 from lab import recovery as lab_recovery
 from lab.balancer import balance_connections
 from lab.pki import Authority
@@ -63,7 +63,9 @@ def test_only_the_recovered_cluster_closes_the_open_point(takeover, old, tmp_pat
     assert "another cluster" in takeover.run(wait_timeout=0).record["clients"]["problem"]
     takeover.members[:] = takeover.new.nodes
     other_ca = str(Authority(tmp_path / "other").ca_file)
-    assert "certificate" in takeover.run(client_ca_cert=other_ca, wait_timeout=0).record["clients"]["problem"]
+    rejected = takeover.run(client_ca_cert=other_ca, wait_timeout=0).record
+    assert "certificate" in rejected["clients"]["problem"]
+    assert "Point " not in list_open_points(rejected)[0]
     assert not takeover.run(check=True).record["clients"]["served_at"]
 
     began = time.time()
@@ -103,7 +105,7 @@ def test_each_address_of_the_name_must_lead_to_the_cluster_without_the_shell_s_p
     """DNS is simulated. The system gives each connection to localhost its first address."""
     takeover.members[:] = takeover.new.nodes
     port = urlsplit(takeover.url).port
-    monkeypatch.setattr(clients, "resolve_name", lambda _name: ["127.0.0.1", "127.0.0.2", "::1"])
+    monkeypatch.setattr(shared_addresses, "resolve_name", lambda _name: ["127.0.0.1", "127.0.0.2", "::1"])
 
     def find_problem(wait_timeout=0):
         finished = takeover.run(client_addr=f"https://localhost:{port}", wait_timeout=wait_timeout)
@@ -114,7 +116,7 @@ def test_each_address_of_the_name_must_lead_to_the_cluster_without_the_shell_s_p
     assert "do not respond: 127.0.0.2." in find_problem(wait_timeout=5)
     second = list(old.cluster.nodes)
     with balance_connections(second, "127.0.0.2", port):
-        assert "127.0.0.2 of localhost still leads to another cluster" in find_problem()
+        assert "127.0.0.2 of localhost leads to another cluster" in find_problem()
         monkeypatch.setenv("HTTPS_PROXY", f"http://{CLOSED}")
         monkeypatch.setattr(environment, "is_direct", lambda _environ, host, _port: host != "localhost")
         assert "ignores HTTPS_PROXY" in find_problem()

@@ -16,6 +16,7 @@ from lab.total_loss import RECOVER, World, start_world
 from rebuild import checks
 
 WAITING = "Waiting for the clients"
+FIREWALL = "nft 'table inet own { chain input { type filter hook input priority 0; tcp dport 23 drop; }; }'"
 MEMBERS = []
 
 
@@ -40,6 +41,7 @@ def world():
 
 @pytest.fixture(scope="module")
 def protected(world):
+    world.run(world.hosts[0], FIREWALL)
     return world.protect(vault_certificate_command=world.lab.authority.create_signing_command())
 
 
@@ -68,10 +70,27 @@ def test_the_takeover_waits_until_the_operator_has_moved_the_clients(world, prot
     typed = type_command(
         command, world.kit, world.environment, answers, before_answer=lambda asked: asked == WAITING and world.balance()
     )
-    check(typed)
+    assert (typed.rc, "had a firewall" in typed.output) == (2, True), typed.output
     assert typed.asked.count(WAITING) == 1
     checks.assert_serves(world, "first", verify=True)
     (file,) = world.kit.glob("vault-recovery/recovery-*.json")
     record = json.loads(file.read_text())
     assert (record["clients"]["url"], record["rto_met"]) == (world.front, True)
     assert "ansible-playbook -i inventory custodes.security_dr.deploy_monitoring" in typed.output
+
+
+def test_the_same_command_sees_the_new_firewall_and_never_restores_again(world, protected):
+    world.run(world.hosts[0], FIREWALL)
+    world.write("apps/later", value="later")
+    closed = check(world.start(*RECOVER).finish())
+    assert "had a firewall" not in closed.flat_output
+    assert "Nothing to do" in check(world.start(*RECOVER).finish()).flat_output
+    assert world.ask(world.hosts[0], "apps/later")["value"] == "later"
+
+
+def test_files_without_the_name_of_the_load_balancer_are_refused(world, protected):
+    (host,) = world.hosts
+    certificate, key = map(str, world.lab.authority.issue("short", [host.name, host.address]))
+    files = {"vault_server_tls_cert": certificate, "vault_server_tls_key": key}
+    refused = world.start("install-vault-certificates.yml", **files).finish()
+    assert (refused.rc, f"it lacks {world.lab.address}" in refused.flat_output) == (2, True), refused.output

@@ -59,6 +59,11 @@ def test_the_clients_the_agents_and_the_kit_trust_the_real_certificates(world, c
 
 def test_the_same_command_then_completes_the_record_and_restores_nothing(world, recovered, certified):
     world.write("apps/between", value="between")
+    standby = next(host for host in world.hosts[1:] if host != world.find_leader())
+    world.run(standby, f"systemctl stop {world.layout.SERVICE}")
+    degraded = world.start(*RECOVER, **world.takeover).finish()
+    world.restart(standby)
+    assert "Clients have read through" in check(degraded).flat_output
     closed = check(world.start(*RECOVER, **world.takeover).finish())
     assert world.ask(world.hosts[0], "apps/between")["value"] == "between"
     (file,) = world.kit.glob("vault-recovery/recovery-*.json")

@@ -89,6 +89,17 @@ def list_client_names(url: str, certificates: Sequence[str]) -> list[str]:
     return [name] if name and any(matches_host(name, read_leaf(pem)) for pem in certificates) else []
 
 
+def check_client_name(url: str, chain: str, previous: Sequence[str], node_names: Sequence[str]) -> None:
+    """Raise TlsError if `chain` lacks the clients' name, although all `previous` certificates have it."""
+    # Otherwise, a load balancer ends TLS, or the clients use only one of the nodes.
+    for name in set(list_client_names(url, previous)).difference(node_names):
+        if all(matches_host(name, read_leaf(pem)) for pem in previous) and not matches_host(name, read_leaf(chain)):
+            raise TlsError(
+                f"Cannot use vault_server_tls_cert: it lacks {name}, which the clients use, and which the previous "
+                "certificate has. Reissue it with that name. If the clients use another one now, set vault_client_addr."
+            )
+
+
 def list_shared_names(certificates: Sequence[str], node_names: Iterable[str]) -> list[str]:
     """Return the names that are in the certificates of all old nodes, but are not one of their own `node_names`."""
     counts: Counter[str] = Counter()

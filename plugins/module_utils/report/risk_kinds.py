@@ -237,7 +237,7 @@ BY_JOB = {
         Kind(
             "not_isolated",
             "The servers of a rehearsal can revoke leases and rotate passwords in production's databases.",
-            "Install the package nftables on the new hosts. If the server runs as root, use your own firewall.",
+            "Install nftables and iproute2 on the new hosts. If the server runs as root, use your own firewall.",
         ),
         Kind("clock", "Leases and tokens expire at the wrong time.", "Synchronize the clocks.", subject="NODE"),
         Kind(

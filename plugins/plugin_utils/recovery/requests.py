@@ -215,6 +215,7 @@ def _forward_to(function: str) -> _Operation:
 _OPERATIONS: dict[str, _Operation] = {
     "discover": _forward_to("vault.protection.tasks.inspect_host"),
     "check_backup": _forward_to("vault.protection.tasks.check_recovered_backup"),
+    "check_firewall": _forward_to("vault.node.server_tasks.check_firewall"),
     "query": _forward_to("vault.recovery.node_tasks.query_origin"),
     "inspect": _inspect,
     "check_audit": _check_audit,

@@ -26,7 +26,7 @@ from ...module_utils.base.errors import CustodesError, TlsError, VaultConfigErro
 from ...module_utils.net.addresses import normalize_address
 from ...module_utils.pki import own_pki
 from ...module_utils.pki.chain import get_alt_names, matches_host
-from ...module_utils.pki.node_certificates import NodeCertificate, list_client_names, read_leaf
+from ...module_utils.pki.node_certificates import NodeCertificate, check_client_name, list_client_names, read_leaf
 from ...module_utils.report.model import OpenPoint
 from ...module_utils.vault.kit.location import find_kit
 from ...module_utils.vault.kit.servers import read_servers
@@ -46,6 +46,7 @@ from .. import run_state
 from ..ansible_core import Result, to_plain
 from ..door.task import Task
 from ..inputs.ssh_hosts import allow_ssh
+from ..kit.files import read_kit_hosts
 from ..recovery.requests import explain
 from ..terminal.prompts import ask
 from .node_certificates import read_ca_files, read_operator_certificate, read_trusted
@@ -128,7 +129,12 @@ def check(task: Task) -> Result:
     with _adding_advice("No node was changed."):
         node = _call_node(task)
         names = _list_required_names(task, node)
-        certificate = _read_given_certificate(task, names) or _sign(task, node, names)
+        given, kit = _read_given_certificate(task, names), find_kit(task.variables["ansible_inventory_sources"])
+        is_rehearsal = kit and task.host not in read_kit_hosts(kit)
+        if given and not is_rehearsal:
+            node_names = [urlsplit(url).hostname or "" for url in (node["url"], *_list_addresses(task))]
+            check_client_name(_get_client_address(task), given.chain, [node["chain"]], node_names)
+        certificate = given or _sign(task, node, names)
         result = {"url": node["url"], "service": _get(task, "vault_recovery_service"), "names": names}
     if certificate is None:
         Display().display(f"{node['url']}: the playbook can request a certificate for {', '.join(names)}.")
@@ -208,9 +214,12 @@ def _sign(task: Task, node: Result, names: list[str]) -> NodeCertificate | None:
     return result
 
 
+def _get_client_address(task: Task) -> str:
+    return get_clients_address({name: _get(task, name) for name in CLIENT_VARIABLES})
+
+
 def _create_requests(task: Task, node: Result, names: list[str]) -> list[str]:
-    url = get_clients_address({name: _get(task, name) for name in CLIENT_VARIABLES})
-    names = [*names, *list_client_names(url, [node["chain"]])]
+    names = [*names, *list_client_names(_get_client_address(task), [node["chain"]])]
     return list(_call_node(task, names=names, optional_names=get_alt_names(read_leaf(node["chain"])))["requests"])
 
 

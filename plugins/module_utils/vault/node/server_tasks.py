@@ -18,6 +18,7 @@ from ...base.errors import CustodesError, RecoveryError
 from ...net.deadline import start_in_thread
 from ...vault_api.products import parse_version_output
 from .agent.environment import SYSTEM_PYTHON, describe_python
+from .firewall import has_own_firewall
 from .lock import lock_node
 from .new_host import blank_host, isolation
 from .origin_query import query_nodes
@@ -78,6 +79,12 @@ def survey(job: SurveyJob) -> Result:
     """Report whether the host is blank, and which of the original nodes answer it."""
     found = blank_host.survey(job.footprint, job.recovery_id, job.address, job.names)
     return {"survey": found, "origin_responses": query_nodes(job.origin_urls, None, _ORIGIN_SECONDS)}
+
+
+@on_host
+def check_firewall(task: HostTask) -> Result:
+    """Report whether the host filters incoming packets."""
+    return {"has_firewall": has_own_firewall(task.run_program)}
 
 
 @on_host

@@ -5,12 +5,16 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from urllib.parse import urlsplit
 
+from ...base.errors import VaultError
 from ...net.addresses import normalize_address
 from ...report.model import Fix, OpenPoint
 from ...settings.declaration import Options
-from ...vault_api.login.own_token import read_cluster_id
+from ...vault_api.client import VaultClient
+from ...vault_api.connection import Connection
+from ...vault_api.nodes import shared_addresses as shared
 from ..node.server.listeners import is_loopback
 from .observation import Cluster
 from .run import Run
@@ -46,12 +50,12 @@ def describe_clients(run: Run, cluster: Cluster) -> Options:
 def _find_front(run: Run, cluster: Cluster, own_url: str) -> str:
     """Return the user's address or the nodes' common api_addr, unless it is lost with one of several nodes."""
     advertised = [normalize_address(host.facts["server"].get("api_addr") or "").rstrip("/") for host in run.nodes]
-    shared = [url for url in advertised if advertised.count(url) > 1 and "{{" not in url]
+    common = [url for url in advertised if advertised.count(url) > 1 and "{{" not in url]
     of_nodes = {urlsplit(node.url).hostname for node in cluster.nodes.values()}
     for host in run.nodes:
         of_nodes.update([host.name, host.variables.get("ansible_host"), host.facts.get("hostname")])
         of_nodes.update(host.facts.get("addresses", ()))
-    for url in filter(None, [own_url, *shared]):
+    for url in filter(None, [own_url, *common]):
         name = urlsplit(url).hostname or ""
         is_of_node = name in of_nodes or name.partition(".")[0] in of_nodes
         # A loopback address is a tunnel.
@@ -61,12 +65,22 @@ def _find_front(run: Run, cluster: Cluster, own_url: str) -> str:
 
 
 def check_clients(run: Run, cluster: Cluster) -> None:
-    """Report a chosen address or CA that does not work today, because no takeover could end with it."""
-    if not (run.settings.client_addr or run.settings.client_ca_cert):
-        return
+    """Report an address or a CA with which no takeover could end. A proxy can hide that from the user's own shell."""
     clients = describe_clients(run, cluster)[RECORDED]
-    options = {**run.admin, "resolve": None, "kubernetes": None, "url": clients["url"]}
-    options |= {"ca_cert": clients.get("client_ca_cert"), "tls_server_name": clients.get("tls_server_name")}
-    if clients["url"] and read_cluster_id(options) != cluster.health.cluster_id:
-        text = f"The controller does not reach this cluster at {clients['url']} with the clients' CA."
-        run.report(OpenPoint(text, Fix("Correct vault_client_addr or vault_client_ca_cert.")))
+    url, is_chosen = clients.get("url"), run.settings.client_addr or run.settings.client_ca_cert
+    if not (url and (is_chosen or shared.find_general_proxy(url))):
+        return
+
+    def is_protected(client: VaultClient) -> bool:
+        return client.status("sys/health")[1].get("cluster_id") == cluster.health.cluster_id
+
+    connection = shared.drop_own_ways(Connection.from_options(run.admin, url)).for_polling(timeout=5.0)
+    try:
+        ca_cert, name = clients.get("client_ca_cert"), clients.get("tls_server_name")
+        connection = replace(connection, ca_cert=ca_cert, tls_server_name=name)
+        shared.ask_as_client(connection, is_protected)
+        shared.ask_each_address(connection, is_protected)
+    except VaultError as error:
+        problem = shared.explain_for_clients(connection, str(error))
+        text = f"The controller does not reach this cluster as its clients do. {problem}"
+        run.report(OpenPoint(text, Fix("Correct that, vault_client_addr or vault_client_ca_cert.")))

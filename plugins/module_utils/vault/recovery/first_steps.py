@@ -24,7 +24,7 @@ from .engine.context import Context
 from .engine.procedure_options import ReplaceOptions
 from .engine.run import Operation
 from .engine.step import BaseStep, OnHosts, Work, skip_passed
-from .rebuild import namespace_steps, old_machines, survey
+from .rebuild import client_steps, namespace_steps, old_machines, survey
 from .rebuild.clients import get_address
 from .rebuild.conversion import read_converted
 from .rebuild.progress import KitRun, NamespaceRun, RebuildRun
@@ -48,7 +48,7 @@ def _find_nodes(context: Context) -> Iterator[FirstStep]:
     yield FirstStep.CHECK_INVENTORY
     yield FirstStep.SURVEY
     if discovery.list_hosts_to_ask(context.settings):
-        yield FirstStep.DISCOVER
+        yield from (FirstStep.RECALL_ADDRESSES, FirstStep.DISCOVER)
     if context.settings.kubernetes and not context.settings.is_quorum:
         yield FirstStep.SURVEY_NAMESPACE
     yield FirstStep.IDENTIFY_KIT
@@ -205,6 +205,7 @@ class FirstStep(BaseStep):
     FIND_NEW_HOST = Work(1, _note_new_host, OnHosts("Look for the blank host", _request_new_host))
     CHECK_INVENTORY = Work(1, _check_inventory)
     SURVEY = Work(1, _note_survey, OnHosts("Look for a server", _request_survey))
+    RECALL_ADDRESSES = Work(1, client_steps.recall_addresses)
     DISCOVER = Work(1, _note_addresses, OnHosts("Read the address of each server", _request_addresses))
     SURVEY_NAMESPACE = Work(1, _survey_namespace, title="Look for the StatefulSet")
     IDENTIFY_KIT = Work(1, _identify_kit)

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Find an address that has several nodes behind it, and two addresses that reach the same node. Changes nothing.
+"""Find out which nodes are behind an address, such as that of a node or that of the clients. Changes nothing.
 
 Only what was observed counts. A node that does not respond, or that changes its state once, proves nothing.
 """
@@ -9,32 +9,40 @@ Only what was observed counts. A node that does not respond, or that changes its
 from __future__ import annotations
 
 import ipaddress
+import os
 import socket
 import ssl
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
+from datetime import datetime, timezone
 from functools import partial
 from itertools import combinations, cycle, groupby, islice
 from typing import TypeVar
+from urllib.parse import urlsplit
 
-from ...base.errors import CustodesError, VaultError
+from ...base.errors import CustodesError, VaultError, VaultUnreachableError
 from ...base.text import escape_line
+from ...net.addresses import format_host_port, resolve_name
 from ..client import VaultClient
 from ..connection import Connection
-from ..route import Route
+from ..environment import find_proxy_variable
+from ..route import Route, get_address
 from .addresses import spelled_as
 from .health import HEALTH_CODES
 from .listener import Target, has_own_headers, make_context, shake_hands
 
 _Answer = TypeVar("_Answer", bound=Hashable)
+_Recognize = Callable[[VaultClient], bool]
 
 _SAMPLES = 8
 """Connections that must all get the same answer. A round robin over seven nodes reaches each of them."""
 _MAX_SAMPLES = 32
 _NODE_HEADERS = ("X-Vault-Raft-Node-ID", "X-Vault-Hostname")
 """A node sends these headers only if its configuration enables them."""
+_CLIENT_CONNECTIONS = 16
+"""All of these must reach the cluster, because a load balancer may still send some clients to an old node."""
 
 
 @dataclass
@@ -168,3 +176,53 @@ def _is_same_node(context: ssl.SSLContext | None, first: _Address, second: _Addr
         if context and first.ticket and second.target:
             return shake_hands(second.connection, context, second.target, first.ticket).is_resumed
     return False
+
+
+def find_general_proxy(url: str) -> str:
+    """Return a variable such as HTTPS_PROXY. Unlike VAULT_PROXY_ADDR, it is for the controller, not for the clients."""
+    variable = find_proxy_variable(os.environ, url)
+    return "" if variable.startswith(("VAULT_", "BAO_")) else variable
+
+
+def drop_own_ways(connection: Connection) -> Connection:
+    """Return the connection without the controller's own ways, which would bypass DNS and the load balancer."""
+    proxies: dict[str, str] | None = {} if find_general_proxy(connection.url) else None
+    return replace(connection, resolve=None, kubernetes=None, proxies=proxies, validate_certs=True)
+
+
+def explain_for_clients(connection: Connection, problem: str) -> str:
+    """Add to a problem what the test ignores. The usual advice names variables that the clients do not have."""
+    if "(or VAULT_" in problem:
+        return f"{problem} This test ignores these variables, because the clients must accept the certificate."
+    if proxy := connection.proxies == {} and find_general_proxy(connection.url):
+        return f"{problem} This test ignores {proxy}. If the clients use a proxy, export VAULT_PROXY_ADDR."
+    return problem
+
+
+def ask_as_client(connection: Connection, is_right_cluster: _Recognize, label: str = "") -> datetime:
+    """Return the time of the first answer, if each of several connections reaches the cluster. Raises VaultError."""
+    answered_at = []
+    for _connection in range(_CLIENT_CONNECTIONS):
+        if not is_right_cluster(VaultClient(connection)):
+            raise VaultError(f"{label or connection.url} leads to another cluster, such as an old node or a copy.")
+        answered_at.append(datetime.now(timezone.utc))
+    return answered_at[0]
+
+
+def ask_each_address(connection: Connection, is_right_cluster: _Recognize) -> None:
+    """Ask all IP addresses of the name. A connection takes the first that works, but clients get another order."""
+    host, port = get_address(urlsplit(connection.url))
+    addresses = resolve_name(host)
+    if len(addresses) < 2:
+        return
+    dead = []
+    for address in addresses:
+        resolve = {format_host_port(host, port): format_host_port(address, port)}
+        try:
+            ask_as_client(replace(connection, resolve=resolve), is_right_cluster, f"The address {address} of {host}")
+        except VaultUnreachableError:
+            dead.append(address)
+    # If no address of an IP version responds, the controller may just lack a route.
+    working = {ipaddress.ip_address(address).version for address in addresses if address not in dead}
+    if dead := [address for address in dead if ipaddress.ip_address(address).version in working]:
+        raise VaultError(f"{host} has addresses that do not respond: {', '.join(dead)}.")

@@ -7,10 +7,12 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
+import requests
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import clients
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.nodes import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.run import Run
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes import shared_addresses
 from unit.vault.protection.estate import CA, Estate
 
 FRONT, OTHER, NODE = "https://vault.test:8200", "https://other.test", "https://a.nodes.test:8200"
@@ -51,14 +53,27 @@ def test_a_run_in_the_kit_does_not_take_its_own_connection_for_that_of_the_clien
     assert record(OTHER, kit={clients.RECORDED: recorded}, is_in_kit=True) == recorded
 
 
-@pytest.mark.parametrize(("cluster_id", "points"), [("prod", 0), ("staging", 1), (None, 1)])
-def test_a_chosen_address_must_lead_to_the_cluster(monkeypatch, cluster_id, points):
+def check(url, **options):
     remarks = []
-    monkeypatch.setattr(clients, "read_cluster_id", lambda options: options["url"] == FRONT and cluster_id)
-    clients.check_clients(
-        *make_run(NODE, variables={"vault_client_addr": FRONT}, consent=Consent(report=remarks.append))
-    )
-    assert len(remarks) == points
+    run, cluster = make_run(url, consent=Consent(report=remarks.append), **options)
+    del run.admin["ca_cert"]
+    clients.check_clients(run, cluster)
+    return [remark.text for remark in remarks]
+
+
+@pytest.mark.parametrize(("ids", "points"), [(["prod"], 0), (["staging"], 1), ([None], 1), (["prod", "copy"], 1)])
+def test_a_chosen_address_must_lead_to_the_cluster(vault, monkeypatch, ids, points):
+    monkeypatch.setattr(shared_addresses, "resolve_name", lambda _name: [])
+    for cluster_id in ids:
+        vault.on("GET", "sys/health", {"cluster_id": cluster_id}, at=FRONT)
+    assert len(check(NODE, variables={"vault_client_addr": FRONT})) == points
+
+
+@pytest.mark.parametrize(("variable", "points"), [("HTTPS_PROXY", 1), ("VAULT_PROXY_ADDR", 0)])
+def test_an_address_that_works_only_through_the_shell_s_proxy_is_an_open_point(vault, monkeypatch, variable, points):
+    monkeypatch.setenv(variable, "http://proxy.test:3128")
+    vault.on("GET", "sys/health", raises=requests.ConnectionError("refused"))
+    assert ["ignores HTTPS_PROXY" in text for text in check(FRONT)] == [True] * points
 
 
 def test_the_kit_has_its_own_copy_of_the_ca_and_hides_the_commands(tmp_path, monkeypatch):

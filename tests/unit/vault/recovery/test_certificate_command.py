@@ -7,6 +7,8 @@ from datetime import UTC, datetime, timedelta
 from types import SimpleNamespace
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import TlsError
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.node_certificates import NodeCertificate
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.own_pki import Refusal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild import certificate_steps
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild.certificate_command import (
@@ -82,3 +84,26 @@ def test_a_new_certificate_needs_the_clients_name_if_the_old_one_had_it(authorit
     monkeypatch.setattr(certificates, "_get", lambda _task, name: {"vault_recovery_clients": {"url": url}}.get(name))
     monkeypatch.setattr(certificates, "_call_node", lambda _task, names, **_others: {"requests": names})
     assert certificates._create_requests(None, {"chain": old}, ["new.test"]) == ["new.test", *front]
+
+
+@pytest.mark.parametrize(
+    ("client", "kit_hosts", "is_refused"),
+    [("lb.test", ["new"], True), ("own.test", ["new"], False), ("peer.test", ["new"], False), ("lb.test", [], False)],
+)
+def test_files_without_the_clients_name_are_not_installed(authority, monkeypatch, client, kit_hosts, is_refused):
+    """A kit without this host means a rehearsal."""
+    old, new = (authority.issue("x", ["new.test", *more])[0].read_text() for more in (["lb.test", "peer.test"], []))
+    hosts = {"new": {"vault_client_addr": f"https://{client}"}, "peer": {"vault_api_addr": "https://peer.test"}}
+    variables = {"hostvars": hosts, "inventory_hostname": "new", "groups": {"vault": hosts}}
+    task = SimpleNamespace(host="new", variables={**variables, "ansible_inventory_sources": []})
+    monkeypatch.setattr(certificates, "find_kit", lambda _sources: "kit")
+    monkeypatch.setattr(certificates, "read_kit_hosts", lambda _kit: kit_hosts)
+    monkeypatch.setattr(
+        certificates, "_call_node", lambda _task: {"url": "https://new.test", "chain": old, "join_name": ""}
+    )
+    monkeypatch.setattr(certificates, "_read_given_certificate", lambda *_given: NodeCertificate(new, "", [], ""))
+    if is_refused:
+        with pytest.raises(TlsError, match=r"lacks lb\.test.*No node was changed"):
+            certificates.check(task)
+    else:
+        assert certificates.check(task)["chain"] == new

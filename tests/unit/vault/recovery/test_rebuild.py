@@ -6,7 +6,7 @@
 import json
 import sys
 from dataclasses import replace
-from datetime import datetime, timezone
+from datetime import datetime, timedelta, timezone
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -66,13 +66,14 @@ SERVER = {
         {"kind": "config", "path": "/vault.hcl", "content": CONFIG},
     ],
 }
+TWO_DAYS_AGO = (datetime.now(timezone.utc) - timedelta(days=2)).isoformat()
 LIVING = [{"url": OLD_URL, "cluster_id": "prod"}]
 
 
 def answer(host="a", **changes):
     facts = {"state": "blank", "evidence": "", "problems": [], "machine": "x86_64", "addresses": [IP], "ip": IP}
     facts |= {"resolved": {"a": [], "b": []}, "free_bytes": 2**40, "secret_files": [], "large_files": ["saved"]}
-    facts |= {"has_firewall": False, "has_nft": True, "has_log_mount": False}
+    facts |= {"has_firewall": False, "can_isolate": True, "has_log_mount": False}
     report = {"survey": facts, "origin_responses": [], "given_secrets": ["key"], "chain": "", "root": "", "ca": ""}
     for name, value in changes.items():
         (report if name in report else facts)[name] = value
@@ -142,6 +143,32 @@ def test_the_operators_certificate_chooses_the_address(start, network, tmp_path)
         start(answer(chain=for_other))
 
 
+@pytest.mark.parametrize(
+    ("olds", "new", "client", "takeover", "is_refused"),
+    [
+        (["lb.test", "lb.test"], [], "lb.test", True, True),
+        (["lb.test", "lb.test"], ["lb.test"], "lb.test", True, False),
+        (["lb.test", "lb.test"], [], "lb.test", False, False),
+        (["old.test", "old.test"], [], "lb.test", True, False),
+        (["one.test", "two.test"], [], "one.test", True, False),
+        (["198.51.100.9"], [], "198.51.100.9", True, False),
+    ],
+)
+def test_the_operators_certificate_needs_the_name_that_the_clients_verify(
+    start, tmp_path, olds, new, client, takeover, is_refused
+):
+    authority = Authority(tmp_path / "ca")
+    report = answer(chain=authority.issue("x", [IP, *new])[0].read_text(), addresses=[IP, "198.51.100.9"])
+    context = start(report, takeover=takeover, client_addr=f"https://{client}")
+    for number, name in enumerate(olds):
+        tls = [{"old_certificate": authority.issue("x", [name])[0].read_text()}]
+        context.journal.get(RebuildRun).servers[f"old{number}"] = SERVER | {"tls": tls}
+    context.run.done.append("ask_server_secrets")
+    context.journal.get(RebuildRun).installs = True
+    outcome = advance(context)
+    assert f"it lacks {client}" in outcome if is_refused else outcome == "install_servers"
+
+
 @pytest.mark.parametrize("state", ["running", "has_data", "stopped"])
 def test_a_host_with_a_server_is_never_built(start, state, tmp_path):
     occupied = answer("b", state=state, evidence="EVIDENCE", ip="198.51.100.2")
@@ -177,7 +204,7 @@ def test_only_the_operator_makes_a_run_a_takeover(start, variable, typed, expect
         ({"large_files": []}, {}, "vault_binary"),
         ({}, {"version": "2.1.0"}, "vault_binary"),
         ({}, {"takeover": None}, "-e vault_recovery_takeover=true"),
-        ({"has_nft": False}, {"accept_risks": ["leases"]}, "not_isolated"),
+        ({"can_isolate": False}, {"accept_risks": ["leases"]}, "not_isolated"),
         ({"given_secrets": []}, {}, "vault_recovery_server_secrets"),
         ({}, {"seal_lost": True}, "vault_escrow_stores"),
         ({"origin_responses": LIVING}, {}, "add: -e vault_recovery_origin_isolated=true"),
@@ -294,7 +321,8 @@ def test_one_command_renews_the_watchers_that_the_kit_or_the_backup_knows(start,
         ({"wish": ["latest", "prod"]}, False),
         ({"nodes": [OLD_URL]}, False),
         ({"finished_at": "2020-01-01T00:00:00Z"}, False),
-        ({"clients": {"url": "", "served_at": None, "problem": ""}}, False),
+        ({"clients": {"url": "", "served_at": None, "problem": ""}, "finished_at": TWO_DAYS_AGO}, False),
+        ({"finished_at": TWO_DAYS_AGO}, True),
     ],
 )
 def test_only_the_same_command_closes_an_open_point_in_place_of_a_restore(start, changes, is_closed):
@@ -302,7 +330,10 @@ def test_only_the_same_command_closes_an_open_point_in_place_of_a_restore(start,
     context.journal.put(RebuildRun())
     context.run.done.clear()
     record = {"format": 2, "restore": "done", "nodes": context.nodes, "wish": ["latest", ""]}
-    record |= {"finished_at": datetime.now(timezone.utc).isoformat(), "clients": {"problem": "refused"}}
+    record |= {
+        "finished_at": datetime.now(timezone.utc).isoformat(),
+        "clients": {"served_at": None, "problem": "refused"},
+    }
     (context.directory / "recovery-20200101T000000Z.json").write_text(json.dumps(record | changes))
     assert (procedures.RECOVERY.decide(context).code == "close_record") is is_closed
 

@@ -82,7 +82,7 @@ class Survey(TypedDict):
         resolved: the IP addresses of the names of all hosts, as this host sees them.
         free_bytes: the least free space for the uploads, the large files and the data.
         secret_files, large_files: the paths and the checksums of those files that the host has.
-        has_firewall, has_nft: whether the host filters incoming packets, and has the program nft.
+        has_firewall, can_isolate: whether the host filters incoming packets, and has the programs nft and ip.
         has_log_mount: whether the directory raft/ of its data is on a mount of its own.
         notes: sentences for the plan, about further changes that this host needs.
     """
@@ -100,7 +100,7 @@ class Survey(TypedDict):
     secret_files: list[str]
     large_files: list[str]
     has_firewall: bool
-    has_nft: bool
+    can_isolate: bool
     has_log_mount: bool
     notes: list[str]
 
@@ -118,7 +118,7 @@ def survey(footprint: Footprint, recovery_id: str, address: str, names: Sequence
         "problems": list(_iter_problems(state, footprint)),
         "notes": list(_iter_notes(state, footprint)),
         "has_firewall": firewall.has_own_firewall(run_program),
-        "has_nft": bool(firewall.find_nft()),
+        "can_isolate": bool(firewall.find_nft() and shutil.which("ip", path="/usr/sbin:/usr/bin:/sbin:/bin")),
         "has_log_mount": any(log_directory.read_own_space(path) is not None for path in footprint["data_paths"]),
         "machine": platform.machine(),
         "hostname": socket.gethostname(),

@@ -6,11 +6,9 @@
 from __future__ import annotations
 
 import os
-import signal
 import subprocess
 import time
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
 from typing import Any
 
 from ....base.hiding.redaction import Redactor
@@ -20,7 +18,10 @@ from ....vault_api.server_log import hide_credentials
 TIMEOUT = 300.0
 _POLL_SECONDS = 0.2
 _GUARD = 'read -r line || kill -KILL "-$1"'
-"""Ends the command's processes unless it gets a line. That also works if Ansible kills this process at Ctrl-C."""
+"""Ends the command's processes unless it gets a line, because a child could move the clients at any later time.
+
+That also works if Ansible kills this process at Ctrl-C.
+"""
 
 
 def move_clients(command: str, site: str, nodes: Sequence[str]) -> str:
@@ -37,12 +38,12 @@ def run_shell(command: str, variables: Mapping[str, str], timeout: float = TIMEO
     with _start_shell("-s", env={**os.environ, **variables}, **output_options) as shell:  # noqa: SIM117
         with _start_shell("-c", _GUARD, "sh", str(shell.pid), stderr=subprocess.DEVNULL) as guard:
             try:
-                printed = _wait(shell, script, timeout)
+                printed = _wait(shell, guard, script, timeout)
             except subprocess.TimeoutExpired:
                 return f"did not end within {timeout:g} s, so the playbook has ended its processes"
-            guard.communicate(b"\n")
-    if not shell.returncode:
-        return ""
+            if not shell.returncode:
+                guard.communicate(b"\n")
+                return ""
     output = Redactor({"command": command}).text(printed.decode(errors="replace"))
     output = shorten_output(hide_credentials(output))
     return f"failed with status {shell.returncode}: {output or 'no output'}"
@@ -53,7 +54,9 @@ def _start_shell(*arguments: str, **options: Any) -> subprocess.Popen[bytes]:
     return subprocess.Popen(["/bin/sh", *arguments], stdin=subprocess.PIPE, start_new_session=True, **options)
 
 
-def _wait(shell: subprocess.Popen[bytes], script: bytes | None, timeout: float) -> bytes:
+def _wait(
+    shell: subprocess.Popen[bytes], guard: subprocess.Popen[bytes], script: bytes | None, timeout: float
+) -> bytes:
     """Return the output when the shell and its children have ended. Raises TimeoutExpired."""
     deadline = time.monotonic() + timeout
     while True:
@@ -64,11 +67,5 @@ def _wait(shell: subprocess.Popen[bytes], script: bytes | None, timeout: float) 
                 raise
         script = None
         has_failed = bool(shell.poll())
-        if has_failed:
-            _end_group(shell.pid)
-
-
-def _end_group(leader: int) -> None:
-    """End the shell and its children. A child that went on could move the clients at any later time."""
-    with suppress(ProcessLookupError, PermissionError):
-        os.killpg(leader, signal.SIGKILL)
+        if has_failed and guard.poll() is None:
+            guard.communicate()

@@ -12,7 +12,13 @@ from typing import Any
 from ....base.disk.files import new_file
 from ....formats.pem import split_certificates
 from ....net.addresses import is_address
-from ....pki.node_certificates import list_client_names, list_shared_names, read_key_type, read_system_bundle
+from ....pki.node_certificates import (
+    check_client_name,
+    list_client_names,
+    list_shared_names,
+    read_key_type,
+    read_system_bundle,
+)
 from ....pki.own_pki import Refusal, sign_node
 from ....report.commands import format_playbook
 from ..engine.context import Context
@@ -38,9 +44,7 @@ def describe_key(context: Context, host: str) -> dict[str, Any]:
     if host not in progress.list_uncertified():
         return {}
     plan = progress.plans[host]
-    old = [server["tls"][0]["old_certificate"] for server in progress.servers.values() if server["tls"]]
-    # A configuration snapshot lacks a certificate whose file has its key too.
-    old = list(filter(None, old))
+    old = _list_old_certificates(progress)
     # Clients may verify the name of a load balancer.
     optional = [host, *list_shared_names(old, plan["old_names"]), progress.reports[host]["survey"]["ip"]]
     # The name of a single node counts as its own, but it moves to the new node with the clients.
@@ -50,6 +54,21 @@ def describe_key(context: Context, host: str) -> dict[str, Any]:
         "names": list(filter(None, [*plan["server"]["names"], context.settings.tls_server_name, *front])),
         "optional_names": [name for name in optional if is_address(name) or _DNS_NAME.fullmatch(name)],
     }
+
+
+def _list_old_certificates(progress: RebuildRun) -> list[str]:
+    old = [server["tls"][0]["old_certificate"] for server in progress.servers.values() if server["tls"]]
+    # A configuration snapshot lacks a certificate whose file has its key too.
+    return list(filter(None, old))
+
+
+def check_given(context: Context) -> None:
+    """Raise TlsError if the clients would reject a certificate that the operator has brought."""
+    progress = context.journal.get(RebuildRun)
+    names = [*progress.addresses, *progress.addresses.values()]
+    names += [address for report in progress.reports.values() for address in report["survey"]["addresses"]]
+    for chain in filter(None, (progress.reports[host]["chain"] for host in progress.plans)):
+        check_client_name(get_address(context.settings), chain, _list_old_certificates(progress), names)
 
 
 def issue(context: Context, requests: Mapping[str, list[str]]) -> None:

@@ -9,31 +9,25 @@ that was created there just now. Its lookup needs no login, so no other server g
 
 from __future__ import annotations
 
-import os
 import threading
 from collections.abc import Sequence
 from dataclasses import replace
-from datetime import datetime, timezone
-from ipaddress import ip_address
+from functools import partial
 from pathlib import Path
-from urllib.parse import urlsplit
 
 from ....base.disk.files import new_file
-from ....base.errors import CustodesError, RecoveryError, VaultUnreachableError
-from ....net.addresses import format_host_port, normalize_address, resolve_name
+from ....base.errors import CustodesError, RecoveryError
+from ....net.addresses import normalize_address
 from ....pki.node_names import drop_temporary
-from ....vault_api import route
 from ....vault_api.client import VaultClient
 from ....vault_api.connection import Connection
-from ....vault_api.environment import find_proxy_variable
 from ....vault_api.mounts.secrets import check_secret
+from ....vault_api.nodes.shared_addresses import ask_as_client, ask_each_address, drop_own_ways, explain_for_clients
 from ...kit.content import read_certificates
 from ..engine.context import Context
 from ..engine.settings import Settings
 from ..restore.marker import has_marker, issue_marker
 
-_CONNECTIONS = 16
-"""All of these must reach the cluster, because a load balancer may still send some clients to an old node."""
 _POLL_SECONDS = 0.25
 _MARKER_SECONDS = 3600
 
@@ -61,18 +55,9 @@ def _connect(context: Context) -> Connection:
     ca_cert = settings.client_ca_cert or save_real_cas(context, known)
     connection = replace(context.connection(url, settings.login_namespace), ca_cert=ca_cert)
     if url not in context.nodes:
-        # The controller's own ways to the nodes would bypass DNS and the load balancer.
         name = recorded.get("tls_server_name") if url == recorded.get("url") else None
-        connection = replace(connection, tls_server_name=name, resolve=None, kubernetes=None)
-        if _find_general_proxy(url):
-            connection = replace(connection, proxies={})
+        connection = drop_own_ways(replace(connection, tls_server_name=name))
     return connection.for_polling(connect_timeout=1.5, timeout=5.0)
-
-
-def _find_general_proxy(url: str) -> str:
-    """Return a variable such as HTTPS_PROXY. Unlike VAULT_PROXY_ADDR, it is for the controller, not for the clients."""
-    variable = find_proxy_variable(os.environ, url)
-    return "" if variable.startswith(("VAULT_", "BAO_")) else variable
 
 
 class Probe:
@@ -101,51 +86,17 @@ class Probe:
             try:
                 self.reached_at = self._look_up()
             except CustodesError as error:
-                self.problem = self._explain(str(error))
+                self.problem = explain_for_clients(self._connection, str(error))
             if self.reached_at or is_last:
                 return
             self._must_stop.wait(_POLL_SECONDS)
 
-    def _explain(self, problem: str) -> str:
-        """The usual advice names variables of the shell that the clients do not have."""
-        if "(or VAULT_" in problem:
-            return f"{problem} This test ignores these variables, because the clients must accept the certificate."
-        if proxy := self._connection.proxies == {} and _find_general_proxy(self._connection.url):
-            return f"{problem} This test ignores {proxy}. If the clients use a proxy, export VAULT_PROXY_ADDR."
-        return problem
-
     def _look_up(self) -> str:
-        answered_at = self._ask(self._connection, self._connection.url)
+        is_recovered = partial(has_marker, token=self._marker)
+        answered_at = ask_as_client(self._connection, is_recovered)
         if self._connection.url not in self._context.nodes:
-            self._ask_each_address()
+            ask_each_address(self._connection, is_recovered)
         return answered_at.isoformat(timespec="milliseconds")
-
-    def _ask(self, connection: Connection, label: str) -> datetime:
-        """Return the time of the first answer."""
-        answered_at = []
-        for _connection in range(_CONNECTIONS):
-            if not has_marker(VaultClient(connection), self._marker):
-                raise RecoveryError(f"{label} still leads to another cluster, such as an old node or a copy.")
-            answered_at.append(datetime.now(timezone.utc))
-        return answered_at[0]
-
-    def _ask_each_address(self) -> None:
-        """A connection takes the first address of a name that works, but other clients get another order."""
-        host, port = route.get_address(urlsplit(self._connection.url))
-        addresses = resolve_name(host)
-        if len(addresses) < 2:
-            return
-        dead = []
-        for address in addresses:
-            resolve = {format_host_port(host, port): format_host_port(address, port)}
-            try:
-                self._ask(replace(self._connection, resolve=resolve), f"The address {address} of {host}")
-            except VaultUnreachableError:
-                dead.append(address)
-        # If no address of an IP version responds, the controller may just lack a route.
-        working = {ip_address(address).version for address in addresses if address not in dead}
-        if dead := [address for address in dead if ip_address(address).version in working]:
-            raise RecoveryError(f"{host} still has addresses that do not respond: {', '.join(dead)}.")
 
     def wait(self, seconds: float) -> None:
         """Return when the address leads to the cluster, or after this time."""

@@ -112,7 +112,7 @@ def _after_restore(context: Context) -> Iterator[Step]:
         yield Step.SIGN_CERTIFICATES
     if context.journal.get(RebuildRun).signed:
         yield Step.REPLACE_CERTIFICATES
-    if client_steps.is_needed(context):
+    if context.takes_over:
         yield Step.MOVE_CLIENTS
     if _moves_backups(context):
         yield Step.TAKE_OVER
@@ -120,7 +120,7 @@ def _after_restore(context: Context) -> Iterator[Step]:
             yield Step.LEAVE_NOTE
     elif questions.is_converted(context) and context.takes_over is not False:
         yield Step.NOTE_MISSING_BACKUPS
-    if client_steps.is_needed(context) and client_steps.is_open(context):
+    if context.takes_over and client_steps.is_open(context):
         yield Step.TEST_CLIENTS_AGAIN
 
 

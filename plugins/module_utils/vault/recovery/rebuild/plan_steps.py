@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from ....base.errors import RecoveryError, StoreError
 from ....report.model import Fact, Fix, OpenPoint
@@ -28,12 +28,13 @@ from ..restore.planning.requirements import Source, get_needed_bytes
 from ..restore.planning.risks import Finding, check_key_shares, describe_open_rehearsal, find_risks
 from ..restore.progress import RestoreRun
 from ..restore.snapshot_choice import make_downloads
-from . import questions
+from . import certificate_steps, questions
 from .program import choose_programs
 from .progress import NamespaceRun, RebuildRun
 from .rewrite import HostPlan, describe_plan, list_notes, list_old_urls
 from .survey import PROBE_SECONDS, plan_servers
 
+NO_FIREWALL = "The previous nodes had a firewall, and these hosts have none: "
 _TAKEOVER = "clients and backups move to the new nodes, and the kit is updated."
 _REHEARSAL = "store and kit stay as they are, and the cluster has no backups."
 
@@ -59,11 +60,16 @@ def prepare(context: Context) -> None:
 def report_firewalls(context: Context) -> None:
     """Report an open point for the new hosts that lack what protected the previous nodes."""
     progress = context.journal.get(RebuildRun)
-    exposed = ", ".join(host for host, report in progress.reports.items() if not report["survey"]["has_firewall"])
-    if exposed and any(server.get("has_firewall") for server in progress.servers.values()):
-        text = f"The previous nodes had a firewall, and these hosts have none: {exposed}."
+    exposed = [host for host, report in progress.reports.items() if not report["survey"]["has_firewall"]]
+    if any(server.get("has_firewall") for server in progress.servers.values()):
+        report_missing_firewall(context, exposed)
+
+
+def report_missing_firewall(context: Context, hosts: Sequence[str]) -> None:
+    """Report the open point, if there are such hosts. A later run reads them from its text."""
+    if hosts:
         advice = "Set it up. Allow SSH, the API port for the clients, and the API and cluster ports between the nodes."
-        context.report(OpenPoint(text, Fix(advice)))
+        context.report(OpenPoint(f"{NO_FIREWALL}{', '.join(hosts)}.", Fix(advice)))
 
 
 def _needs_installation(context: Context) -> bool:
@@ -309,6 +315,8 @@ def check_secrets(context: Context) -> None:
 
 def check_risks(context: Context) -> None:
     """Judge the risks that need no node. The restore shows the others."""
+    if context.takes_over:
+        certificate_steps.check_given(context)
     chosen = context.state["chosen"]
     # The key shares may have selected an escrow snapshot, and with it an older state.
     one_plan.add(context, iter_data(context))

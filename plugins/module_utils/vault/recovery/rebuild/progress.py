@@ -67,7 +67,7 @@ class RebuildRun(Stored):
     def list_exposed(self) -> list[str]:
         """Return the hosts that cannot isolate their servers. Rules for the user root would also cut off SSH."""
         as_root = [host for host, plan in self.plans.items() if plan["server"]["account"]["name"] == "root"]
-        return [host for host, report in self.reports.items() if host in as_root or not report["survey"]["has_nft"]]
+        return [host for host, one in self.reports.items() if host in as_root or not one["survey"]["can_isolate"]]
 
     def list_uncertified(self) -> list[str]:
         """Return the hosts that need a certificate, and have none from the operator."""

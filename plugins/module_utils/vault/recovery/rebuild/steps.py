@@ -23,7 +23,7 @@ from . import (
 class Step(BaseStep):
     """No run goes back in this list. All questions come before the installation, which is the first change."""
 
-    CLOSE_RECORD = Work(1, client_steps.close_record)
+    CLOSE_RECORD = Work(1, client_steps.close_record, OnHosts("Look for a firewall", client_steps.request_firewalls))
     CHECK_KIT = Work(1, kit_steps.check)
     PREPARE_SERVERS = Work(2, plan_steps.prepare, title="Download the saved programs")
     PREVIEW_SERVERS = Work(2, plan_steps.preview)

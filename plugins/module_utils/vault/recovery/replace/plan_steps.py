@@ -17,7 +17,7 @@ from ..common import one_plan
 from ..engine.context import Context
 from ..engine.operations import list_problems, on_hosts, on_nodes, read_ca
 from ..engine.run import Operation
-from ..rebuild import plan_steps
+from ..rebuild import certificate_steps, plan_steps
 from ..rebuild.progress import RebuildRun
 from ..rebuild.survey import plan_servers
 from ..report.watchers import list_companions
@@ -115,6 +115,7 @@ def plan(context: Context) -> None:
     progress, rebuild = context.journal.get(ReplaceRun), context.journal.get(RebuildRun)
     if rebuild.installs:
         plan_steps.settle_programs(context, rebuild.plans, f"version {progress.version}", 0)
+        certificate_steps.check_given(context)
         plan_steps.report_firewalls(context)
     show(context)
 

@@ -169,6 +169,7 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> Reco
         record["rto_met"] = False if late else None
     if recovered and (clients := find_clients(data)):
         record["wish"] = journal.run.wish
+        record["urls"] = {host: url for url, host in journal.run.hosts.items()}
         _add_clients(record, clients)
     record["next_steps"] = plan_steps(record, run_result.situation, list(iter_repairs(data)), list(iter_duties(data)))
     _add_remarks(record, run_result.remarks)

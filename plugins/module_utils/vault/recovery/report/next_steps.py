@@ -99,19 +99,28 @@ def _iter_failing_clients(record: RecoveryRecord) -> Iterator[Fix]:
     clients = record.get("clients")
     if not (clients and clients["problem"]):
         return
-    address = clients["url"] or "their address"
+    advice = advise_on_clients(clients["url"] or "their address", record["nodes"], clients["problem"])
     otherwise = "For another address, add" if clients["url"] else "Add"
     yield Fix(
-        f"The clients were not shown to work. {clients['problem'].rstrip('.')}. Point {address} to "
-        f"{', '.join(record['nodes'])}, and run the same command again within a week. It restores nothing, and "
-        f"completes this record. {otherwise} -e vault_client_addr=URL, and for another CA -e vault_client_ca_cert=FILE."
+        f"The clients were not shown to work. {clients['problem'].rstrip('.')}. {advice} Then run the same command "
+        f"again within a week. It restores nothing, and completes this record. {otherwise} -e vault_client_addr=URL, "
+        "and for another CA -e vault_client_ca_cert=FILE."
     )
+
+
+def advise_on_clients(address: str, nodes: Sequence[str], problem: str = "") -> str:
+    """Return the repair for a failed read. A server that has shown its certificate may well be the right one."""
+    if "certificate" in problem:
+        return f"Give the server at {address} a certificate for that name, from the clients' CA."
+    return f"Point {address} to {', '.join(nodes)}."
 
 
 def update_steps(earlier: RecoveryRecord, record: RecoveryRecord) -> list[NextStep]:
     """Return the steps of `earlier` after a later test of its clients, whose result is in `record`."""
     outdated = [name_product(fix.advice, earlier["product"]) for fix in _iter_failing_clients(earlier)]
     steps = [step for step in earlier["next_steps"] if step["advice"] not in outdated]
+    if record["clients"]["url"]:
+        steps = [step for step in steps if not step["advice"].startswith("Point your clients")]
     if not record.get("has_temporary_certificates"):
         steps = [step for step in steps if "install-vault-certificates.yml" not in step["command"]]
     current = [name_product(fix.advice, record["product"]) for fix in _iter_failing_clients(record)]

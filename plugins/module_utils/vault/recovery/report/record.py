@@ -179,6 +179,8 @@ class RecoveryRecord(TypedDict, total=False):
     """
     wish: list[str]
     """(Internal) The requested snapshot and the confirmed cluster, by which a later run recognizes the same command."""
+    urls: dict[str, str]
+    """(Internal) The address of each inventory host of a takeover."""
     rto_seconds: float | None
     """Time until ``served_at`` in ``clients``. Without ``clients``, it equals ``readable_seconds``."""
     rto_objective_seconds: float

@@ -53,8 +53,8 @@ def build_report(record: RecoveryRecord) -> Report:
 
 
 def build_later_report(record: RecoveryRecord) -> Report:
-    """Return the report of a later run, which knows only whether the clients work now."""
-    scope = "This run has checked nothing else, so the other open points are those of the takeover."
+    """Return the report of a later run, which has not checked the data and the backups."""
+    scope = "Of the takeover's open points, this run has checked only the clients, certificates and firewalls."
     return replace(build_report(record), summary=" ".join([*_iter_clients(record), scope]))
 
 
@@ -99,7 +99,8 @@ def _iter_clients(record: RecoveryRecord) -> Iterator[str]:
         _date, clock = format_time(parse_timestamp(clients["served_at"])).split(" ", 1)
         yield f"Clients have read through {clients['url']} since {clock}."
     elif clients:
-        yield "The clients were NOT shown to work."
+        advice = "" if clients["problem"] else " To test them, repeat the command with -e vault_client_addr=URL."
+        yield f"The clients were NOT shown to work.{advice}"
 
 
 def _describe_caveat(record: RecoveryRecord) -> str:
