@@ -3,6 +3,8 @@ minor_changes:
   - docs - ``docs/reference/risks.md`` lists every risk with its harm, its remedy and the setting that accepts it.
   - Server - with ``vault_server_audit_file``, ``deploy_vault`` and ``rebuild_vault`` install logrotate. Without it, the audit log filled the disk.
   - Single secrets, lost window - the result no longer repeats the notes of the plan.
+  - Results - the steps of the list ``Still to do`` are notes now, and an assessment's list ``NEEDS ATTENTION`` is called ``FINDINGS``.
+  - protect_vault - a run no longer reminds you of a heartbeat that you have declined.
 bugfixes:
   - >-
     Recovery: ``custodes_accept_risks`` among the variables of a Vault node, or of its group, now counts in a recovery and in ``protect_vault``.
@@ -45,3 +47,7 @@ breaking_changes:
     Single secrets, lost window, backups, server: these were notes, and are now open points with the exit code 2. They are a lost version of a transit key,
     an incomplete audit entry, secrets in an audit log with ``log_raw``, a CRL number that has gone back, a script or a key that an earlier release has uploaded
     to a store, and a logrotate that cannot be installed. Do what the open point says. In a script, read ``remarks`` to tell them from a failure.
+  - >-
+    Backups, drills: these ended with the exit code 0, and are now open points. ``prove_vault`` or ``dr_drill`` finds that someone has deleted the newest
+    snapshot. A drill finds an output of Fluent Bit that drops lines after three retries. The token of ``protect_vault`` may not destroy the secret ID of
+    a removed node. Do what the open point says.

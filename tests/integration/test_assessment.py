@@ -160,8 +160,8 @@ def test_a_token_that_has_ended_is_the_first_cause_and_stands_once(world):
     token = tokens.create()["auth"]["client_token"]
     tokens.revoke(token)
     report = build_report(assess(world.connection, {"token": token}, {}, [spec(world.store)]))
-    assert "token is not valid" in report.attention[0].text
-    assert "login" in report.attention[0].fix.command
+    assert "token is not valid" in report.findings[0].text
+    assert "login" in report.findings[0].fix.command
     assert as_words(report).count("token is not valid") == 1
     assert "Missing permission" not in as_words(report)
 

@@ -746,7 +746,7 @@ def test_only_the_secret_id_of_a_removed_node_is_destroyed(user):
 
     smallest = create_token(user, access.format_rules({**access.ADMINISTRATOR, "custodes/*": "create read update"}))
     user.protect(token=smallest, changes={"kit_hosts": ["removed"]})
-    assert user.has_remark("removed")
+    assert any("removed" in remark.text for remark in user.remarks if remark.kind == "open_point")
     assert user.protect(check_mode=True)["changed"]
     assert user.is_valid(removed)
 

@@ -27,7 +27,7 @@ def from_pipeline(world, protected):
 
 
 def test_the_pipeline_publishes_a_second_content_and_outdates_no_copy(world, from_pipeline):
-    assert "of the kit" not in from_pipeline.flat_output.partition("Still to do")[2]
+    assert "Replace your copies of the kit" not in from_pipeline.flat_output
     assert len([key for key in world.read_objects() if key.startswith("prod/kit/")]) >= 2
 
 

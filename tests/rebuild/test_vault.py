@@ -30,7 +30,7 @@ def recovered(world, lost):
 def test_three_voters_serve_behind_a_temporary_ca(world, recovered):
     checks.assert_serves(world, "first", verify=False)
     assert "CERTIFICATE_VERIFY_FAILED" in world.ask(world.hosts[0], "sys/health")["error"]
-    assert "install-vault-certificates.yml" in recovered.flat_output.partition("Still to do")[2]
+    assert "install-vault-certificates.yml" in recovered.flat_output.partition("Notes:")[2]
 
 
 def test_the_servers_are_the_saved_ones_at_new_addresses(world, lost, recovered):

@@ -10,7 +10,7 @@ import shutil
 import time
 from urllib.parse import urlencode
 
-from lab.operator_shell import type_command
+from lab.operator_shell import list_notes, type_command
 from lab.playbook import ROOT
 from lab.processes import LabError, wait_for
 from lab.sites import BUCKET, KIT_PASSWORD, check
@@ -119,7 +119,7 @@ class Operator:
     def follow(self, output):
         """Do what the result of a playbook of the backups asks for."""
         estate = self.estate
-        steps = " ".join(re.split("Still to do|NEXT STEPS", output)[-1].split())
+        steps = " ".join([*list_notes(output), *re.split("Notes:|NEXT STEPS", output)[-1].split()])
         if re.search(r"(?i)(keep|replace) [\w ]*cop(y|ies) of the kit", steps):
             shutil.rmtree(self.safe, ignore_errors=True)
             shutil.copytree(estate.kit, self.safe, ignore=shutil.ignore_patterns(*BESIDE_KIT))

@@ -31,8 +31,8 @@ IS_LONG = os.environ.get("LAB_EXTRA") == "1"
 SEED = int(os.environ.get("SEED") or 1)
 DAYS_BETWEEN_BACKUPS = 3 if IS_LONG else 40
 """The story starts only these of the year's 38,000 backups, and those that follow an event."""
-UNDONE = "Set vault_server_metrics_unauthenticated|Keep a copy of that file|To use a heartbeat service"
-"""The advice that this team does not follow: it has no telemetry, and no heartbeat for the backups."""
+UNDONE = "Set vault_server_metrics_unauthenticated|Keep a copy of that file"
+"""The advice that this team does not follow: it has no telemetry."""
 
 
 @pytest.fixture(scope="module")

@@ -58,7 +58,7 @@ def iter_vault_findings(record: RecoveryRecord) -> Iterator[Remark]:
         if "audit device" in action:
             # The DR cluster must not reach production, where the socket of a healthy device can be.
             yield Note(action)
-        elif "plugin" in action:
+        elif "plugin" in action or "was tampered with" in action:
             yield OpenPoint(action)
 
 

@@ -29,13 +29,13 @@ def _iter_blocks(report: Report) -> Iterator[str]:
         yield f"## {title}"
         for remark in group:
             yield from _format_item(remark.text, remark.fix)
-    if report.attention:
-        yield "## Needs attention"
-    for number, notice in enumerate(report.attention, 1):
+    if report.findings:
+        yield "## Findings"
+    for number, notice in enumerate(report.findings, 1):
         yield from _format_item(f"[{number}] {notice.text}", notice.fix)
     if report.next_steps:
         yield "## Next steps"
-    for number, step in enumerate(report.next_steps, len(report.attention) + 1):
+    for number, step in enumerate(report.next_steps, len(report.findings) + 1):
         yield from _format_item(f"[{number}]", step)
     for section in report.sections:
         if not section.is_empty:

@@ -102,6 +102,11 @@ class Note(Remark):
 
     kind = "note"
 
+    @classmethod
+    def from_step(cls, step: Fix) -> Note:
+        """Return the note for a step that only the operator can take."""
+        return cls(step.advice, Fix(command=step.command))
+
 
 def load_remark(fields: Mapping[str, str]) -> Remark:
     """Return the remark that `Remark.to_dict` has written."""
@@ -238,6 +243,7 @@ class Report:
         title: the question that the page answers, or the work that it reports.
         summary: the counts or the sentences behind the headline.
         scope: sentences that say what was examined, and when.
+        findings: what an assessment has found besides its rows. Any other job has only `remarks`.
         outcome: the word of the `scale` that ``fail_on`` judges. Only a job with ``fail_on`` has the two.
         obstacle: the reason why the job could not examine its subject, for the error of a run in CI.
         facts: what a job has done or measured. They stand directly below the headline.
@@ -249,7 +255,7 @@ class Report:
     headline: Verdict
     summary: str = ""
     scope: Sequence[str] = ()
-    attention: Sequence[Notice] = ()
+    findings: Sequence[Notice] = ()
     sections: Sequence[Section] = ()
     next_steps: Sequence[Fix] = ()
     scale: Scale | None = None

@@ -18,20 +18,20 @@ REFERENCE = re.compile(r"See \[\d+\]\.")
 def share_causes(report: Report) -> Report:
     """Return the report with each shared cause at the top.
 
-    A cause is an item that needs attention, or all that a row says besides its references. Single sentences do not
+    A cause is a finding, or all that a row says besides its references. Single sentences do not
     move, because they can depend on the sentence before them.
     """
     causes: list[Notice] = []
     while cause := _find_shared_cause(report):
         causes.append(cause)
-        others = [notice for notice in report.attention if notice.text != cause.text]
-        report = _refer(replace(report, attention=others), cause.text, len(causes))
-    return replace(report, attention=[*causes, *report.attention])
+        others = [notice for notice in report.findings if notice.text != cause.text]
+        report = _refer(replace(report, findings=others), cause.text, len(causes))
+    return replace(report, findings=[*causes, *report.findings])
 
 
 def _find_shared_cause(report: Report) -> Notice | None:
     rows = [row for row in report.rows if row.verdict.level is not Level.GOOD]
-    statements = [*report.attention, *(Notice(row.evidence.seen, row.fix) for row in rows)]
+    statements = [*report.findings, *(Notice(row.evidence.seen, row.fix) for row in rows)]
     texts = [statement.text for statement in statements]
     texts += [notice.text for section in report.sections for notice in section.notices]
     candidates = []
@@ -62,19 +62,19 @@ def _refer(report: Report, cause: str, number: int) -> Report:
 
 
 def share_fixes(report: Report) -> Report:
-    """Return the report with each fix once: at its first item that needs attention, at its only row, or at the end.
+    """Return the report with each fix once: at its first finding, at its only row, or at the end.
 
-    The numbers of the next steps continue those of the items that need attention.
+    The numbers of the next steps continue those of the findings.
     """
     numbers: dict[Fix, int] = {}
-    for number, notice in enumerate(report.attention, 1):
+    for number, notice in enumerate(report.findings, 1):
         numbers.setdefault(notice.fix, number)
         numbers.setdefault(Fix(command=notice.fix.command), number)
     uses = Counter(row.fix for row in report.rows)
     uses.update(notice.fix for section in report.sections for notice in section.notices)
     shared = [fix for fix, count in uses.items() if count > 1]
     next_steps = [fix for fix in dict.fromkeys([*shared, *report.next_steps]) if fix and fix not in numbers]
-    numbers.update((fix, number) for number, fix in enumerate(next_steps, len(report.attention) + 1))
+    numbers.update((fix, number) for number, fix in enumerate(next_steps, len(report.findings) + 1))
 
     def shorten(fix: Fix, text: str) -> Fix:
         if not fix or fix not in numbers:
@@ -83,7 +83,7 @@ def share_fixes(report: Report) -> Report:
         return Fix() if has_reference else Fix(f"The fix is at [{numbers[fix]}].")
 
     def change_notice(notice: Notice) -> Notice:
-        is_first = notice in report.attention and report.attention.index(notice) + 1 == numbers[notice.fix]
+        is_first = notice in report.findings and report.findings.index(notice) + 1 == numbers[notice.fix]
         return notice if is_first else notice._replace(fix=shorten(notice.fix, notice.text))
 
     changed = _change(report, lambda row: replace(row, fix=shorten(row.fix, row.evidence.seen)), change_notice)
@@ -95,4 +95,4 @@ def _change(report: Report, change_row: Callable[[Row], Row], change_notice: Cal
         section._replace(rows=list(map(change_row, section.rows)), notices=list(map(change_notice, section.notices)))
         for section in report.sections
     ]
-    return replace(report, attention=list(map(change_notice, report.attention)), sections=sections)
+    return replace(report, findings=list(map(change_notice, report.findings)), sections=sections)

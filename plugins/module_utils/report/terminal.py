@@ -38,16 +38,16 @@ def render_lines(report: Report) -> Iterator[Line]:
         yield from _wrap(sentence, "")
     yield from render_facts(report.facts)
     yield from render_remarks(report.remarks)
-    if report.attention:
-        yield from _format_heading("Needs attention")
-    for number, notice in enumerate(report.attention, 1):
+    if report.findings:
+        yield from _format_heading("Findings")
+    for number, notice in enumerate(report.findings, 1):
         yield from _wrap(notice.text, f"[{number}] ")
         yield from _format_fix(notice.fix)
     for section in report.sections:
         yield from _format_section(section)
     if report.next_steps:
         yield from _format_heading("Next steps")
-    for number, step in enumerate(report.next_steps, len(report.attention) + 1):
+    for number, step in enumerate(report.next_steps, len(report.findings) + 1):
         yield from _format_fix(replace(step, advice=step.advice or "Run:"), f"[{number}] ")
 
 
@@ -67,20 +67,13 @@ def render_remarks(remarks: Iterable[Remark]) -> Iterator[Line]:
 
 
 def render_brief(report: Report) -> Iterator[Line]:
-    """Yield the end of a long run: what needs attention, the headline, the facts and the next steps, but no section."""
-    report = share_fixes(settle(report))
+    """Yield the end of a long run: the headline, the facts, the open points and the notes."""
+    report = settle(report)
     yield Line("")
-    for number, notice in enumerate(report.attention, 1):
-        yield from _wrap(notice.text, f"{number}. ")
-        yield from _format_fix(notice.fix, "   ")
     for line in _wrap(f"{report.headline.text} {report.summary}".strip(), ""):
         yield Line(line.text, _COLORS.get(report.headline.level))
     yield from render_facts(report.facts)
     yield from render_remarks(report.remarks)
-    if report.next_steps:
-        yield Line("Still to do:")
-    for number, step in enumerate(report.next_steps, len(report.attention) + 1):
-        yield from _format_fix(step, f"  {number}. ")
 
 
 def _wrap(text: str, first: str = _INDENT) -> Iterator[Line]:

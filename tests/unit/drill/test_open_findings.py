@@ -30,6 +30,7 @@ def list_kinds(part):
         ({"required_actions": ["The namespace a is sealed."]}, []),
         ({"rejected_snapshots": RECOVERY["rejected_snapshots"]}, [OpenPoint]),
         ({"snapshot": {**RECOVERY["snapshot"], "passed_over": [SKIPPED_LOG]}}, [OpenPoint]),
+        ({"required_actions": ["The store a was tampered with: b was deleted."]}, [OpenPoint]),
         ({"required_actions": ["The plugin of kv/ is not running."]}, [OpenPoint]),
         ({"required_actions": ["The audit device socket/ is enabled but not running."]}, [Note]),
     ],
@@ -61,11 +62,19 @@ def test_restore_on_an_isolated_node(shares, changes, progress, kinds):
     assert list_kinds(part) == kinds
 
 
+def test_restore_on_an_isolated_node_from_a_tampered_store():
+    checks = [{"id": name, "title": name, "result": "proven", "detail": "Why."} for name in ("key_shares", "restore")]
+    source = {"name": "a", "taken_at": "noon", "sha256": "ab", "rejected": [], "needs_key_shares": False}
+    proof, part = {"checks": checks, "notes": [], "tampering": "It was deleted."}, running("vault", progress=DRY)
+    steps.run(part, Step(Code.PROVE), {"proof": proof, "source": source})
+    assert list_kinds(part) == [OpenPoint]
+
+
 @pytest.mark.parametrize(
     ("logged", "kinds"),
     [
         ({}, []),
-        ({"lossy_outputs": ["own"]}, [Note]),
+        ({"lossy_outputs": ["own"]}, [OpenPoint]),
         ({"inputs": [{"is_wrong": False, "problem": "No file matches /var/log/app.log."}]}, [Note]),
     ],
 )

@@ -311,7 +311,7 @@ def test_only_unfinished_work_fails_the_run(start, found, is_untested, settings,
 @pytest.mark.parametrize("is_ours", [True, False])
 def test_a_run_without_the_kit_says_that_its_copies_need_protect_vault(start, is_ours):
     run = start(host(file("/agent.pem", OLD, is_ours=is_ours)))
-    assert ("run protect_vault" in str(result.build_result(run, result.Evidence([], [])).next_steps)) == is_ours
+    assert ("run protect_vault" in str(result.build_result(run, result.Evidence([], [])).remarks)) == is_ours
 
 
 @pytest.mark.parametrize(("name", "value"), [("reissue_tasks", "my renewal.yml"), ("reissue_services", ["agent"])])
@@ -323,7 +323,7 @@ def test_the_retirement_command_repeats_a_renewal_that_all_hosts_share(start, na
         one.settings = HostSettings(**{**vars(one.settings), name: value})
     run = start(web)
     run.hosts = [web, other]
-    words = shlex.split(result.build_result(run, result.Evidence([], [])).next_steps[-1].command)
+    words = shlex.split(result.build_result(run, result.Evidence([], [])).remarks[-1].fix.command)
     variables = json.loads(words[-1]) if words[-1].startswith("{") else {}
     assert "ca_rotation_retire=old" in words
     assert variables == ({f"ca_rotation_{name}": value} if is_shared else {})

@@ -49,7 +49,7 @@ def test_the_worst_row_is_first_and_each_command_has_a_line_of_its_own():
 def test_a_part_of_a_sentence_is_no_shared_cause():
     reasons = ["no rule fires", "no rule fires, but another Prometheus cannot be read.", "in time, no rule fires"]
     rows = [Row("A row", SCALE.get("fails"), Evidence(reason)) for reason in reasons]
-    report = replace(build_report(assess([])), attention=[], sections=[Section("Rows", rows)])
+    report = replace(build_report(assess([])), findings=[], sections=[Section("Rows", rows)])
     assert share_causes(report).rows == rows
 
 

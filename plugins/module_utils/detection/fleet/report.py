@@ -60,13 +60,13 @@ def build_report(
         "Accepted in the period": list(map(_build_acceptance, assessment["accepted"])),
         "Clean": _list_clean(hosts),
     }
+    coverage = Section("Coverage", (), _list_selection_notices(assessment, inventory) + _list_notices(hosts, deploy))
     return Report(
         title="Are the hosts clean?",
         headline=_INCOMPLETE if incomplete else _choose_headline(worst, has_gaps=bool(gaps)),
         summary=summary,
         scope=[_describe_scope(assessment)],
-        attention=[*_list_selection_notices(assessment, inventory), *_list_notices(hosts, deploy)],
-        sections=[_build_section(title, rows, limit) for title, rows in sections.items()],
+        sections=[coverage, *(_build_section(title, rows, limit) for title, rows in sections.items())],
         next_steps=[Fix(_EVIDENCE_FIRST)] if FINDINGS in verdicts else [],
         scale=SCALE,
         outcome=BLIND if gaps or incomplete else worst,

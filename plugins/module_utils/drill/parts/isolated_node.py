@@ -26,7 +26,7 @@ def record_proof(part: RunningPart, _step: Step, outcome: Json) -> None:
     part.record({"measurements": {RESTORED_ON: ISOLATED_NODE}, "evidence": evidence})
     for rejection in source["rejected"]:
         part.add_finding(OpenPoint("Snapshot {name} cannot be used: {problem}".format(**rejection)))
-    for text in source.get("skipped_logs", ()):
+    for text in filter(None, [*source.get("skipped_logs", ()), outcome["proof"].get("tampering")]):
         part.add_finding(OpenPoint(text))
     if part.progress.has_leftovers:
         file = vault_steps.state_file(part)

@@ -41,12 +41,12 @@ def _log_line(part: RunningPart, step: Step, _outcome: Json) -> None:
     # The host's clock may be wrong, but it has logged the line during the call.
     since = min(max(logged["time"], called_at), part.clock())
     if lossy := logged.get("lossy_outputs"):
-        # The output may send to another backend than the primary one, so only the outage decides the verdict.
+        # The output may send to another backend than the primary one, so only the outage decides the part's verdict.
         finding = (
             f"Fluent Bit on {step.host} drops lines after at most three retries of these outputs: "
             f"{', '.join(lossy):.500}. Set their retry_limit to no_limits."
         )
-        part.add_finding(Note(finding))
+        part.add_finding(OpenPoint(finding))
     line = part.progress.lines[step.host] = {"item": step.host, "marker": logged["marker"], "since": since}
     if part.progress.dry_run:
         backends = [settings.logs_secondary, settings.logs_primary]

@@ -35,8 +35,7 @@ def build_report(draft: Draft, survey: Survey, path: Path, command: str, setting
         "Which parts can a drill test?",
         Verdict(f"Besides Vault, a drill can test {len(ready)} of {len(draft.proposals)} parts", Level.NEUTRAL),
         f"{len(survey.hosts)} of {total} hosts were searched",
-        attention=notices,
-        sections=[Section("Parts", [_describe(name, proposal) for name, proposal in draft.proposals.items()])],
+        sections=[Section("Parts", [_describe(name, proposal) for name, proposal in draft.proposals.items()], notices)],
         next_steps=list(_iter_steps(draft, path, command, settings)) if ready else [],
     )
 

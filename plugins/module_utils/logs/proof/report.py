@@ -14,7 +14,7 @@ from ...base.text import count, join_names
 from ...base.times import format_utc
 from ...report.charts import duration
 from ...report.commands import format_playbooks
-from ...report.model import Cell, Fact, Fix, Level, OpenPoint, Remark, Report, Section, Table, Verdict
+from ...report.model import Cell, Fact, Fix, Level, Note, OpenPoint, Remark, Report, Section, Table, Verdict
 from .remarks import format_moment, iter_of_local_copy, list_remarks, merge_hosts
 from .result import HostProof
 
@@ -43,12 +43,12 @@ def build_report(proofs: Proofs, run: Run) -> Report:
     """Return the report for all hosts."""
     periods = [proof.period for proof in proofs.values() if proof.period]
     sections = [_tabulate("Account", _iter_account_rows(proofs))] if periods else []
+    remarks = merge_hosts({name: list_remarks(proof) for name, proof in proofs.items()})
     return Report(
         "Do the log lines arrive?",
         _judge(proofs, run),
-        remarks=merge_hosts({name: list_remarks(proof) for name, proof in proofs.items()}),
+        remarks=[*remarks, *map(Note.from_step, _iter_steps(proofs, run))],
         sections=[_tabulate("Hosts", _iter_host_rows(proofs)), *sections],
-        next_steps=list(_iter_steps(proofs, run)),
         facts=[
             _describe_period(periods) if periods else Fact("Covers", "one new line of each host, and no earlier line")
         ],
@@ -166,9 +166,6 @@ def _iter_steps(proofs: Proofs, run: Run) -> Iterator[Fix]:
     if any(proof.pipeline.get("has_private_metrics") for proof in everyone):
         advice = "Nobody is told of an outage. Set fluent_bit_metrics_listen, let Prometheus scrape it, and run:"
         yield Fix(advice, format_playbooks("deploy_log_pipeline", "deploy_monitoring", inventory=run.inventory))
-    elif any(proof.pipeline for proof in everyone) and not run.since:
-        advice = "This proof does not show whether anybody is told of an outage. To find out, run:"
-        yield Fix(advice, format_playbooks("assess_monitoring", inventory=run.inventory))
 
 
 def offer_refill(lacking: Proofs) -> str:

@@ -68,7 +68,7 @@ def build_report(
         headline=headline,
         summary=summary,
         scope=[_describe_scope(assessment)],
-        attention=[Notice(text) for text in (*_describe_open_servers(assessment), *assessment["notes"])],
+        findings=[Notice(text) for text in (*_describe_open_servers(assessment), *assessment["notes"])],
         sections=[
             Section("Failures", SCALE.sort(rows), _describe_missing(missing)),
             Section("Receivers", (), _describe_receivers(found)),

@@ -48,7 +48,6 @@ def build_result(run: Run, evidence: Evidence) -> Report:
         f"The CA signs with {rotation.settings.new}, and {rotation.old_name or 'the lost root'} {fate}.",
         remarks=[*_iter_open_points(run, evidence), *_iter_notes(run, evidence)],
         facts=list(_iter_facts(run, evidence)),
-        next_steps=list(_iter_next_steps(run)),
     )
 
 
@@ -94,6 +93,7 @@ def _iter_notes(run: Run, evidence: Evidence) -> Iterator[Remark]:
         yield Note(f"These certificates are from the retired root: {describe_users(holders)}.")
     if run.rotation.retires and (kept := _list_files(run, [Keeper.LEFT_OUT])):
         yield Note(f"These files are left out, and still have the old root or its CRLs: {join_names(kept, 10)}.")
+    yield from map(Note.from_step, _iter_next_steps(run))
 
 
 def _describe_unproven(evidence: Evidence, *, is_open: bool) -> list[str]:

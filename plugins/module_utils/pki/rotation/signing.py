@@ -10,7 +10,7 @@ from enum import Enum
 
 from ...base.errors import CaError
 from ...base.text import join_names
-from ...report.model import Fix, Level, Report
+from ...report.model import Fix, Level, OpenPoint, Report
 from ...report.model import Verdict as Headline
 from ...report.risks import Risk
 from ..vault_pki import VaultPki
@@ -47,7 +47,8 @@ def check_verifiers(run: Run, stage: Stage) -> list[Finding]:
     findings = Proof(rotation, issue).run(servers.list_verifiers(run), rotation.settings.wait)
     if rejecting := [finding for finding in findings if finding.verdict is Verdict.REJECTS]:
         headline = Headline("STOPPED, because servers would reject clients.", Level.BAD)
-        run.terminal.show_result(Report(headline.text, headline, next_steps=_advise(run, rejecting)))
+        steps = [OpenPoint(step.advice, Fix(command=step.command)) for step in _advise(run, rejecting)]
+        run.terminal.show_result(Report(headline.text, headline, remarks=steps))
         raise CaError(
             f"Cannot continue with the new root: {' '.join(describe(rejecting))} {stage.value} Follow the steps above, "
             "or add each server's file of client CAs to trust_store_bundles. Then run the playbook again."

@@ -31,16 +31,16 @@ def build_report(assessment: Mapping[str, Any], *, is_brief: bool = False) -> Re
     verdicts = [disaster["verdict"] for disaster in assessment["disasters"]]
     outcome = max(verdicts, key=SCALE.rank)
     headline = Verdict(_HEADLINES[outcome], SCALE.levels[outcome])
-    attention = []
+    notices = []
     if problem := assessment["cluster"]["problem"]:
         # Otherwise, a wrong address would pass fail_on=fails: it makes every verdict unknown.
         outcome, headline = FAILS, Verdict("Cannot assess the cluster", Level.BAD)
         fixes = [disaster["fix"] for disaster in assessment["disasters"] if UNREAD_CLUSTER in disaster["why"]]
-        attention.append(Notice(UNREAD_CLUSTER, Fix(problem, fixes[0] if fixes else "")))
+        notices.append(Notice(UNREAD_CLUSTER, Fix(problem, fixes[0] if fixes else "")))
     findings, hidden = select_findings(assessment, is_brief=is_brief)
-    attention += [Notice(one["message"], _build_fix(one["fix"])) for one in findings if one["checked"]]
+    notices += [Notice(one["message"], _build_fix(one["fix"])) for one in findings if one["checked"]]
     if hidden:
-        attention.append(Notice(f"{NAME}.html has {hidden} more findings about the PKI."))
+        notices.append(Notice(f"{NAME}.html has {hidden} more findings about the PKI."))
     unchecked = [Notice(one["message"], _build_fix(one["fix"])) for one in findings if not one["checked"]]
     manual = list(map(Notice, assessment.get("manual_steps", ())))
     rows = [_build_row(disaster, is_brief=is_brief) for disaster in assessment["disasters"]]
@@ -53,13 +53,12 @@ def build_report(assessment: Mapping[str, Any], *, is_brief: bool = False) -> Re
             describe_cluster(assessment),
             f"Stores: {stores}. Accepted loss of data: {objective}. Assessed at {assessment['assessed_at']}.",
         ],
-        attention=attention,
+        findings=notices,
         sections=[
             Section("Disasters", SCALE.sort(rows)),
             Section("Left to a person in a takeover", notices=manual),
             Section("Not checked", notices=unchecked),
         ],
-        next_steps=[],
         scale=SCALE,
         outcome=outcome,
         obstacle=problem,

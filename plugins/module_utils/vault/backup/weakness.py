@@ -47,7 +47,10 @@ def find_weakness(store: StoreSpec, report: Callable[[Note], None], *, may_write
         may_write: the caller acts as the agents do, and may store a test object.
     """
     if store.is_directory:
-        return f"{store.label} is a directory, which has neither a lock nor versions."
+        return (
+            f"{store.label} is a directory, which has neither a lock nor versions. Unless it is a mount from another "
+            "machine, the snapshots are also lost with the nodes."
+        )
     if store.get("object_lock_mode") == "COMPLIANCE" and store.get("on_missing_protection") != "warn":
         # A backup fails without this lock.
         return ""

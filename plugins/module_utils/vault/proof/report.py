@@ -82,6 +82,8 @@ def _list_open_points(record: Mapping[str, Any]) -> Iterator[Remark]:
     """Other untested checks need what a healthy estate can lack, such as the operator's own access to the KMS."""
     if rejected := record.get("rejected"):
         yield OpenPoint(f"The proof has used an older snapshot, because it has rejected {join_names(rejected)}.")
+    if tampering := record.get("tampering"):
+        yield OpenPoint(tampering)
     upgrade = record["upgrade"]
     if upgrade and upgrade["verdict"] == UNKNOWN:
         yield OpenPoint("The new program was not shown to be safe.", Fix("Provide what the list 'Not tested' names."))

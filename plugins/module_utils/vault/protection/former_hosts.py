@@ -15,6 +15,7 @@ from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
 from ...base.errors import VaultPermissionError
+from ...report.model import Note, OpenPoint, Remark
 from ...vault_api.cli import format_command
 from ...vault_api.client import VaultClient
 from ...vault_api.login import approle
@@ -38,10 +39,10 @@ class Holder(Enum):
 
 
 class Cleanup(NamedTuple):
-    """The requests that destroy secret IDs, and a note for each one that the user must judge."""
+    """The requests that destroy secret IDs, and a remark for each one that is left."""
 
     changes: list[Change]
-    notes: list[str]
+    remarks: list[Remark]
 
 
 def plan_cleanup(client: VaultClient, run: Run, cluster: Cluster) -> Cleanup:
@@ -61,11 +62,12 @@ def plan_cleanup(client: VaultClient, run: Run, cluster: Cluster) -> Cleanup:
             text = f"Destroy the secret ID of the removed node {name}"
             cleanup.changes.append(Change(text, _DESTROY, {"secret_id_accessor": accessor}))
         elif holder is not Holder.CURRENT:
-            cleanup.notes.append(
+            text = (
                 f"The secret ID of {name or 'an unknown host'} can take snapshots, but no host of this run has it. If "
                 "it is no longer used, run: "
                 + format_command("write", _DESTROY, fields={"secret_id_accessor": accessor})
             )
+            cleanup.remarks.append(OpenPoint(text) if holder is Holder.REMOVED_NODE else Note(text))
     return cleanup
 
 
@@ -106,13 +108,13 @@ def has_all_nodes(run: Run, cluster: Cluster) -> bool:
     return cluster.peer_count == len(cluster.nodes) and not omits_site
 
 
-def _describe_unlisted(run: Run) -> list[str]:
+def _describe_unlisted(run: Run) -> list[Remark]:
     has_taken_over = any(SPARE_SECRET_ID in host.facts["credentials"] for host in run.agents)
     former = ", ".join(name for name in run.kit_hosts if name not in run.host_names)
     if not (former or has_taken_over):
         return []
-    note = (
+    text = (
         f"The secret IDs of {former or 'the lost hosts'} may still work. To destroy them, run this again with a token "
         f"that may list {_SECRET_IDS}, and update {_SECRET_IDS}-accessor/*."
     )
-    return [note]
+    return [OpenPoint(text)]

@@ -23,7 +23,7 @@ from ..stores.spec import StoreSpec
 from . import access
 from .destinations import log_archive, store_key
 from .destinations.exposure import ACCEPTED, describe_acceptance
-from .for_kit.saved_agent import AGENT, HEARTBEAT, HEARTBEAT_CA, POD_HEARTBEAT
+from .for_kit.saved_agent import AGENT, HEARTBEAT, HEARTBEAT_CA, NO_HEARTBEAT, POD_HEARTBEAT
 from .nodes import Host
 from .observation import Cluster, Protection
 from .pods.target import Target
@@ -93,7 +93,7 @@ class Plan:
         changes: the objects to create or to update in Vault.
         controller_obstacle: why the controller cannot prove a snapshot with a Shamir seal, or "".
         notes: the parts of the connection that stay on the controller.
-        strays: the secret IDs that the user must judge.
+        strays: the secret IDs that this run does not destroy.
         sandbox: where the proof of a Shamir seal runs.
     """
 
@@ -106,7 +106,7 @@ class Plan:
     controller_obstacle: str = ""
     notes: Sequence[str] = ()
     sandbox: SandboxPlace = field(default_factory=SandboxPlace)
-    strays: Sequence[str] = ()
+    strays: Sequence[Remark] = ()
 
     @property
     def needs_proof(self) -> bool:
@@ -221,6 +221,12 @@ class Plan:
         return any(variables.get("vault_snapshot_heartbeat") for variables in self.run.merge_agents())
 
     @property
+    def declines_heartbeat(self) -> bool:
+        """Whether the operator has decided against a heartbeat, unless the backups have one."""
+        has_variable = any("vault_snapshot_heartbeat" in one for one in (self.run.variables, *self.run.merge_agents()))
+        return has_variable or self.answers.skips_heartbeat or bool(self.run.kit.get(NO_HEARTBEAT))
+
+    @property
     def pod_heartbeat(self) -> str:
         """The heartbeat URL of a CronJob, or ""."""
         return self.answers.heartbeat_url or self.run.kit.get(POD_HEARTBEAT, "")
@@ -327,20 +333,13 @@ class Plan:
         yield from (
             Note(f"Accepted risk: {risk.text}") for risk in self.answers.exposures or () if self._was_accepted(risk)
         )
-        yield from map(OpenPoint if self.changes_keys else Note, self.strays)
+        yield from (OpenPoint(one.text) if self.changes_keys else one for one in self.strays)
         yield from map(Note, (*self.notes, *self.answers.target.notes, *self.placement.notes))
-        for store in self.answers.stores:
-            if store.is_directory:
-                yield Note(
-                    f"{store.label} is a directory on each node. Unless it is a mount from another "
-                    "machine, the snapshots are lost with the nodes. A recovery needs this directory, or a copy, at "
-                    "the same path on the controller."
-                )
         if self.missing_for_escrow:
             expects_escrow = self.expects_proof and self.cluster.threshold > 0 and not self._declines_shares
             text = f"No current escrow snapshot protects you from the loss of the seal key: {self.missing_for_escrow}."
             yield OpenPoint(text) if expects_escrow else Note(text)
-        if not self.is_watched:
+        if not (self.is_watched or self.declines_heartbeat):
             yield Note(
                 "Nobody is notified if the backups stop, unless your Prometheus has the rules of deploy_monitoring. "
                 "To use a heartbeat service, set vault_snapshot_heartbeat to {url: ...}, and run this playbook again."

@@ -39,7 +39,7 @@ from .destinations.store_choice import StoreChoice
 from .destinations.weakening import list_weakenings
 from .for_kit.earlier_logins import GENERATIONS
 from .for_kit.kit_options import PREVIOUS, describe_kit
-from .for_kit.saved_agent import KIT_KEY, NO_HEARTBEAT
+from .for_kit.saved_agent import KIT_KEY
 from .former_hosts import has_all_nodes, plan_cleanup
 from .hosts.plans import HostPlanner, ask_test_node, describe_pod_proof
 from .observation import (
@@ -133,7 +133,7 @@ class Preparation:
         cleanup = plan_cleanup(reader.admin, run, cluster)
         changes += cleanup.changes
         notes = list(own_connection.iter_notes(reader.admin.connection, os.environ))
-        return Plan(run, cluster, protection, answers, changes, placement, obstacle, notes, place, cleanup.notes)
+        return Plan(run, cluster, protection, answers, changes, placement, obstacle, notes, place, cleanup.remarks)
 
     def _plan_objects(self) -> list[access.Change]:
         run = self._run
@@ -256,9 +256,7 @@ class Preparation:
         run, answers = self._run, plan.answers
         if run.check_mode:
             return plan
-        agents = run.merge_agents()
-        has_decided = any("vault_snapshot_heartbeat" in variables for variables in (run.variables, *agents))
-        if agents and not (plan.is_watched or has_decided or run.kit.get(NO_HEARTBEAT)):
+        if run.merge_agents() and not (plan.is_watched or plan.declines_heartbeat):
             url, certificates = self.interview.ask_heartbeat(answers.stores)
             answers = replace(answers, heartbeat_url=url or "", heartbeat_ca=certificates, skips_heartbeat=url == "")
         if question := _SHARE_QUESTIONS.get(plan.share_use):

@@ -94,10 +94,10 @@ def shorten(report: Report) -> Report:
     open_points = [remark for remark in report.remarks if isinstance(remark, OpenPoint)]
     notes = len(set(report.remarks) - set(open_points))
     scope = [" ".join(f"{row.title}: {row.verdict.text}." for row in rows)] if rows else []
-    scope.append(f"Nothing has changed. Findings on the page: {len(report.attention)}. Notes on the page: {notes}.")
+    scope.append(f"Nothing has changed. Findings on the page: {len(report.findings)}. Notes on the page: {notes}.")
     # A good verdict needs its evidence, which is on the page.
     headline = report.headline._replace(level=Level.NEUTRAL) if report.headline.level is Level.GOOD else report.headline
-    return replace(report, headline=headline, scope=scope, attention=[], sections=[], remarks=open_points)
+    return replace(report, headline=headline, scope=scope, findings=[], sections=[], remarks=open_points)
 
 
 def _list_log_proofs(verified: Results) -> list[Mapping[str, Any]]:

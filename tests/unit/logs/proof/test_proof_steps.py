@@ -45,6 +45,7 @@ class SimulatedHosts:
         self.host = Host(directory)
         self.host.write(LINES)
         self.installed = self.host.installed
+        self.installed.service["http_listen"] = "0.0.0.0"
         self.backends = {"primary": MemoryBackend(LINES), "secondary": MemoryBackend(LINES)}
         self.variables = {"fluent_bit_primary": LOKI, "fluent_bit_secondary": INDEX}
         self.logged = {"marker": "marker", "time": NOW, "inputs": [Row("app.log", 3, NOW - 5)._asdict()]}
@@ -106,7 +107,7 @@ def list_kinds(result):
 
 
 def list_commands(result):
-    return " ".join(step.command for step in result.next_steps)
+    return " ".join(remark.fix.command for remark in result.remarks)
 
 
 @pytest.mark.parametrize("run", [PLAIN, ACCOUNT])
@@ -305,7 +306,7 @@ def test_a_backlog_is_named_even_if_its_lines_are_older_than_the_period(hosts, r
 def test_lines_of_the_period_that_still_wait_are_an_open_point(hosts):
     proof = hosts.prove(ACCOUNT)
     proof.accounts["primary"].update(arrived=90, waiting=10)
-    assert list_kinds(report.build_report({"web": proof}, ACCOUNT)) == [OpenPoint]
+    assert list_kinds(report.build_report({"web": proof}, ACCOUNT)) == [OpenPoint, Note]
 
 
 def test_each_input_has_a_row(hosts):
@@ -327,6 +328,8 @@ def test_an_output_with_few_retries_is_named(hosts):
 
 
 def test_metrics_that_nothing_can_scrape_lead_to_the_command(hosts):
+    assert list_commands(hosts.show()) == ""
+    hosts.installed.service["http_listen"] = "127.0.0.1"
     assert "deploy_monitoring" in list_commands(hosts.show())
 
 

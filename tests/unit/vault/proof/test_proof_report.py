@@ -37,6 +37,11 @@ def test_the_worst_check_decides_in_a_record_without_playbooks(result, color):
     assert judge(report).is_success is (result == "proven")
 
 
+def test_a_tampered_store_is_an_open_point():
+    outcome = judge(build_report({**make_record(), "tampering": "It was deleted."}))
+    assert [point.text for point in outcome.open_points] == ["It was deleted."]
+
+
 @pytest.mark.parametrize(("field", "color"), [("limits", "green"), ("gaps", "yellow"), ("breaks", "red")])
 def test_the_upgrade_counts_for_the_headline(field, color):
     upgrade = Upgrade(Server("OpenBao", "2.6"), Server("OpenBao", "2.7"), tallies=[Tally("policies", 3, ["app"])])

@@ -167,6 +167,8 @@ def test_a_second_run_without_variables_changes_nothing_in_pods(estate, seed):
 @pytest.mark.parametrize(("answers", "is_asked_again"), [({"heartbeat": ""}, False), ({}, True)])
 def test_the_kit_remembers_that_the_operator_wants_no_heartbeat(estate, answers, is_asked_again):
     estate.protect(FIRST, **answers)
+    estate.protect({})
+    assert ("Nobody is notified" in str(estate.remarks)) == is_asked_again
     estate.take_over({})
     estate.protect({}, heartbeat=PING)
     assert (PING in str(estate.kit)) == is_asked_again

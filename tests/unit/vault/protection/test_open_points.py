@@ -6,7 +6,9 @@
 from unittest.mock import Mock
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultPermissionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.outcome import Outcome
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import former_hosts
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.proving.proof import FirstEscrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import SHARES_REFUSED
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.protection.proof import make_escrow
@@ -59,3 +61,16 @@ def test_only_refused_recovery_shares_are_asked_for_again(is_refused, typed, has
     assert (verdict.has_failed, ask.call_count) == (has_failed, len(typed))
     assert attempts.count([RIGHT, WRONG]) == 1
     assert WRONG not in verdict.text
+
+
+@pytest.mark.parametrize(("holder", "is_open"), [(None, True), ("REMOVED_NODE", True), ("UNKNOWN", False)])
+def test_the_login_of_a_lost_host_is_open_if_the_token_cannot_destroy_it(monkeypatch, holder, is_open):
+    approle = Mock(**{"list_secret_ids.return_value": {"accessor": {}}, "get_holder.return_value": "lost"})
+    if not holder:
+        approle.list_secret_ids.side_effect = VaultPermissionError("Denied.")
+    monkeypatch.setattr(former_hosts, "approle", approle)
+    monkeypatch.setattr(former_hosts, "find_missing_permissions", lambda *_arguments: ["destroy"])
+    monkeypatch.setattr(former_hosts, "_judge", lambda *_arguments: former_hosts.Holder[holder])
+    run = Mock(is_in_pods=False, nodes=[], agents=[], kit_hosts=["lost"], host_names=[])
+    changes, [remark] = former_hosts.plan_cleanup(Mock(), run, Mock())
+    assert (changes, "lost" in remark.text, remark.kind == "open_point") == ([], True, is_open)

@@ -136,7 +136,8 @@ def test_successful_recovery() -> None:
         "ansible 2.19.0, server 1.21.0",
     ):
         assert expected in text
-    assert "Notes" not in text
+    assert "Open points" not in text
+    assert make_record()["remarks"] == []
 
 
 def test_failed_recovery_shows_the_task_and_the_reason_and_the_next_step() -> None:

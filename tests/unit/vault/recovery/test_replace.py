@@ -214,7 +214,7 @@ def test_the_next_steps_name_the_log_shipper_of_the_kit_and_the_scanner_of_the_l
     if version == "changed":
         cluster.today["entries"] = [*SERVER["entries"], {"kind": "file", "path": "/new", "content": "new"}]
     assert cluster.run(typed="yes") == ""
-    steps = " ".join(cluster.shown).partition("Still to do")[2]
+    steps = " ".join(cluster.shown).partition("Notes:")[2]
     assert "-i inventory custodes.security_dr.deploy_log_pipeline custodes.security_dr.deploy_host_detection" in steps
     assert "custodes.security_dr.deploy_monitoring" not in steps
 

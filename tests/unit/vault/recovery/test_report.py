@@ -129,7 +129,7 @@ class TestSummary:
             ({"rpo_objective": 93600}, "Age of the snapshot (RPO): 1 h (objective 1 d 2 h, met)"),
             ({"rpo_objective": 60}, "Age of the snapshot (RPO): 1 h (objective 60 s, MISSED)"),
             ({"readable_at": None}, "Recovery time (RTO): not measured (objective 15 min)"),
-            ({"status": FAILED, "problem": "It broke."}, "[1] It broke."),
+            ({"status": FAILED, "problem": "It broke."}, "Reason It broke."),
             ({"redundant": False}, "Tolerates the loss of a node: NO"),
             (
                 {"redundant": False, "steps": [{**STEP, "detail": {"problem": "2 voters"}}]},

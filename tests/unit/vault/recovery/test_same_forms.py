@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The screen, the page and Markdown show one level, the same remarks and the same next steps."""
+"""The screen, the page and Markdown show one level and the same remarks."""
 
 import re
 from dataclasses import replace
@@ -13,7 +13,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.report.termin
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common.failure_steps import fail
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.run import Failure
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.record import read_record
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.result import build_report
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.result import (
+    REASON,
+    build_report,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.snapshot_choice import (
     describe_found,
 )
@@ -42,12 +45,13 @@ def assert_same_forms(record):
     assert (color, style, symbol) == SIGNS[report.headline.level]
 
     remarks = [remark.text for remark in report.remarks]
-    remarks += [notice.text for notice in report.attention]
-    steps = [part for step in report.next_steps for part in (step.advice, step.command) if part]
-    assert steps
+    remarks += [fact.text for fact in report.facts if fact.label == REASON]
+    commands = [remark.fix.command for remark in report.remarks]
+    assert {step["advice"] for step in record.get("next_steps", ())} <= set(remarks)
+    assert remarks
     forms = [" ".join(line.text for line in lines), Page(page).text, Page(MarkdownIt().render(text)).text]
     for form in forms:
-        assert [part for part in remarks + steps if " ".join(part.split()) not in " ".join(form.split())] == []
+        assert [part for part in remarks + commands if " ".join(part.split()) not in " ".join(form.split())] == []
     return report.headline.level, remarks
 
 
@@ -62,7 +66,8 @@ def test_a_released_record(path):
     "record", [REKEY, make_record(snapshot={**DATA["snapshot"], "rekey": "It is older."})], ids=["rollback", "empty"]
 )
 def test_a_restore_across_a_rekey(record):
-    level, [note] = assert_same_forms(record)
+    level, remarks = assert_same_forms(record)
+    [note] = [text for text in remarks if text.startswith("Key shares")]
     assert (level, "rekey" in note) == (Level.GOOD, True)
     assert [step["kind"] for step in record["next_steps"] if "rekey again" in step["advice"]] == ["handover"]
 
@@ -87,15 +92,9 @@ def test_a_failed_run(start, capsys, restore):
     _level, remarks = assert_same_forms(record)
 
     report, steps = build_report(record), [step["advice"] for step in record["next_steps"]]
-    assert steps == [step.advice for step in report.next_steps]
+    assert (record["problem"] in remarks, report.findings, report.next_steps) == (True, (), ())
     shown = " ".join([*capsys.readouterr().out.split(), context.outcome["msg"]])
     assert {shown.count(part) for part in (report.headline.text, report.summary, *remarks, *steps)} == {1}
     assert (f"force_unlock to {context.run.holder['id']}" in steps[-1]) is bool(restore)
     assert (str(context.directory) in steps[0]) is bool(restore)
     assert ("changed no node" in record["problem"]) is not bool(restore)
-
-
-def test_the_steps_have_the_same_numbers_after_an_item_that_needs_attention():
-    record = {**make_record(), "status": "failed"}
-    shown = "\n".join(line.text for line in render_brief(build_report(record)))
-    assert re.findall(r"(?m)^ *(\d)\. ", shown) == re.findall(r"(?m)^\\?\[(\d)", markdown(record)) == ["1", "2"]

@@ -168,5 +168,5 @@ def test_the_plan_says_how_many_key_shares_to_bring(start, capsys, key_shares):
 def test_the_review_asks_for_the_inventory_that_names_the_log_backends(start, is_in_kit):
     manifest = {"dependencies": {"audit_devices": [{"type": "file"}]}}
     context = start(is_in_kit=is_in_kit)
-    (step,) = conclude(context, snapshot={**GOOD["snapshot"], "manifest": manifest}).next_steps
-    assert ("inventory with -i" in step.advice) is not is_in_kit
+    (step,) = conclude(context, snapshot={**GOOD["snapshot"], "manifest": manifest}).remarks
+    assert ("inventory with -i" in step.text) is not is_in_kit

@@ -22,7 +22,7 @@ from ..engine.step import BaseStep, OnHosts, Work, skip_passed
 from ..report.diagnosis import explain_failure
 from ..report.next_steps import iter_resumption
 from ..report.record import FAILED, RecoveryRecord
-from ..report.result import build_report
+from ..report.result import REASON, build_report
 from .address_check import describe_addresses
 from .end_steps import describe_situation, end_run
 
@@ -127,7 +127,8 @@ def _show_result(context: Context, record: RecoveryRecord) -> None:
     """Ansible shows the reason as the error of the task, so the result only refers to it."""
     report = build_report(context.clean(record.copy()))
     summary = f"{report.summary} The error below has the reason."
-    context.show(render_brief(replace(report, summary=summary, attention=[])))
+    facts = [fact for fact in report.facts if fact.label != REASON]
+    context.show(render_brief(replace(report, summary=summary, facts=facts)))
 
 
 def _describe_changes(context: Context, failure: Failure) -> Iterator[str]:

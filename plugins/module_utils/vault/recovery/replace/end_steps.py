@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from ....base.errors import RecoveryError
 from ....report.commands import format_playbook
-from ....report.model import Fact, Fix, Level, OpenPoint, Report, Verdict
+from ....report.model import Fact, Fix, Level, Note, OpenPoint, Report, Verdict
 from ....report.outcome import judge
 from ....report.terminal import render_brief
 from ....vault_api.nodes.health import read_health, read_peers
@@ -46,7 +46,8 @@ def finish(context: Context) -> None:
         Fact("Backups", f"The store has the new snapshot {takeover['snapshot']}, and the kit has today's nodes."),
     ]
     headline = _check_voters(context, progress.host)
-    report = Report("Replacement of a node", headline, facts=facts, next_steps=steps, remarks=context.end_job())
+    remarks = [*map(Note.from_step, steps), *context.end_job()]
+    report = Report("Replacement of a node", headline, facts=facts, remarks=remarks)
     context.show(render_brief(report))
     context.journal.archive()
     conclude(context, judge(report))

@@ -11,7 +11,7 @@ from dataclasses import replace
 from ....base.text import count
 from ....base.times import format_time, parse_timestamp
 from ....report.charts import duration
-from ....report.model import Fact, Level, Notice, Report, Verdict
+from ....report.model import Fact, Level, Note, Report, Verdict
 from . import details
 from .next_steps import read_steps
 from .record import HANDOVER, RECOVERED, REDUNDANCY_STEP, RESUME, ROUTINE, RecoveryRecord
@@ -27,28 +27,27 @@ from .summary import (
     verdict,
 )
 
+REASON = "Reason"
 _BACKUPS = {True: "Backups run.", False: "Backups are NOT in place.", None: "It is not known whether backups run."}
 _RESTORES = {"done": "The snapshot is restored.", "begun": "The restore started, but its result is unknown."}
 
 
 def build_report(record: RecoveryRecord) -> Report:
     """Return the report."""
-    attention = []
+    facts = list(_iter_facts(record))
     if record["status"] == RECOVERED:
         headline, summary = _describe_success(record)
     else:
         headline, summary = Verdict("FAILED.", Level.BAD), _describe_failure(record)
-        attention = [Notice(record["problem"] or "The reason is not known.")]
+        facts.insert(0, Fact(REASON, record["problem"] or "The reason is not known."))
     return Report(
         _name_recovery(record),
         headline,
         summary,
         scope=details.describe_run(record),
-        attention=attention,
         sections=details.list_sections(record),
-        next_steps=read_steps(record, RESUME, HANDOVER, ROUTINE),
-        facts=list(_iter_facts(record)),
-        remarks=read_remarks(record),
+        facts=facts,
+        remarks=[*read_remarks(record), *map(Note.from_step, read_steps(record, RESUME, HANDOVER, ROUTINE))],
     )
 
 
