@@ -12,6 +12,7 @@ until three nodes vote, and a new snapshot is stored.
 
 The script gets its configuration files ready for the new hosts, has the root token, and makes the keys on the
 controller. Its backup is `snapshot save` and `curl`. It checks nothing beforehand, cannot resume, and updates no kit.
+As in the README, protect_vault has got the key shares. Its restore test lets the playbook write the data directory.
 As in recover.py, the ratio counts the mean wait for the script's first election. The playbook has no such wait.
 """
 
@@ -144,7 +145,7 @@ def measure(arguments):
     ours, theirs = [], []
     with start_world("openbao", 1, quick=False) as world:
         add_balancer_name(world)
-        world.protect()
+        world.protect(vault_key_shares=world.shares)
         world.s3.s3().upload_file(str(server().path), BUCKET, "script/program")
         world.lose()
         for _repeat in range(arguments.repeats):

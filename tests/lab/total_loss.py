@@ -157,11 +157,11 @@ class World:
         }
 
     def protect(self, **variables):
-        """Run protect_vault. Only Vault's run gets the key shares, for the escrow snapshot."""
+        """Run protect_vault. By default, only Vault's run gets the key shares, for the escrow snapshot."""
+        variables.setdefault("vault_key_shares", [] if self.has_own_pki else self.shares)
         run = self.start(
             *("-i", "inventory", "custodes.security_dr.protect_vault"),
             cwd=self.home,
-            vault_key_shares=[] if self.has_own_pki else self.shares,
             **self.protection,
             **variables,
         )

@@ -16,3 +16,5 @@
   loop_control:
     label: "{{ item.name }}"
   register: __vault_recovery_performed
+  # One worker is enough to skip the task.
+  run_once: "{{ vault_recovery_result.request.operations | default([]) | length == 0 }}" # noqa: run-once[task]

@@ -14,6 +14,7 @@ import json
 import os
 import re
 from collections.abc import Iterable, Iterator, Mapping
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, NamedTuple, Optional, Protocol
@@ -34,6 +35,7 @@ FORMAT = 3
 """Format 3 can have a kit key. In format 1, VARIABLES has all variables, and PUBLIC_VARIABLES does not exist."""
 _CODE = f"collections/{COLLECTION}/"
 _MAX_REVISIONS = 200
+_WRITERS = 16
 EDITED = "edited"
 """Directory in which an update keeps the kit's files that the user has changed."""
 _EDITABLE = {INVENTORY, "ansible.cfg"}
@@ -303,7 +305,9 @@ def _replace_collection(path: Path, files: Mapping[str, bytes]) -> None:
     current, previous = path / "collections" / COLLECTION, path / UPDATE / COLLECTION
     new = path / UPDATE / "new"
     remove_tree(new)
-    write_files(new, files)
+    # The file system combines the syncs of simultaneous writes.
+    with ThreadPoolExecutor(_WRITERS) as pool:
+        list(pool.map(_write, (new / name for name in files), files.values()))
     if current.exists():
         remove_tree(previous)
         _move(current, previous)

@@ -314,6 +314,7 @@ def test_the_kit_works_after_every_step_of_a_write(write, path, source, tmp_path
         return call
 
     with monkeypatch.context() as patch:
+        patch.setattr(kit, "_WRITERS", 1)
         for name in ("replace", "rmdir"):
             patch.setattr(os, name, copy_before(getattr(os, name)))
         write(variables={"vault_recovery_rpo": 60})
