@@ -46,7 +46,7 @@ class Revision(NamedTuple):
 
     @classmethod
     def parse(cls, name: str) -> Revision | None:
-        """Return the revision, or None for any other text, such as a revision from before 2.1.0."""
+        """Return the revision, or None for any other text, such as a revision from before 3.0.0."""
         match = _NAME.fullmatch(name)
         return cls(int(match[1]), int(match[2]), match[3], match[4]) if match else None
 

@@ -42,11 +42,11 @@ class Edition(NamedTuple):
 
     @property
     def revision(self) -> Revision | None:
-        """The name of its content. A kit from before 2.1.0 has none."""
+        """The name of its content. A kit from before 3.0.0 has none."""
         return Revision.parse(self.revisions[-1]) if self.revisions else None
 
     def describe(self) -> dict[str, object]:
-        """Return its fields of the record in a store. A copy from before 2.1.0 is old only if a part differs."""
+        """Return its fields of the record in a store. A copy from before 3.0.0 is old only if a part differs."""
         revision = self.revisions[-1] if self.revisions else ""
         return {"revision": revision, "parts": {"secrets": revision} if self.revision else {}, "rpo": self.rpo}
 

@@ -54,7 +54,7 @@ def recall_password(secrets: Mapping[str, Any]) -> str:
 
 
 def recall_key(secrets: Mapping[str, Any]) -> str:
-    """Return the kit key. A kit from before 2.1.0 has none."""
+    """Return the kit key. A kit from before 3.0.0 has none."""
     return str(secrets.get(_KIT_KEY, ""))
 
 
