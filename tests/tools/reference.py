@@ -146,7 +146,7 @@ def risks() -> str:
     """Return the catalog of risks, with a table for each job."""
     parts = []
     for job, kinds in BY_JOB.items():
-        rows = ["| risk | harm | also accepted by |", "| --- | --- | --- |"]
+        rows = ["| risk | harm | remedy | also accepted by |", "| --- | --- | --- | --- |"]
         for kind in kinds:
             name = f"{kind.name}:{kind.subject}" if kind.subject else kind.name
             other = {Rule.STANDING: f"`{kind.name}`", Rule.REFUSED: "**refused**"}.get(kind.rule, "")
@@ -154,7 +154,8 @@ def risks() -> str:
                 other = f"`{kind.variable}={kind.subject or 'true'}`"
             if kind.switch:
                 other = f"`{kind.switch}=true`"
-            rows.append(f"| `{name}` | {kind.harm} | {other} |")
+            remedy = re.sub(r"\b[a-z]+_[\w/]+", r"`\g<0>`", kind.remedy)
+            rows.append(f"| `{name}` | {kind.harm} | {remedy} | {other} |")
         parts.append(f"## {job}\n\n" + "\n".join(rows) + "\n")
     return "\n".join(parts)
 
