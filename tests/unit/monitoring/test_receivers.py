@@ -125,11 +125,18 @@ def test_a_heartbeat_counts_only_if_it_arrives_and_is_not_refused(has_alert, fai
 
 @pytest.mark.parametrize(
     ("receiver", "counts", "verdict"),
-    [("mail", {}, "notified"), ("both", {}, "paged"), ("both", {HOOK: (1, 1, 1, 1), MAIL: (1, 0, 1, 0)}, "notified")],
+    [
+        ("mail", {}, "notified"),
+        ("both", {}, "paged"),
+        ("both", {HOOK: (1, 1, 1, 1), MAIL: (1, 0, 1, 0)}, "notified"),
+        ("MSTeams-critical", {}, "notified"),
+        ("pager-and-slack", {}, "paged"),
+    ],
 )
 def test_a_mail_is_no_page_and_hides_no_broken_pager(receiver, counts, verdict):
     config = configure(to(receiver))
     config["receivers"].append({"name": "mail", "email_configs": [{}]})
+    config["receivers"] += [{"name": name, "webhook_configs": [{}]} for name in ("MSTeams-critical", "pager-and-slack")]
     notifier = simulate(config, counts)
     monitor = Mock(config={}, notifiers=[notifier], unread_notifiers=[], link_problems={notifier: ""})
     monitor.rulebook.list_active.return_value = []

@@ -249,7 +249,7 @@ class DeliveryTest:
 
     def would_page(self, labels: Mapping[str, str]) -> bool:
         """Return whether an alert has a route to more than a mail or a chat."""
-        return any(can_page(route.integrations) for route in find_routes(self._config, labels))
+        return any(can_page(route.receiver, route.integrations) for route in find_routes(self._config, labels))
 
     def follow(
         self, labels: Mapping[str, str], annotations: Mapping[str, str], wait: float, dry_run: bool = False

@@ -32,7 +32,9 @@ _WAKE_NOBODY = (
     *("email", "jira", "discord", "mattermost", "msteams", "msteamsv2"),
     *("rocketchat", "slack", "telegram", "webex", "wechat"),
 )
-"""The integrations for mails, tickets and chats. What a webhook leads to is not known, so it counts as a pager."""
+"""The integrations for mails, tickets and chats."""
+_BRIDGE = re.compile("|".join((*_WAKE_NOBODY, "chat", "dingtalk", "feishu")), re.IGNORECASE)
+_PAGER = re.compile("page|on.?call|opsgenie|victorops", re.IGNORECASE)
 _EMPTY_REGEX = re.compile(r"(?m)^([ -]*regex: )null$")
 _parse_matchers = lru_cache(maxsize=4096)(parse_matchers)
 
@@ -53,9 +55,10 @@ class Route(NamedTuple):
     active_during: list[str]
 
 
-def can_page(integrations: Iterable[str]) -> bool:
-    """Return whether one of these types of integrations can wake a person."""
-    return any(kind not in _WAKE_NOBODY for kind in integrations)
+def can_page(receiver: str, integrations: Iterable[str]) -> bool:
+    """Return whether a receiver can wake a person. Alertmanager hides a webhook's URL, so only its name tells."""
+    is_bridge = _BRIDGE.search(receiver) and not _PAGER.search(receiver)
+    return any(kind not in _WAKE_NOBODY and not (is_bridge and kind == "webhook") for kind in integrations)
 
 
 def select_sections(config: str, *names: str) -> str:

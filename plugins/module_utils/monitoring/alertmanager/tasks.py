@@ -127,7 +127,7 @@ def _summarize(plan: list[dict[str, Any]]) -> dict[str, Any]:
             for part in item["integrations"]
         ]
         note = " The test bypasses its time intervals: real alerts may be muted." if item["has_time_intervals"] else ""
-        if item["result"] in PASSED and not can_page(part["type"] for part in item["integrations"]):
+        if item["result"] in PASSED and not can_page(item["name"], [part["type"] for part in item["integrations"]]):
             note += " Notified, not paged: a mail or a chat wakes nobody."
         lines.append(f"{item['name']} ({', '.join(kinds)}): {item['result']}. {item['detail']}{note}")
     return {"receivers": plan, "summary": lines}

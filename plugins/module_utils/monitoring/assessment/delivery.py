@@ -279,7 +279,7 @@ def _separate_pagers(routes: Iterable[Route]) -> Iterator[Route]:
     """Yield a route's pagers apart from its other integrations, so that a working chat hides no broken pager."""
     for route in routes:
         for pages in (True, False):
-            if kinds := [kind for kind in route.integrations if can_page([kind]) == pages]:
+            if kinds := [kind for kind in route.integrations if can_page(route.receiver, [kind]) == pages]:
                 yield route._replace(integrations=kinds)
 
 
@@ -314,7 +314,7 @@ def _describe_arrival(name: str, route: Route, delays: dict[str, float], deadlin
         reason += f", but not during {', '.join(route.muted_during)}"
     if route.active_during:
         reason += f", but only during {', '.join(route.active_during)}"
-    if not can_page(route.integrations):
+    if not can_page(route.receiver, route.integrations):
         return Outcome(NOTIFIED, reason, _PAGER_FIX, name, route.receiver, seconds)
     if seconds <= deadline:
         return Outcome(PAGED, reason, "", name, route.receiver, seconds)
