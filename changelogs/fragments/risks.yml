@@ -51,3 +51,6 @@ breaking_changes:
     Backups, drills: these ended with the exit code 0, and are now open points. ``prove_vault`` or ``dr_drill`` finds that someone has deleted the newest
     snapshot. A drill finds an output of Fluent Bit that drops lines after three retries. The token of ``protect_vault`` may not destroy the secret ID of
     a removed node. Do what the open point says.
+  - >-
+    Roots in ConfigMaps: a namespace that has lost its label, and still has a removed root, is an open point of a rotation and of ``trust_store``.
+    Restore the label, or delete that ConfigMap.

@@ -182,7 +182,9 @@ def test_configmaps_in_namespaces_with_a_label(kubernetes: Kubernetes, ansible: 
     site.label(1, "no")
     site.edit(1, immutable=True)
     site.label(2, site.name)
-    assert site.changes("new", "old", endpoint_scan=scan("new")) == [True, True, False, False]
+    for check, changed in ((True, True), (False, True), (False, False)):
+        result = site.run("new", "old", check=check, endpoint_scan=scan("new"))
+        assert (result["changed"], [one["kind"] for one in result["remarks"]]) == (changed, ["open_point"])
     first, unselected, last = contents = site.contents()
     assert (first, set(str(unselected).split()), last) == ("new", {"old", "new"}, "new")
 

@@ -14,7 +14,7 @@ from ..base.door.marks import Flat, Seconds, on_host
 from ..base.door.tasks import KubernetesTask
 from ..base.errors import CaError
 from ..net import kubernetes_api
-from ..report.model import Note
+from ..report.model import Fix, Note, OpenPoint
 from .roots import check_endpoint_scan, check_signatures, parse_roots
 from .trust_bundle import Destination, TrustBundle
 
@@ -87,9 +87,15 @@ def publish_roots(
     if bundle.listing_problem:
         text = f"Cannot check the ConfigMaps {configmaps.name} of other namespaces. {bundle.listing_problem}"
         task.report(Note(text))
-    if plan.unselected:
+    if plan.with_removed_root:
         text = (
-            f"These namespaces no longer match namespace_selector: {', '.join(plan.unselected)}. Their ConfigMap "
+            f"The ConfigMap {configmaps.name} still has a removed root in these namespaces, which no longer match "
+            f"namespace_selector: {', '.join(plan.with_removed_root)}."
+        )
+        task.report(OpenPoint(text, Fix("Restore their labels and run this again, or delete those ConfigMaps.")))
+    if others := [one for one in plan.unselected if one not in plan.with_removed_root]:
+        text = (
+            f"These namespaces no longer match namespace_selector: {', '.join(others)}. Their ConfigMap "
             f"{configmaps.name} is no longer updated. If pods still mount it, restore the labels."
         )
         task.report(Note(text))

@@ -72,6 +72,7 @@ class Plan:
         uses_bundle: whether trust-manager writes the ConfigMaps.
         namespaces: the namespaces that must have the roots.
         unselected: the namespaces that got the roots earlier, but no longer have the labels.
+        with_removed_root: those of `unselected` whose ConfigMap has a root that must be absent.
         trusted: fingerprints of the certificates that any of the objects contains now.
         allowed: the only fingerprints that trust-manager may publish; None if the Bundle has other sources.
     """
@@ -79,6 +80,7 @@ class Plan:
     uses_bundle: bool
     namespaces: list[str]
     unselected: list[str]
+    with_removed_root: list[str]
     writes: list[Write] = field(default_factory=list)
     trusted: set[str] = field(default_factory=set)
     allowed: Optional[set[str]] = None
@@ -125,7 +127,8 @@ class TrustBundle:
             for namespace, configmap in configmaps.items()
             if namespace not in selected and not uses_bundle and self._was_selected(configmap)
         ]
-        plan = Plan(uses_bundle, sorted(selected), unselected)
+        with_removed_root = [one for one in unselected if self._has_removed_root(one, configmaps[one])]
+        plan = Plan(uses_bundle, sorted(selected), unselected, with_removed_root)
         if uses_bundle:
             self._plan_bundle(plan, configmaps)
         problems = []
@@ -264,6 +267,13 @@ class TrustBundle:
         key = self._destination.key
         text = get_field(configmap, "data", key) or get_field(configmap, "binaryData", key) or ""
         return parse_replaceable(text.encode(), f"the ConfigMap {namespace}/{self._destination.name}")
+
+    def _has_removed_root(self, namespace: str, configmap: Any) -> bool:
+        try:
+            found = self._parse(namespace, configmap)
+        except TlsError:
+            return False
+        return any(root.fingerprint in found for root in self._roots if not root.present)
 
     def _has_trust_manager(self) -> bool:
         listing = self._api.find(f"/apis/{_TRUST_MANAGER}", {"resources": [dict]})
