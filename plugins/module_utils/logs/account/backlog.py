@@ -21,13 +21,15 @@ from ..dead_letters import chunks
 from ..dead_letters import queue as dead_letters
 from ..host.installed import Installed
 from .keys import make_key
-from .period import Period
+from .period import SECOND, Period
 
 _CHUNK_NAME = re.compile(r"\d+-(\d+)\.\d+\.flb")
 """The process ID, and the time of the creation."""
 _MAX_CHUNK_BYTES = 256 * 2**20
 _IN_TRANSIT_SECONDS = 10
 """A younger chunk is on its way in a healthy pipeline too."""
+_LOKI_MAX_AGE_SECONDS = 7 * 86400
+"""Loki rejects older lines by default, and the first start ships the whole journal."""
 _SAMPLE = re.compile(r'(?m)^fluentbit_output_(\w+)\{name="(\w+)"\} (\S+)')
 
 
@@ -97,9 +99,24 @@ class Backlog:
             self.damaged.add(chunk.path)
             return 0
 
+    def _was_too_old(self, path: str) -> bool:
+        """Return whether the age of its first line explains a dead letter."""
+        try:
+            status = os.lstat(path)
+            first = next(chunks.decode(self._read_records(Chunk(path, 0, status.st_size))), None)
+        except (OSError, ValueError, RecursionError):
+            return False
+        return first is not None and status.st_mtime - first[0] / SECOND > _LOKI_MAX_AGE_SECONDS
+
     def _describe_output(self, alias: str, metrics: Optional[Mapping[str, float]], young_bytes: int) -> dict[str, Any]:
         letters = glob.glob(f"{glob.escape(self.installed.storage_path)}/{dead_letters.DIRECTORY}/*{alias}*")
-        state = {"has_dead_letters": bool(letters), "may_wait": True, "accepted": None, "retries": None}
+        state = {
+            "has_dead_letters": bool(letters),
+            "has_recent_dead_letters": not all(map(self._was_too_old, letters)),
+            "may_wait": True,
+            "accepted": None,
+            "retries": None,
+        }
         if metrics is None:
             return state
         limit = parse_size(self.installed.outputs[alias].get("storage.total_limit_size")) or 0

@@ -127,9 +127,14 @@ def _iter_of_pipeline(proof: HostProof) -> Iterator[Remark]:
         yield OpenPoint(text, Fix("Set their retry_limit to no_limits, or run deploy_log_pipeline."))
     yield from (Note(row["problem"]) for row in proof.inputs if row["problem"] and not row["is_wrong"])
     for alias, output in proof.outputs.items():
-        if output["has_dead_letters"]:
-            fix = Fix("On the host, run:", f"custodes dead-letters --replay {alias}")
-            yield Note(f"{alias} has refused lines, which are kept as dead letters.", fix)
+        text = f"{alias} has refused lines, which are kept as dead letters."
+        if output["has_recent_dead_letters"]:
+            # An account counts those of its period as missing, and they stay after its refill.
+            kind = Note if alias in proof.accounts else OpenPoint
+            yield kind(text, Fix("On the host, run:", f"custodes dead-letters --replay {alias}"))
+        elif output["has_dead_letters"]:
+            fix = Fix("To delete them, follow the runbook of LogPipelineDeadLetters.")
+            yield Note(f"{text} They were over a week old, as after a first start with the whole journal.", fix)
     if proof.clock_offset:
         direction = "ahead of" if proof.clock_offset > 0 else "behind"
         text = f"The clock is about {duration(abs(proof.clock_offset))} {direction} the controller's."

@@ -333,11 +333,24 @@ def test_metrics_that_nothing_can_scrape_lead_to_the_command(hosts):
     assert "deploy_monitoring" in list_commands(hosts.show())
 
 
-@pytest.mark.parametrize("run", [PLAIN, ACCOUNT])
-def test_dead_letters_get_a_note(hosts, run):
-    proof = hosts.prove(run)
-    proof.outputs["primary"]["has_dead_letters"] = True
-    assert list_kinds(report.build_report({"web": proof}, run)) == [Note]
+@pytest.mark.parametrize(
+    ("days", "run", "kind"),
+    [([0], PLAIN, OpenPoint), ([8], PLAIN, Note), ([8, 6], PLAIN, OpenPoint), ([0], ACCOUNT, Note)],
+    ids=["refused", "old journal of the first start", "both", "the account has found each line"],
+)
+def test_dead_letters_are_an_open_point(hosts, days, run, kind):
+    queue = hosts.host.queue.with_name(".rejected")
+    queue.mkdir()
+    for age in days:
+        hosts.host.enqueue(make_lines(2, END - age * 24 * HOUR)).rename(queue / f"primary.{NOW}.{age}.chunk")
+    assert list_kinds(hosts.show(run)) == [kind]
+
+
+def test_a_damaged_dead_letter_is_an_open_point(hosts):
+    queue = hosts.host.queue.with_name(".rejected")
+    queue.mkdir()
+    (queue / f"primary.{NOW}.1.chunk").write_text("no chunk")
+    assert list_kinds(hosts.show()) == [OpenPoint]
 
 
 def test_a_damaged_local_copy_is_an_open_point(hosts):
