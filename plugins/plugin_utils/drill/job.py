@@ -15,7 +15,7 @@ from ...module_utils.base.text import escape_line
 from ...module_utils.drill import conclusion, preflight
 from ...module_utils.drill.history import kit_key, signature
 from ...module_utils.drill.settings import Json, Settings
-from ...module_utils.report.model import Fix, Note, OpenPoint
+from ...module_utils.report.model import Fix, OpenPoint
 from ...module_utils.report.terminal import Line, render_remarks
 from ...module_utils.vault.kit.location import find_kit
 from .. import run_state
@@ -57,8 +57,8 @@ def _provide_kit_key(task: Task, settings: Settings) -> str:
     try:
         kit_key.protect_key(kit, passwords)
     except DrillError as error:
-        # A rehearsal with a read-only kit of an earlier release must not begin to fail.
-        run_state.report(Note(f"{error} Update the kit with protect_vault, and run dr-drill.yml in it."))
+        # Anyone with a copy of the kit may be able to sign a forged record.
+        run_state.report(OpenPoint(str(error), Fix("Update the kit with protect_vault, and run dr-drill.yml in it.")))
     return str(kit)
 
 

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 from datetime import datetime, timezone
+from unittest.mock import Mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
@@ -15,6 +16,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.history.signature import SshSigner
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.parts.isolated_node import record_proof
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.preflight import check
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import OpenPoint
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.drill import job
 from unit.drill.samples import CONFIRMED, NOW, running, settings
 
 UNSET = (
@@ -124,6 +127,17 @@ def test_an_existing_key_gets_the_password_of_the_kit_and_stays_the_same(tmp_pat
     with pytest.raises(DrillError, match="ssh-keygen -p"):
         kit_key.provide_key(tmp_path, [earlier])
     assert not list(tmp_path.glob("*/*.new"))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("passwords", "kinds"), [([], [OpenPoint]), (["kit"], [])])
+def test_a_key_without_a_passphrase_signs_but_is_an_open_point(tmp_path, monkeypatch, passwords, kinds):
+    remarks = []
+    monkeypatch.setattr(job, "find_kit", lambda _sources: tmp_path)
+    monkeypatch.setattr(job, "_list_passwords", lambda _task, _kit: passwords)
+    monkeypatch.setattr(job.run_state, "report", remarks.append)
+    signing_kit = job._provide_kit_key(Mock(variables={}, check_mode=False), Mock(has_signature=False))
+    assert (signing_kit, list(map(type, remarks))) == (str(tmp_path), kinds)
 
 
 def test_an_abort_names_only_its_own_cause():
