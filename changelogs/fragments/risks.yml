@@ -7,6 +7,8 @@ minor_changes:
   - protect_vault - a run no longer reminds you of a heartbeat that you have declined.
 bugfixes:
   - >-
+    Backups: in a bucket with versions, a request by name or by time no longer reports tampering for a snapshot that the retention has deleted.
+  - >-
     Recovery: ``custodes_accept_risks`` among the variables of a Vault node, or of its group, now counts in a recovery and in ``protect_vault``.
   - >-
     Recovery: a restore through the API no longer stops at missing audit stanzas after you have accepted ``audit_removal``.
@@ -54,3 +56,12 @@ breaking_changes:
   - >-
     Roots in ConfigMaps: a namespace that has lost its label, and still has a removed root, is an open point of a rotation and of ``trust_store``.
     Restore the label, or delete that ConfigMap.
+  - >-
+    Backups: a snapshot that someone has deleted or overwritten is also an open point of ``custodes snapshot fetch``, ``recover_vault_secrets`` and the review
+    of an intrusion. They still do their work. Replace the credentials of the store. In a script, check for the fetched file if the exit code is 1.
+  - >-
+    Logs: dead letters are an open point of ``deploy_log_pipeline`` and ``prove_log_pipeline``, unless their lines were over a week old, as after a
+    first start. Replay or delete them.
+  - >-
+    Drills: a signing key that cannot get the kit's password is an open point, also of a scheduled dry run. Run ``protect_vault``, and then
+    ``dr-drill.yml`` once in the kit, with write access.

@@ -119,6 +119,12 @@ vouched_by:
   type: str
   version_added: 2.0.0
   sample: key
+tampering:
+  description: Statement that the snapshot was deleted or overwritten. The task does not fail, so check this value.
+  returned: when only an earlier version is intact, and the retention cannot have deleted the snapshot
+  type: str
+  version_added: 3.0.0
+  sample: "The store s3://example-vault-snapshots/prod was tampered with: a.snap was deleted or overwritten."
 unauthentic:
   description: Reason why the snapshot may be forged. The module chooses such a snapshot only if no other one is usable.
   returned: when the snapshot should be authentic, but is not
@@ -228,6 +234,7 @@ key_counts:
 """
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.download import prepare_dest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import LATEST, Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.state.download import fetch_state
@@ -259,7 +266,8 @@ def main() -> None:
             module.check_mode,
             options["seal_type"],
         )
-        module.report(*fetched.list_remarks())
+        # An open point would fail the task, and stop the user's restore although the snapshot is intact.
+        module.report(*(Note(str(remark)) for remark in fetched.list_remarks()))
         return dict(fetched.to_dict())
 
     module.run(action)

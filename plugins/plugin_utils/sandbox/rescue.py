@@ -113,6 +113,7 @@ def _rescue(task: Task, stack: ExitStack, variables: Options, secrets: list[Any]
         equip=equip,
         add_seal_secret=add_seal_secret,
         say=Display().display,
+        report=run_state.report,
     )
     refuse_forged(opener.wanted)
     directory = controller_path(variables.get("vault_secrets_directory") or "~/vault-secrets-recovery")

@@ -17,7 +17,7 @@ from typing import IO
 from ...base.disk.files import explain, new_file, write_json
 from ...base.errors import Code, FileError, SnapshotError, StoreError
 from ...base.times import parse_datetime, parse_time
-from ...report.model import Note, Remark
+from ...report.model import Note, OpenPoint, Remark
 from ..snapshot.archive import SnapshotInfo, SnapshotReader, verify_file
 from ..snapshot.authentication import NO_KEYS, Keyring, Voucher
 from ..snapshot.chosen import ChosenSnapshot, Replay, RestoreTest, describe_content
@@ -138,7 +138,8 @@ class FetchResult:
         newer_foreign: the items of `rejected` that were passed over only because they have no manifest.
         alternatives: the copies that could have been chosen in its place, newest first. Empty for a request by name.
         seal_type: the seal type that was requested. `alternatives` can have other types.
-        tampering: note that the copy is an earlier version of a deleted or overwritten snapshot.
+        is_earlier_version: the snapshot was deleted or overwritten, and the copy is an earlier version of it.
+        tampering: the statement of that, unless the retention can have deleted the snapshot.
         keyring, vouched_by: the keys of the run, and whether one of them authenticates the state.
         unauthentic: note that the copy may be forged. Only the lack of any other usable copy leads to that choice.
         possible_copy: why the snapshot may be from a copy of the cluster. A job that restores it makes that a risk.
@@ -164,6 +165,7 @@ class FetchResult:
     newer_foreign: list[dict[str, str]] = field(default_factory=list)
     alternatives: list[Copy] = field(default_factory=list)
     seal_type: str | None = None
+    is_earlier_version: bool = False
     tampering: str = ""
     keyring: Keyring = NO_KEYS
     vouched_by: Voucher = Voucher.STORE
@@ -218,9 +220,9 @@ class FetchResult:
         return [Note(text) for text in passed_over.omit_described(self.doubts, self.to_dict())]
 
     def list_remarks(self) -> list[Remark]:
-        """Return notes on skipped states and tampering, then the doubts. A job that restores judges the risks."""
-        notes = filter(None, (*self.describe_skipped(), self.tampering))
-        return [*map(Note, notes), *self.list_doubts()]
+        """Return an open point for tampering, and notes on skipped states and doubts. A restore judges the risks."""
+        open_points = [OpenPoint(self.tampering)] if self.tampering else []
+        return [*open_points, *map(Note, self.describe_skipped()), *self.list_doubts()]
 
     @property
     def moment(self) -> datetime:

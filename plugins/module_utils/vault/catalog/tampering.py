@@ -36,13 +36,31 @@ def fetch_despite_tampering(stores: Sequence[Store], fetch_from: Fetch) -> Fetch
         if not earlier:
             return found
     found = fetch_from([*stores, *earlier])
-    if found.copy.store in earlier:
+    found.is_earlier_version = found.copy.store in earlier
+    if found.is_earlier_version and _may_be_pruned(found, stores):
+        found.doubts.append(
+            f"{found.copy.entry.name} was deleted from {found.copy.store.label}, as the retention does with older "
+            "snapshots. This run uses an earlier version of it."
+        )
+    elif found.is_earlier_version:
         found.tampering = (
             f"The store {found.copy.store.label} was tampered with: {found.copy.entry.name} was deleted or "
             "overwritten, and only an earlier version of it is intact. Find out who did that. Unless it was an "
             "operator, replace the store's credentials."
         )
     return found
+
+
+def _may_be_pruned(found: FetchResult, stores: Sequence[Store]) -> bool:
+    """The retention overwrites nothing, and deletes only a snapshot that has a newer one."""
+    if found.request.wants_newest:
+        return False
+    entry = found.copy.entry
+    try:
+        current = [one for store in stores if store.label == found.copy.store.label for one in store.list_snapshots()]
+    except FileError:
+        return False
+    return all(one.name != entry.name for one in current) and any(one.taken_at > entry.taken_at for one in current)
 
 
 def _open_newer(stores: Sequence[Store], found: FetchResult) -> list[Store]:

@@ -13,6 +13,7 @@ from typing import Any
 
 from ...base.disk.paths import make_directory
 from ...base.errors import RecoveryError, RestoredNodeError, UnknownFormatError
+from ...report.model import Note, Remark
 from ...vault_api.configuration import Configuration
 from ...vault_api.login import auth
 from ..catalog.fetch import FetchResult
@@ -42,6 +43,7 @@ class Opener:
         equip: returns the options with the server's program. Raises CustodesError if this machine cannot run a node.
         add_seal_secret: returns the options with the secret of the seal.
         say: shows the progress.
+        report: adds a remark about the wanted state to the result.
     """
 
     stack: ExitStack
@@ -54,6 +56,7 @@ class Opener:
     equip: Callable[[NodeOptions], NodeOptions]
     add_seal_secret: Callable[[NodeOptions], NodeOptions] = replace
     say: Callable[[str], None] = lambda _text: None
+    report: Callable[[Remark], None] = lambda _remark: None
     _is_used: bool = field(default=False, init=False)
 
     @cached_property
@@ -63,8 +66,10 @@ class Opener:
         make_directory(self.downloads.dest)
         found = self.downloads.get_state(self.request)
         pass_over_escrows(found, self.stores)
-        for text in filter(None, (*map(str, found.list_remarks()), found.rekey)):
-            self.downloads.note(text)
+        for remark in found.list_remarks():
+            self.report(remark)
+        if found.rekey:
+            self.report(Note(found.rekey))
         return found
 
     def open(self, node: NodeOptions, login: Mapping[str, Any], environ: Mapping[str, str]) -> Source:

@@ -104,7 +104,7 @@ def _report_evidence(context: Context, found: FetchResult) -> None:
     """The evidence never stops a recovery, because a test can fail for a fault of its own host."""
     store, snapshot = found.copy.store, summarize_found(found)
     copies = [Copy(store, entry) for entry in found.copy.listing]
-    trials = [] if found.tampering else read_trials(store, copies, found.keyring)
+    trials = [] if found.is_earlier_version else read_trials(store, copies, found.keyring)
     standing = judge(trials, snapshot, time.time())
     progress = context.journal.get(RestoreRun)
     progress.proof = ""
