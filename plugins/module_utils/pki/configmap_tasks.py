@@ -14,7 +14,7 @@ from ..base.door.marks import Flat, Seconds, on_host
 from ..base.door.tasks import KubernetesTask
 from ..base.errors import CaError
 from ..net import kubernetes_api
-from ..report.model import Fix, Note, OpenPoint
+from ..report.model import Note, OpenPoint
 from .roots import check_endpoint_scan, check_signatures, parse_roots
 from .trust_bundle import Destination, TrustBundle
 
@@ -87,18 +87,13 @@ def publish_roots(
     if bundle.listing_problem:
         text = f"Cannot check the ConfigMaps {configmaps.name} of other namespaces. {bundle.listing_problem}"
         task.report(Note(text))
-    if plan.with_removed_root:
+    if plan.unselected:
         text = (
-            f"The ConfigMap {configmaps.name} still has a removed root in these namespaces, which no longer match "
-            f"namespace_selector: {', '.join(plan.with_removed_root)}."
-        )
-        task.report(OpenPoint(text, Fix("Restore their labels and run this again, or delete those ConfigMaps.")))
-    if others := [one for one in plan.unselected if one not in plan.with_removed_root]:
-        text = (
-            f"These namespaces no longer match namespace_selector: {', '.join(others)}. Their ConfigMap "
+            f"These namespaces no longer match namespace_selector: {', '.join(plan.unselected)}. Their ConfigMap "
             f"{configmaps.name} is no longer updated. If pods still mount it, restore the labels."
         )
-        task.report(Note(text))
+        harm = f"It still has a removed root in {', '.join(plan.with_removed_root)}, so update or delete it there."
+        task.report(OpenPoint(f"{text} {harm}") if plan.with_removed_root else Note(text))
     to_remove = [root for root in listed if not root.present and root.fingerprint in plan.trusted]
     check_endpoint_scan(to_remove, endpoint_scan, endpoint_scan_max_age, now, listed)
     bundle.apply(plan, dry_run=True)

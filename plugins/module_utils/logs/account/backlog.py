@@ -110,13 +110,8 @@ class Backlog:
 
     def _describe_output(self, alias: str, metrics: Optional[Mapping[str, float]], young_bytes: int) -> dict[str, Any]:
         letters = glob.glob(f"{glob.escape(self.installed.storage_path)}/{dead_letters.DIRECTORY}/*{alias}*")
-        state = {
-            "has_dead_letters": bool(letters),
-            "has_recent_dead_letters": not all(map(self._was_too_old, letters)),
-            "may_wait": True,
-            "accepted": None,
-            "retries": None,
-        }
+        state = {"has_dead_letters": bool(letters), "may_wait": True, "accepted": None, "retries": None}
+        state["has_recent_dead_letters"] = not all(map(self._was_too_old, letters))
         if metrics is None:
             return state
         limit = parse_size(self.installed.outputs[alias].get("storage.total_limit_size")) or 0

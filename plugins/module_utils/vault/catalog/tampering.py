@@ -38,10 +38,8 @@ def fetch_despite_tampering(stores: Sequence[Store], fetch_from: Fetch) -> Fetch
     found = fetch_from([*stores, *earlier])
     found.is_earlier_version = found.copy.store in earlier
     if found.is_earlier_version and _may_be_pruned(found, stores):
-        found.doubts.append(
-            f"{found.copy.entry.name} was deleted from {found.copy.store.label}, as the retention does with older "
-            "snapshots. This run uses an earlier version of it."
-        )
+        name = found.copy.entry.name
+        found.doubts.append(f"{name} was deleted, probably by the retention. This run uses an earlier version of it.")
     elif found.is_earlier_version:
         found.tampering = (
             f"The store {found.copy.store.label} was tampered with: {found.copy.entry.name} was deleted or "
