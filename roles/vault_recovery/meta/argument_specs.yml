@@ -148,7 +148,7 @@ argument_specs:
       vault_recovery_generate_root_enabled:
         description: >-
           Whether you have allowed the nodes to generate a root token from key shares. Vault 2, and OpenBao since 2.5.3, refuse that by
-          default. Remove the nodes' setting after the recovery.
+          default.
         type: bool
         default: false
       vault_recovery_target_token:

@@ -23,7 +23,7 @@ ATTEMPT = "sys/generate-root/attempt"
 REMEDY = (
     "Set vault_recovery_auth to log in instead, or enable root token generation on every node and restart Vault. "
     "To enable it, set disable_unauthed_generate_root_endpoints = false in OpenBao's listener, or "
-    'enable_unauthenticated_access = ["generate-root"] in Vault 2. Remove that setting after the recovery.'
+    'enable_unauthenticated_access = ["generate-root"] in Vault 2.'
 )
 
 TARGET_REMEDY = (

@@ -104,7 +104,8 @@ def postcheck(context: Context) -> None:
     findings = context.journal.get(Findings)
     found = _check_dependencies(context)
     found["unchecked"] = [*findings.unchecked, *found["unchecked"]]
-    context.record("Check the dependencies", {"postcheck": found})
+    generate_root_enabled = context.settings.generate_root_enabled
+    context.record("Check the dependencies", {"generate_root_enabled": generate_root_enabled, "postcheck": found})
     unreadable = [str(secret["problem"]) for secret in context.state["secrets"] if not secret["readable"]]
     if unreadable:
         problems = " ".join([*unreadable, *found["problems"]])

@@ -161,7 +161,7 @@ class State(TypedDict, total=False):
     secrets: list[dict[str, Any]]
     readable_at: str | None
     dynamic_canaries: list[str]
-    generate_root_enabled: bool  # Only the journals of earlier releases have it.
+    generate_root_enabled: bool
     postcheck: PostcheckResult | None
     redundant: bool | None
     backups: Backups | None

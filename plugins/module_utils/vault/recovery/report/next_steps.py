@@ -137,6 +137,8 @@ def iter_duties(journal: Mapping[str, Any]) -> Iterator[Fix]:
     if not rebuild.get("has_certificate_problem"):
         yield from _iter_certificate_steps(rebuild)
     yield from (Fix(**fields) for fields in postcheck.get("fixes", ()))
+    if journal.get("generate_root_enabled"):
+        yield Fix("Remove the setting that allows unauthenticated root token generation, and restart Vault.")
     if snapshot.get("escrow"):
         yield Fix(
             "The cluster has a Shamir seal now, and needs the recovery key shares at every restart. To return to a "
