@@ -10,18 +10,24 @@ import json
 import os
 import re
 from contextlib import ExitStack
+from dataclasses import replace
 
 import pytest
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation import (
+    addresses,
     baseline,
     finishing,
     intermediates,
     planning,
     signing,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.family import parse, split_pems
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.family import (
+    is_crl_of,
+    parse,
+    split_pems,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.run import Run
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.settings import HostSettings
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.state import Host
@@ -62,7 +68,7 @@ class Ca:
         self.write("pki_int/issuer/default", issuer_name="sub")
         self.write("pki_int/roles/servers", allow_any_name=True, key_type="ec", ttl="24h", issuer_ref="sub")
 
-    def write(self, path, **body):
+    def write(self, path, /, **body):
         return self.client.request("POST", path, json=body).get("data")
 
     def issue(self, name, ttl="24h"):
@@ -159,6 +165,96 @@ def test_certificates_keep_their_addresses_and_the_comparison_sees_a_lost_one(ca
     pki.patch(f"issuer/{new_id}", ocsp_servers=[])
     (lost,) = baseline.list_lost(run.checks, baseline.observe(run))
     assert "OCSP" in lost
+
+
+def list_risks(run):
+    try:
+        planning.plan(run)
+    except RiskError as error:
+        return [risk.name for risk in error.risks]
+    return []
+
+
+def read_crl_address(certificate):
+    points = parse(certificate).extensions.get_extension_for_class(x509.CRLDistributionPoints).value
+    return points[0].full_name[0].value
+
+
+def test_an_address_of_the_default_issuer_is_a_risk_until_the_certificates_have_their_own(ca, tmp_path):
+    def start():
+        return ca.open(tmp_path, replace_intermediates=True, leave_out=["certificate:*"])
+
+    mount = f"{ca.cluster.addresses[0]}/v1/pki_int"
+    ca.write("pki_int/config/urls", crl_distribution_points=f"{mount}/crl", issuing_certificates=f"{mount}/ca")
+    first = ca.issue("web")
+    assert list_risks(start()) == ["default_issuer_url:pki_int/sub"]
+    assert len(VaultPki(ca.client.request, "pki_root").issuers()) == 1
+
+    ca.write("pki_int/config/cluster", path=mount)
+    in_guide = dict(re.findall(r"(\w+)='({{cluster_path}}.*?)'", (ROOT / GUIDE).read_text()))
+    ca.write("pki_int/config/urls", enable_templating=True, **in_guide)
+    assert list_risks(start()) == ["default_issuer_url:pki_int/sub"]
+    old = ca.issue("web")
+    ca.write("pki_int/revoke", serial_number=first["serial_number"])
+    run = start()
+    assert list_risks(run) == []
+    signing.activate(run)
+    assert ca.read_signing_root() == "CN=root-2"
+    for issued in (old, ca.issue("web")):
+        path = read_crl_address(issued["certificate"]).partition("/v1/")[2].removesuffix("/der")
+        assert is_crl_of(ca.client.request("GET", path)["data"]["crl"], issued["issuing_ca"])
+
+
+def test_an_outside_address_is_a_risk_until_the_successor_gets_another_one(ca, tmp_path):
+    def start():
+        return ca.open(tmp_path, replace_intermediates=True, leave_out=["certificate:*"])
+
+    pki, address = VaultPki(ca.client.request, "pki_int"), "http://crl.test/%s.crl"
+    pki.patch("issuer/sub", crl_distribution_points=address % "sub")
+    ca.issue("web")
+    assert list_risks(start()) == ["shared_issuer_url:pki_int/sub"]
+    pki.patch("issuer/sub", crl_distribution_points=address % pki.default_issuer_id())
+    run = start()
+    assert list_risks(run) == []
+    signing.activate(run)
+    assert read_crl_address(ca.issue("web")["certificate"]) == address % pki.default_issuer_id()
+    assert addresses.list_unserved(run.rotation, run.vault, run.read_cas()) == [address % pki.default_issuer_id()]
+
+
+@pytest.mark.parametrize(("key_type", "of_root"), [("ec", "ECDSAWithSHA512"), ("rsa", "SHA256WithRSA")])
+def test_a_successor_keeps_the_usages_and_the_algorithm_that_its_key_allows(ca, tmp_path, key_type, of_root):
+    roots, pki = (VaultPki(ca.client.request, mount) for mount in ("pki_root", "pki_int"))
+    usage = ("crl-signing", "issuing-certificates", "read-only")
+    pki.patch("issuer/sub", revocation_signature_algorithm="ECDSAWithSHA384", usage=usage)
+    roots.patch("issuer/root-1", revocation_signature_algorithm="ECDSAWithSHA512")
+    run = ca.open(tmp_path, replace_intermediates=True)
+    run.rotation.settings = replace(run.rotation.settings, key_type=key_type)
+    assert [planning.plan(run), planning.plan(run)] == [True, False]
+    signing.activate(run)
+    new = pki.issuer("default")
+    assert (new.name != "sub", new.crl_algorithm, tuple(sorted(new.usage))) == (True, "ECDSAWithSHA384", usage)
+    assert roots.issuer("root-2").crl_algorithm == of_root
+
+
+def test_a_successor_keeps_the_key_usage(ca, tmp_path):
+    def can_sign(certificate):
+        return parse(certificate).extensions.get_extension_for_class(x509.KeyUsage).value.digital_signature
+
+    csr = ca.write("pki_int/intermediate/generate/internal", common_name="signer", key_type="ec")["csr"]
+    options = {"common_name": "signer", "ttl": "500h", "key_usage": "DigitalSignature"}
+    old = ca.write("pki_root/root/sign-intermediate", csr=csr, **options)["certificate"]
+    (issuer,) = ca.write("pki_int/intermediate/set-signed", certificate=old)["imported_issuers"]
+    ca.write("pki_int/config/issuers", default=issuer)
+    run = ca.open(tmp_path, replace_intermediates=True)
+    planning.plan(run)
+    pairs = intermediates.list_replaced(run.rotation, run.read_cas())
+    assert [can_sign(new.certificate) for _old, new in pairs] == [can_sign(one.certificate) for one, _new in pairs]
+    assert len(pairs) == 2
+
+
+def test_a_stop_names_the_root_that_the_run_has_created(ca, tmp_path):
+    with pytest.raises(RiskError, match="only prepared root-2 in Vault"):
+        planning.plan(ca.open(tmp_path))
 
 
 def test_a_role_that_stores_no_certificate_is_an_open_user(ca, tmp_path):

@@ -81,7 +81,7 @@ def test_a_broken_renewal_is_undone_within_seconds(record):
 @estates()
 def test_only_a_broken_renewal_stops_a_run_after_the_new_root_signs(record):
     for run in record.replacement.runs + record.retirement.runs:
-        assert run.rc == 0 or run.blames_renewal or not run.has_changed_signer, run.output
+        assert run.is_complete or run.blames_renewal or not run.has_changed_signer, run.output
 
 
 @each_stage
@@ -124,3 +124,9 @@ def test_no_host_trusts_the_retired_root(record):
 @estates(lambda plan: plan.has_agents)
 def test_our_own_parts_still_work(record, stage, part):
     assert get_completed(record, stage).agent_problems[part] == ""
+
+
+@each_stage
+@estates()
+def test_only_an_estate_with_a_kit_ends_with_an_open_point(record, stage):
+    assert (get_completed(record, stage).runs[-1].rc != 0) == record.plan.has_agents

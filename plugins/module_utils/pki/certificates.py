@@ -13,7 +13,7 @@ try:
     from cryptography import x509
     from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
     from cryptography.hazmat.primitives import hashes, serialization
-    from cryptography.hazmat.primitives.asymmetric import ec
+    from cryptography.hazmat.primitives.asymmetric import ec, rsa
     from cryptography.x509.oid import NameOID
 except ImportError as error:
     CRYPTOGRAPHY_IMPORT_ERROR: Optional[ImportError] = error
@@ -91,6 +91,18 @@ def read_extensions(pem: str, source: str) -> x509.Extensions:
         return certificate.extensions
     except Exception as error:
         raise CaError(f"{source} returned a certificate with an invalid extension: {error}.") from error
+
+
+def copy_key_usage(pem: str) -> dict[str, list[str]]:
+    """Return the parameter with which Vault gives a new CA the key usage of this one. Raises CaError."""
+    usage = read_extension(pem, x509.KeyUsage, "The CA")
+    return {"key_usage": ["DigitalSignature", "CertSign", "CRLSign"]} if usage and usage.digital_signature else {}
+
+
+def fits_key(algorithm: str, pem: str) -> bool:
+    """Return whether a certificate's key can sign with an algorithm, such as ``ECDSAWithSHA384``. Raises CaError."""
+    key = parse_certificate(pem, "The CA").public_key()
+    return isinstance(key, rsa.RSAPublicKey if "RSA" in algorithm else ec.EllipticCurvePublicKey)
 
 
 def is_signed_by(pem: str, issuer_pem: str) -> bool:

@@ -22,7 +22,15 @@ from ..base.untrusted import DataError, check_types
 from ..vault_api.cli import format_command
 from ..vault_api.listing import list_entries
 from .authority import NewRoot
-from .certificates import describe_issuer, describe_missing, is_signed_by, parse_certificate, total_lifetime
+from .certificates import (
+    copy_key_usage,
+    describe_issuer,
+    describe_missing,
+    fits_key,
+    is_signed_by,
+    parse_certificate,
+    total_lifetime,
+)
 from .limits import Limits, format_limits, read_limits, require_limits, to_parameters
 
 ROOT_KEY_BITS = {"rsa": 4096, "ec": 384}
@@ -31,6 +39,8 @@ ROOT_KEY_BITS = {"rsa": 4096, "ec": 384}
 _ISSUING = "issuing-certificates"
 _URL_SETTINGS = ("issuing_certificates", "crl_distribution_points", "delta_crl_distribution_points", "ocsp_servers")
 _TEMPLATING, _BEHAVIOR = "enable_aia_url_templating", "leaf_not_after_behavior"
+_CRL_ALGORITHM = "revocation_signature_algorithm"
+_REVOKING = {"crl-signing", "ocsp-signing"}
 
 _BASIC_LIMITS = {"max_path_length", "permitted_dns_domains"}
 """The limits that every version of Vault and OpenBao can give a root."""
@@ -38,7 +48,7 @@ _BASIC_LIMITS = {"max_path_length", "permitted_dns_domains"}
 _FIELDS = {
     **dict.fromkeys(("issuer_id", "issuer_name", "issuer_ref", "key_id", "default", "certificate", "issuing_ca"), str),
     **dict.fromkeys(("revoked", "default_follows_latest_issuer"), bool),
-    "usage": str,
+    **dict.fromkeys(("usage", _CRL_ALGORITHM), str),
     "keys": [str],
     "ca_chain": [str],
 }
@@ -60,6 +70,7 @@ class Issuer:
         revoked: whether the issuer is revoked.
         usage: the operations that Vault allows for the issuer.
         settings: those that shape its certificates, and differ from those of a new issuer.
+        crl_algorithm: the signature algorithm of its CRLs, or empty for that of its key.
     """
 
     id: str
@@ -69,6 +80,7 @@ class Issuer:
     revoked: bool
     usage: tuple[str, ...]
     settings: Mapping[str, Any] = field(default_factory=dict, hash=False)
+    crl_algorithm: str = ""
 
     @property
     def can_issue(self) -> bool:
@@ -76,9 +88,23 @@ class Issuer:
         return bool(self.key_id) and not self.revoked and _ISSUING in self.usage
 
     @property
-    def urls(self) -> list[str]:
-        """Its own addresses for CRLs, OCSP and its certificate."""
-        return [url for urls in _select_urls(self.settings).values() for url in urls]
+    def urls(self) -> dict[str, list[str]]:
+        """Its own addresses for CRLs, OCSP and its certificate, by the names of their settings."""
+        return _select_urls(self.settings)
+
+    @property
+    def has_chosen_algorithm(self) -> bool:
+        """Whether an operator has set `crl_algorithm`. Vault gives a new root the algorithm of its certificate."""
+        if "SHA" not in self.crl_algorithm:
+            return False
+        if "PSS" in self.crl_algorithm or not is_signed_by(self.certificate, self.certificate):
+            return True
+        own_hash = parse_certificate(self.certificate, "The CA").signature_hash_algorithm
+        return own_hash is None or own_hash.name.upper() not in self.crl_algorithm
+
+    def is_named_in(self, url: str) -> bool:
+        """Return whether an address is for this issuer alone, so that its successor gets another one."""
+        return "{{issuer_id}}" in url or self.id in url or f"/issuer/{self.name}/" in url
 
     def is_renewed(self, issuers: Iterable[Issuer]) -> bool:
         """Return whether this is a root, and another root with the same key and subject issues certificates."""
@@ -136,6 +162,7 @@ class VaultPki:
             revoked=bool(data.get("revoked")),
             usage=tuple((data.get("usage") or _ISSUING).split(",")),
             settings=_list_settings(data),
+            crl_algorithm=data.get(_CRL_ALGORITHM) or "",
         )
 
     def issuers(self) -> list[Issuer]:
@@ -202,7 +229,7 @@ class VaultPki:
             self._require_lifetime(root)
             if dry_run:
                 return None, True
-            root_issuer, created = self._generate_root(root, limits), True
+            root_issuer, created = self._generate_root(root, limits, old_root), True
         if old_root:
             advice = (
                 f"{root.name} {'was created' if created else 'exists'} in {self.mount}, but hosts must not trust it. "
@@ -240,9 +267,19 @@ class VaultPki:
             changes = {**wanted, _TEMPLATING: _TEMPLATING in old_source or _TEMPLATING in new.settings}
         if _BEHAVIOR in old.settings and _BEHAVIOR not in new.settings:
             changes[_BEHAVIOR] = old.settings[_BEHAVIOR]
+        lacks_algorithm = not new.has_chosen_algorithm and new.crl_algorithm != old.crl_algorithm
+        if old.has_chosen_algorithm and lacks_algorithm and fits_key(old.crl_algorithm, new.certificate):
+            changes[_CRL_ALGORITHM] = old.crl_algorithm
+        # An issuer that no longer issues may have lost further usages for that reason.
+        if old.can_issue and (forbidden := _REVOKING.intersection(new.usage).difference(old.usage)):
+            changes["usage"] = [usage for usage in new.usage if usage not in forbidden]
         if changes and not dry_run:
             self.patch(f"issuer/{new.id}", **changes)
         return bool(changes)
+
+    def read_urls(self, issuer: Issuer) -> dict[str, list[str]]:
+        """Return the addresses that an issuer writes into its certificates, by the names of their settings."""
+        return issuer.urls or _select_urls(self._read_mount_urls())
 
     def _read_mount_urls(self) -> dict[str, Any]:
         try:
@@ -292,7 +329,7 @@ class VaultPki:
         if config.get("default") and config.get("default_follows_latest_issuer"):
             self._call("POST", "config/issuers", _build_default_config(config["default"]))
 
-    def _generate_root(self, root: NewRoot, limits: Limits) -> Issuer:
+    def _generate_root(self, root: NewRoot, limits: Limits, old_root: str) -> Issuer:
         self.keep_default()
         body: dict[str, Any] = {"issuer_name": root.name, "key_name": root.name, "common_name": root.common_name}
         body.update(
@@ -304,6 +341,7 @@ class VaultPki:
         )
         body.update(root.subject or {})
         body.update(to_parameters(limits))
+        body.update(copy_key_usage(old_root) if old_root else {})
         if limits:
             # Vault would make the common name an alternative name, which the name constraints may not permit.
             body["exclude_cn_from_sans"] = True

@@ -382,6 +382,18 @@ BY_JOB = {
             subject="USER",
         ),
         Kind(
+            "default_issuer_url",
+            "Old certificates lose their CRL and their issuer, because their address follows the default issuer.",
+            "Give each issuer its own addresses, and reissue the certificates, as docs/guides/pki.md describes.",
+            subject="MOUNT/ISSUER",
+        ),
+        Kind(
+            "shared_issuer_url",
+            "The old and the new CA share an address outside of Vault, which can serve only one of them.",
+            "Give each issuer its own addresses, as docs/guides/pki.md describes.",
+            subject="MOUNT/ISSUER",
+        ),
+        Kind(
             "stale_clients",
             "A service is older than its roots, so new certificates can cut it off.",
             "Restart it, and run the playbook again.",

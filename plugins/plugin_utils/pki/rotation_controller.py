@@ -28,7 +28,7 @@ from ...module_utils.pki.users.handshake import Connect
 from ...module_utils.report.model import Report
 from ...module_utils.report.risks import Consent
 from ...module_utils.report.terminal import render_brief
-from ...module_utils.vault.kit.directory import record_ca_files
+from ...module_utils.vault.kit.directory import UNPUBLISHED, read_marker, record_ca_files
 from ..ansible_core import to_plain
 from ..inputs.ssh_hosts import route_to_listener
 from ..run_state import show_lines
@@ -189,7 +189,7 @@ class ControllerSteps:
         users = run.find_users(cas)[0]
         finishing.require_moved(users)
         if not rotation.retires:
-            return {**_conclude(run, users, findings), "is_retired": False, "plays": {}}
+            return {**self._conclude(run, users, findings), "is_retired": False, "plays": {}}
         finishing.require_unneeded(run, users)
         is_changed = finishing.retire(run, cas)
         # The old root may have signed until now.
@@ -213,8 +213,9 @@ class ControllerSteps:
         self._record_kit(run)
         baseline.require_kept(run, self._load_checks(), (), with_old=False)
         users = list_users(self._rotation, run.places, [], Issued({}, 0))
-        return {**_conclude(run, users, findings), "changed": is_changed}
+        return {**self._conclude(run, users, findings), "changed": is_changed}
 
-
-def _conclude(run: Run, users: list[User], findings: list[Finding]) -> Result:
-    return reports.conclude(build_result(run, Evidence(users, findings)), render=render_brief)
+    def _conclude(self, run: Run, users: list[User], findings: list[Finding]) -> Result:
+        has_kit = any(file.is_ours for file in run.controller.found.files)
+        evidence = Evidence(users, findings, has_kit and UNPUBLISHED in read_marker(self._kit))
+        return reports.conclude(build_result(run, evidence), render=render_brief)

@@ -34,6 +34,13 @@ class Run:
     lost: list[Loss]
 
     @property
+    def is_complete(self):
+        """A rotation cannot publish the kit's new CAs, so that alone may stay open."""
+        text = " ".join(self.output.split())
+        asks_for_kit = "The copies of the recovery kit have the previous CAs" in text
+        return self.rc == 0 or (asks_for_kit and bool(re.search(r"(ROTATED|RECOVERED)\. 1 open point\.", text)))
+
+    @property
     def blames_renewal(self):
         return self.rc != 0 and bool(re.search(r"renewal install|chain the renewal", " ".join(self.output.split())))
 
@@ -58,7 +65,7 @@ class Stage:
 
     @property
     def is_complete(self):
-        return bool(self.runs) and self.runs[-1].rc == 0
+        return bool(self.runs) and self.runs[-1].is_complete
 
 
 @dataclass(frozen=True)

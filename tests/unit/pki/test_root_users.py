@@ -250,6 +250,32 @@ def test_an_open_user_needs_a_decision(start, settings, answers, goes_on):
     assert run.rotation.settings.files == (["/a.pem"] if answers == ["yes"] else [])
 
 
+def test_an_accepted_file_that_lacks_the_new_root_does_not_permit_the_retirement(start):
+    found, accept = host(file("/kubeconfig", OLD, is_appendable=False)), "open_users:web-1:/kubeconfig"
+    run = start(found, accept=accept)
+    planning.plan(run)
+    report = result.build_result(run, result.Evidence(list_host_users(run.rotation, found), []))
+    assert "/kubeconfig" not in str(report)
+    with pytest.raises(CaError, match=r"Cannot retire old.*web-1:/kubeconfig"):
+        planning.plan(start(found, accept=accept, retire="old"))
+
+
+@pytest.mark.parametrize(
+    ("service", "settings", "has_unpublished_cas", "is_open"),
+    [
+        ("vault.service", {}, True, True),
+        ("vault.service", {}, False, False),
+        ("vault.service", {"retire": "old"}, False, True),
+        ("nginx.service", {"retire": "old"}, False, False),
+    ],
+)
+def test_an_outdated_kit_is_an_open_point(start, service, settings, has_unpublished_cas, is_open):
+    found = host(file("/clients.pem", OLD, NEW, services=[service]), file("/agent.pem", OTHER, is_ours=True))
+    run = start(found, files=["/clients.pem"], **settings)
+    report = result.build_result(run, result.Evidence([], [], has_unpublished_cas))
+    assert ["protect_vault" in str(point) for point in judge(report).open_points] == [True] * is_open
+
+
 def test_a_recovery_finds_the_lost_root(start):
     system = file(SYSTEM, OLD, OTHER, is_system=True)
     run = start(host(system, listeners=[listener(LEAF, SUB)]), root=None, is_recovery=True)

@@ -157,9 +157,11 @@ def encode(text):
     return base64.b64encode(text.encode()).decode()
 
 
+@pytest.mark.parametrize("comment", ["", "# Root\n", "# Roots\n", "# My root\n\n\n"])
 @pytest.mark.parametrize("width", [None, 64, 76])
-def test_a_kubeconfig_trusts_its_root_whoever_has_issued_its_client(width):
-    root = encode(OLD) if width is None else "|\n" + textwrap.indent(textwrap.fill(encode(OLD), width), " " * 6)
+def test_a_kubeconfig_trusts_its_root_whoever_has_issued_its_client(width, comment):
+    bundle = encode(comment + OLD)
+    root = bundle if width is None else "|\n" + textwrap.indent(textwrap.fill(bundle, width), " " * 6)
     key = encode("-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n")
     text = f"- cluster:\n    certificate-authority-data: {root}\n    server: x\n- user:\n    client-key-data: {key}\n"
     file = files.describe("/root/.kube/config", text.encode())
@@ -167,11 +169,22 @@ def test_a_kubeconfig_trusts_its_root_whoever_has_issued_its_client(width):
     assert (file.certificates, ca_files.files, ca_files.can_follow(file)) == ([OLD], [file], False)
 
 
+@pytest.mark.parametrize("form", ['{"ca": "x\\n%s"}', "certificateAuthorityData2\n%s\nend\n", "data:;base64,%s"])
+def test_other_words_next_to_base64_do_not_hide_a_root(form):
+    assert files.describe("/a", (form % encode(OLD)).encode()).certificates == [OLD]
+
+
+def test_a_java_keystore_in_base64_is_read():
+    assert files.describe("/a", b"trust: " + base64.b64encode(keystore(to_der(OLD)))).certificates == [OLD]
+
+
+@pytest.mark.parametrize("is_encoded", [False, True])
 @pytest.mark.parametrize("password", [b"changeit", None])
-def test_a_pkcs12_file_is_read_or_is_an_open_user(tmp_path, password):
+def test_a_pkcs12_file_is_read_or_is_an_open_user(tmp_path, password, is_encoded):
     encryption = serialization.BestAvailableEncryption(password) if password else serialization.NoEncryption()
     root = x509.load_pem_x509_certificate(OLD.encode())
-    (tmp_path / "trust.jks").write_bytes(pkcs12.serialize_key_and_certificates(None, None, None, [root], encryption))
+    store = pkcs12.serialize_key_and_certificates(None, None, None, [root], encryption)
+    (tmp_path / "trust.jks").write_bytes(b"data:\n  trust.p12: " + base64.b64encode(store) if is_encoded else store)
     found = search.search(search.Request([str(tmp_path)], [], [], NO_PORTS), None, Proc(str(tmp_path)), None)
     users = list_host_users(make_rotation(OLD_PAIR), Host("web", HostSettings(), found))
     of_file = [(user.kind, user.handling) for user in users if user.subject == str(tmp_path / "trust.jks")]

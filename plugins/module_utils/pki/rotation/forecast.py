@@ -44,7 +44,7 @@ class Forecast:
             self._require_permission(f"{self._pki.mount}/root/rotate/internal")
         if not self._is_active:
             self._require_permission(f"{self._pki.mount}/config/issuers")
-        if self._old and self._old.settings and not self._new:
+        if self._old and (self._old.settings or self._old.has_chosen_algorithm) and not self._new:
             self._require_permission(f"{self._pki.mount}/issuer/{self._settings.new}", "patch")
         has_tasks = self._rotation.changes_issuers
         if has_tasks and not dry_run:

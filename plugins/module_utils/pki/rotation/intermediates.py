@@ -12,7 +12,7 @@ from typing import Any
 
 from ...base.errors import CaError
 from ...vault_api.survey import Survey
-from ..certificates import is_signed_by, total_lifetime
+from ..certificates import copy_key_usage, is_signed_by, total_lifetime
 from ..dependents import find_below
 from ..limits import read_limits, require_limits, to_parameters
 from .family import Family, is_root, parse
@@ -125,7 +125,7 @@ def _create(vault: VaultCas, old: Ca, parent: Ca, rotation: Rotation) -> None:
         subject = {**read_parts(old.certificate), "common_name": common_name, "exclude_cn_from_sans": True}
         request = write(f"{old.mount}/issuers/generate/intermediate/existing", key_ref=key_id, **subject)["csr"]
         path = f"{parent.path}/sign-intermediate"
-        limits = to_parameters(read_limits(old.certificate))
+        limits = to_parameters(read_limits(old.certificate)) | copy_key_usage(old.certificate)
         signed = write(path, csr=request, ttl=_choose_ttl(old, parent), **subject, **limits)
         advice = f"Vault cannot copy them, so replace {old.label} in ca_rotation_activate_tasks. No host was changed."
         require_limits(old.certificate, signed["certificate"], advice)

@@ -38,10 +38,12 @@ class Issued(NamedTuple):
     Attributes:
         expiry_by_name: the end of the last certificate with each name.
         renewed: the number of those that are left out, because a newer certificate has the same names.
+        certificates: those that are not left out.
     """
 
     expiry_by_name: dict[str, datetime]
     renewed: int
+    certificates: Sequence[str] = ()
 
 
 def find_issued(vault: VaultCas, cas: Sequence[Ca], family: Family, shown: Collection[str]) -> Issued:
@@ -52,7 +54,7 @@ def find_issued(vault: VaultCas, cas: Sequence[Ca], family: Family, shown: Colle
         start = parse(pem).not_valid_before_utc
         newest[_list_names(pem)] = max(start, newest.get(_list_names(pem), start))
     expiry_by_name: dict[str, datetime] = {}
-    renewed = 0
+    renewed, certificates = 0, []
     for pem in filter(family.is_old, stored.difference(shown, (ca.certificate for ca in cas))):
         certificate, names = parse(pem), _list_names(pem)
         end = certificate.not_valid_after_utc
@@ -63,7 +65,8 @@ def find_issued(vault: VaultCas, cas: Sequence[Ca], family: Family, shown: Colle
         else:
             name = names[0] if names else f"{certificate.serial_number:x}"
             expiry_by_name[name] = max(end, expiry_by_name.get(name, end))
-    return Issued(dict(sorted(expiry_by_name.items())), renewed)
+            certificates.append(pem)
+    return Issued(dict(sorted(expiry_by_name.items())), renewed, certificates)
 
 
 def _list_names(pem: str) -> tuple[str, ...]:

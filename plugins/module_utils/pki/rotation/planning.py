@@ -15,7 +15,7 @@ from ...base.errors import CaError
 from ...base.text import count, join_names
 from ...report.model import Fix
 from ...report.risks import Risk, confirm
-from . import baseline, detector, finishing, intermediates, roots, servers
+from . import addresses, baseline, detector, finishing, intermediates, roots, servers
 from .ca_files import CaFiles, Keeper
 from .family import parse, split_pems
 from .forecast import Forecast
@@ -91,17 +91,22 @@ def plan(run: Run) -> bool:
     _forecast(run, cas)
     is_changed = False
     if run.vault and not (rotation.is_recovery or rotation.is_old_lost):
+        # The new CAs inherit the addresses, so the operator must be able to change them first.
+        certificates = run.shown.union(issued.certificates, *chains)
+        run.consent.require(*addresses.iter_risks(rotation, run.vault, cas, certificates))
         is_changed = roots.create_new(rotation, run.vault, check_mode=run.check_mode)
     if rotation.new_root:
         roots.check_roots(rotation)
         roots.check_lifetime(rotation, chains)
         roots.keep_roots(rotation)
         _note_progress(run, users)
+    state = f"It has only prepared {rotation.settings.new} in Vault, which does not sign yet." if is_changed else ""
     # The operator can restart a client only after its host has the new root.
-    _decide(run, [user for user in users if user.handling is Handling.OPEN and user.remedy is not Remedy.OWN_RESTART])
+    pending = [user for user in users if user.handling is Handling.OPEN and user.remedy is not Remedy.OWN_RESTART]
+    _decide(run, pending, state)
     if gaps := run.logins.found.gaps:
         text = f"A login that trusts the old root would refuse the new certificates. {' '.join(gaps.values())}"
-        run.consent.require(Risk("unseen_logins", text))
+        run.require([Risk("unseen_logins", text)], state)
     if run.check_mode:
         if rotation.is_retiring:
             finishing.require_unneeded(run, users)
@@ -159,8 +164,8 @@ def _note_progress(run: Run, users: Sequence[User]) -> None:
     rotation.is_retiring = rotation.retires and (rotation.is_old_retired or not is_served)
 
 
-def _decide(run: Run, pending: list[User]) -> None:
-    """Ask about the open users, and add the answers to the settings. Raises RiskError if some stay open."""
+def _decide(run: Run, pending: list[User], state: str) -> None:
+    """Ask about the open users, and add the answers to the settings. Raises CustodesError if some stay open."""
     settings = run.rotation.settings
     offered = [user for user in pending if user.remedy in _OFFERS]
     if offered and not run.check_mode and confirm(run.consent.ask, f"This run can {_describe_offer(offered)}."):
@@ -176,12 +181,19 @@ def _decide(run: Run, pending: list[User]) -> None:
         pending = [user for user in pending if user not in offered]
     if not pending:
         return
+    if run.rotation.retires and (failing := [user for user in pending if user.lacks_new_root]):
+        raise CaError(
+            f"Cannot retire {run.rotation.old_name}: these users lack the new root, and would reject every "
+            f"certificate: {describe_users(failing)}. {roots.UNCHANGED} No accepted risk covers that. Follow the next "
+            "steps above, and run the playbook again."
+        )
     text = f"The run does not handle these open users of the old root, which may then fail: {describe_users(pending)}."
     advice = "Follow the next steps above, with the settings in group_vars/all, and run the playbook again."
     if run.rotation.is_recovery:
         advice += " The rebuilt CA already signs, so pause automatic renewals."
-    run.consent.require(*(Risk(f"open_users:{user.place}:{user.subject}", text, Fix(advice)) for user in pending))
-    run.rotation.settings = replace(settings, leave_out=settings.leave_out + name_users(pending))
+    run.require((Risk(f"open_users:{user.place}:{user.subject}", text, Fix(advice)) for user in pending), state)
+    run.rotation.accepted = name_users(pending)
+    run.rotation.settings = replace(settings, leave_out=settings.leave_out + run.rotation.accepted)
 
 
 def _describe_offer(offered: Sequence[User]) -> str:

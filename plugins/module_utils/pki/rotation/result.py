@@ -13,7 +13,7 @@ from typing import NamedTuple
 from ...base.text import count, join_names
 from ...report.commands import format_playbooks
 from ...report.model import Fact, Fix, Level, Note, OpenPoint, Remark, Report, Verdict
-from . import intermediates, verifiers
+from . import addresses, verifiers
 from .ca_files import CaFiles, Keeper
 from .family import Family, list_shown
 from .run import Run
@@ -21,7 +21,7 @@ from .settings import HostSettings, Settings
 from .signing import TEST_YOURSELF, describe
 from .state import is_matched
 from .user_report import describe_users
-from .users import Handling, Kind, User
+from .users import Handling, Kind, User, is_vault
 
 _HOLDERS = (Kind.CERTIFICATE, Kind.LISTENER, Kind.ISSUED)
 
@@ -31,10 +31,12 @@ class Evidence(NamedTuple):
 
     Attributes:
         users: those that the last search has found.
+        has_unpublished_cas: whether the kit on the controller has CA files that its copies lack.
     """
 
     users: Sequence[User]
     findings: Sequence[verifiers.Finding]
+    has_unpublished_cas: bool = False
 
 
 def build_result(run: Run, evidence: Evidence) -> Report:
@@ -69,6 +71,19 @@ def _iter_open_points(run: Run, evidence: Evidence) -> Iterator[Remark]:
     if rotation.retires and (kept := _list_files(run, (Keeper.ALREADY_DONE, Keeper.NOBODY))):
         remove = Fix("Remove those entries, or add the files to ca_rotation_leave_out.")
         yield OpenPoint(f"These files still have the old root or its CRLs: {join_names(kept, 10)}.", remove)
+    if _is_kit_outdated(run, evidence):
+        text = "The copies of the recovery kit have the previous CAs, which a recovery would put on the servers."
+        yield OpenPoint(text, Fix("Run protect_vault now."))
+
+
+def _is_kit_outdated(run: Run, evidence: Evidence) -> bool:
+    """The kit also saves a server's own files, such as its client CAs. An agent shows that a kit exists elsewhere."""
+    for host in run.hosts if run.rotation.retires else ():
+        changed = CaFiles(run.rotation, host).select(Keeper.THIS_RUN, Keeper.TRUST_ROLE)
+        has_kit = any(file.is_ours for file in (*run.controller.found.files, *host.found.files))
+        if has_kit and any(is_vault(service) for file in changed for service in file.services):
+            return True
+    return evidence.has_unpublished_cas
 
 
 def _list_unused_entries(run: Run) -> list[str]:
@@ -93,7 +108,7 @@ def _iter_notes(run: Run, evidence: Evidence) -> Iterator[Remark]:
         yield Note(f"These certificates are from the retired root: {describe_users(holders)}.")
     if run.rotation.retires and (kept := _list_files(run, [Keeper.LEFT_OUT])):
         yield Note(f"These files are left out, and still have the old root or its CRLs: {join_names(kept, 10)}.")
-    yield from map(Note.from_step, _iter_next_steps(run))
+    yield from map(Note.from_step, _iter_next_steps(run, evidence))
 
 
 def _describe_unproven(evidence: Evidence, *, is_open: bool) -> list[str]:
@@ -135,19 +150,23 @@ def _iter_facts(run: Run, evidence: Evidence) -> Iterator[Fact]:
         )
     else:
         yield Fact("Clients", "No server asked for a client certificate of this CA.")
-    if left_out := [user for user in evidence.users if user.handling is Handling.LEFT_OUT]:
+    others = [user for user in evidence.users if user.handling is Handling.LEFT_OUT]
+    # An accepted risk has a note of its own.
+    if left_out := [user for user in others if not is_matched(user.place, user.subject, rotation.accepted)]:
         yield Fact("Others", f"You have left out {describe_users(left_out)}.")
 
 
-def _iter_next_steps(run: Run) -> Iterator[Fix]:
+def _iter_next_steps(run: Run, evidence: Evidence) -> Iterator[Fix]:
     rotation = run.rotation
     if crl_files := _list_files(run, [Keeper.THIS_RUN], needs_crls=True):
         cas = "the new CAs" if rotation.retires else "both the old and the new CAs"
         yield Fix(f"Let the job that refreshes {join_names(crl_files, 2)} fetch the CRLs of {cas}, before they expire.")
     # The agents' files count too, because the kit may be on another machine.
-    if any(file.is_ours for host in (run.controller, *run.hosts) for file in CaFiles(rotation, host).files):
+    has_agents = any(file.is_ours for host in run.hosts for file in CaFiles(rotation, host).files)
+    has_local_kit = any(file.is_ours for file in run.controller.found.files)
+    if has_agents and not has_local_kit and not _is_kit_outdated(run, evidence):
         yield Fix("If Vault has a recovery kit, run protect_vault now. Until then, its copies keep their previous CAs.")
-    if urls := _list_outside_urls(run):
+    if run.vault and (urls := addresses.list_unserved(rotation, run.vault, run.read_cas())):
         yield Fix(f"The new certificates name {join_names(urls, 4)}. Serve the new CAs' CRLs and certificates there.")
     if rotation.retires:
         yield Fix("Replace the old root by the new root in trust_store_roots, if the inventory lists it.")
@@ -158,19 +177,14 @@ def _iter_next_steps(run: Run) -> Iterator[Fix]:
         yield Fix(advice, _format_retirement(run))
 
 
-def _list_outside_urls(run: Run) -> list[str]:
-    """Return the addresses that the new CAs have inherited, and that are not Vault's own."""
-    pairs = intermediates.list_pairs(run.rotation, run.read_cas())
-    inherited = {url for old, new in pairs for url in set(old.issuer.urls).intersection(new.issuer.urls)}
-    return sorted(url for url in inherited if "/v1/" not in url and "{{" not in url)
-
-
 def _format_retirement(run: Run) -> str:
     """The command repeats the decisions, because the operator may have typed them."""
     settings = run.rotation.settings
     names = {"ca_rotation_new": settings.new, "ca_rotation_retire": run.rotation.old_name}
     command = format_playbooks("rotate_root_ca", inventory=run.inventories, **names)
-    lists = {"files": settings.files, "restart": settings.restart, "leave_out": settings.leave_out}
+    # The acceptance of a risk does not extend to the retirement.
+    left_out = [entry for entry in settings.leave_out if entry not in run.rotation.accepted]
+    lists = {"files": settings.files, "restart": settings.restart, "leave_out": left_out}
     values = {**_find_shared_renewal(run), **lists}
     decisions = {f"ca_rotation_{name}": value for name, value in values.items() if value}
     return f"{command} -e {shlex.quote(json.dumps(decisions))}" if decisions else command

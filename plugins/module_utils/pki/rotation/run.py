@@ -11,7 +11,7 @@ from functools import cached_property
 from typing import Protocol
 
 from ...report.model import Report
-from ...report.risks import Consent
+from ...report.risks import Consent, Risk, RiskError
 from ..users.follow import apply_edit
 from ..users.found import Found, Listener
 from ..users.handshake import Connect
@@ -72,6 +72,13 @@ class Run:
     def shown(self) -> set[str]:
         """The certificates in all of these places."""
         return {pem for host in self.places for pem in list_shown(host.found)}
+
+    def require(self, risks: Iterable[Risk], state: str) -> None:
+        """Raise RiskError unless the operator accepts the risks. `state` says what the run has changed so far."""
+        try:
+            self.consent.require(*risks)
+        except RiskError as error:
+            raise RiskError(f"{error} {state}".rstrip(), error.risks) from None
 
     def read_cas(self) -> list[Ca]:
         """Return the CAs in Vault, and bring the intermediates in `rotation` up to date."""

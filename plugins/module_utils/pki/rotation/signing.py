@@ -61,7 +61,8 @@ def require_tested(run: Run, findings: Sequence[Finding]) -> None:
     untested = [finding for finding in findings if finding.is_open]
     if untested and not run.rotation.is_recovery:
         text = f"These open users may reject the clients of the new root. {' '.join(describe(untested))}"
-        run.consent.require(*(Risk(f"open_users:{one.server.label}", text, TEST_YOURSELF) for one in untested))
+        risks = [Risk(f"open_users:{one.server.label}", text, TEST_YOURSELF) for one in untested]
+        run.require(risks, Stage.TRUSTED.value)
 
 
 def describe(findings: Sequence[Finding]) -> list[str]:
@@ -102,7 +103,8 @@ def require_restarts(run: Run) -> None:
             "Their hosts have the new root now. Restart them, a Vault one node at a time, and run the playbook again. "
             "Add a service that reads its roots for each connection to ca_rotation_leave_out."
         )
-        run.consent.require(*(Risk(f"stale_clients:{one.place}:{one.subject}", text, Fix(advice)) for one in stale))
+        risks = [Risk(f"stale_clients:{one.place}:{one.subject}", text, Fix(advice)) for one in stale]
+        run.require(risks, Stage.TRUSTED.value)
 
 
 def activate(run: Run) -> bool:

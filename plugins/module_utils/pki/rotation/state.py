@@ -29,6 +29,7 @@ class Rotation:
         cas: the intermediates that Vault or a host has shown.
         successors: the new intermediate that takes the place of an old one.
         crls: the CRL of each new CA in Vault, or "" if no file needs it.
+        accepted: the entries of ``settings.leave_out`` that come from an accepted risk.
         is_old_lost: whether the run retires a root that a rebuilt Vault does not have.
         is_retiring: whether the retirement is confirmed, and no server still needs the old root.
         has_old_endpoints: whether a listed endpoint did not verify with the new root.
@@ -43,6 +44,7 @@ class Rotation:
     cas: list[str] = field(default_factory=list)
     successors: dict[str, str] = field(default_factory=dict)
     crls: dict[str, str] = field(default_factory=dict)
+    accepted: list[str] = field(default_factory=list)
     is_old_retired: bool = False
     is_old_lost: bool = False
     is_retiring: bool = False

@@ -68,6 +68,7 @@ class User:
         note: what the run does, or what the user lacks.
         services: those that serve or read it.
         fix: a next step that is not a setting.
+        lacks_new_root: whether it is known to reject the new certificates.
     """
 
     kind: Kind
@@ -78,6 +79,7 @@ class User:
     remedy: Remedy = Remedy.OPERATOR
     services: Sequence[str] = ()
     fix: Fix = field(default_factory=Fix)
+    lacks_new_root: bool = False
 
 
 def list_users(rotation: Rotation, hosts: Sequence[Host], cas: Sequence[Ca], issued: Issued) -> list[User]:
@@ -120,10 +122,14 @@ def _iter_pins(rotation: Rotation, hosts: Sequence[Host]) -> Iterator[User]:
             yield _apply_leave_out(user, [*rotation.settings.leave_out, *host.settings.leave_out])
 
 
+def is_vault(service: str) -> bool:
+    """Return whether a service has the name of a Vault server."""
+    return bool(re.search("vault|bao", service)) and not re.search("agent|proxy", service)
+
+
 def _may_offer_restart(service: Service) -> bool:
     """A restart of all nodes could seal a cluster."""
-    is_vault = re.search("vault|bao", service.name) and not re.search("agent|proxy", service.name)
-    return service.is_unit and not is_vault
+    return service.is_unit and not is_vault(service.name)
 
 
 def list_host_users(rotation: Rotation, host: Host) -> list[User]:
@@ -166,10 +172,11 @@ def _describe_ca_file(rotation: Rotation, files: CaFiles, file: File, host: Host
     keeper = files.find_keeper(file)
     if keeper is Keeper.LEFT_OUT:
         return replace(user, handling=Handling.LEFT_OUT)
-    if keeper is Keeper.NOBODY and files.can_follow(file):
-        return replace(user, handling=Handling.OPEN, note="lacks the new root", remedy=Remedy.FILES)
     if keeper is Keeper.NOBODY:
-        return replace(user, handling=Handling.OPEN, note="lacks the new root, and the run cannot add it")
+        user = replace(user, handling=Handling.OPEN, lacks_new_root=True)
+        if files.can_follow(file):
+            return replace(user, note="lacks the new root", remedy=Remedy.FILES)
+        return replace(user, note="lacks the new root, and the run cannot add it")
     if keeper is Keeper.ALREADY_DONE and rotation.retires and files.can_follow(file):
         return replace(user, handling=Handling.OPEN, note="would keep the old root", remedy=Remedy.FILES)
     notes = {Keeper.TRUST_ROLE: "trust store", Keeper.THIS_RUN: "updated", Keeper.ALREADY_DONE: "has the new root"}

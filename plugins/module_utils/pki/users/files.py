@@ -39,8 +39,10 @@ _DER_CERTIFICATE = re.compile(rb"\x30\x82..\x30(?:\x81.|\x82..)\xa0\x03\x02\x01"
 # RFC 7292: a sequence that begins with the version 3, and the object identifiers of PKCS #7 for its contents.
 _PKCS12 = re.compile(rb"\x30.{1,5}\x02\x01\x03\x30.{1,5}\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x07", re.DOTALL)
 _ENCRYPTED_DATA = bytes.fromhex("06092a864886f70d010706")
-# The start of a PEM block in Base64, and the rest of that value, which may continue on further lines.
-_ENCODED_PEM = re.compile(rb"LS0tLS1CRUdJT[A-Za-z0-9+/]*(?:\r?\n[ \t]*[A-Za-z0-9+/]+(?![^\r\n=]))*")
+# A value in Base64, which may continue on further lines.
+_ENCODED = re.compile(rb"""[A-Za-z0-9+/]{16,}(?:\r?\n[ \t]*[A-Za-z0-9+/]+(?![^\r\n="']))*""")
+_ENCODED_MARKS = (b"LS0t", b"IBAz", b"AQMw", b"/u3+7Q", b"zs7Ozg")
+"""Base64 has one of these for the dashes of PEM at any offset, for the version of PKCS #12, and for a Java keystore."""
 
 
 def read_bytes(path: str, max_bytes: int) -> bytes:
@@ -69,16 +71,21 @@ def describe(path: str, data: bytes) -> File | None:
     if _PKCS12.match(data):
         # Java's trust stores without a password have their certificates in the clear.
         return File(path, [to_pem(der) for der in _iter_der_certificates(data)])
-    if values := _ENCODED_PEM.findall(data):
-        decoded = b"\n".join(map(_decode_value, values))
-        if file := _describe_text(path, b"\n".join([data, decoded])):
+    if values := list(_iter_decoded(data)):
+        texts = [value for value in values if not _is_keystore(value)]
+        texts += [to_pem(der).encode() for one in filter(_is_keystore, values) for der in _iter_der_certificates(one)]
+        if file := _describe_text(path, b"\n".join([data, *texts])):
             return replace(file, is_appendable=_is_plain_pem(data.decode(errors="replace")), is_encoded=True)
     return _describe_text(path, data)
 
 
 def is_encrypted(data: bytes) -> bool:
-    """Return whether a file is in PKCS #12 and needs a password for its certificates. Most files NAME.jks are."""
-    return bool(_PKCS12.match(data)) and _ENCRYPTED_DATA in data
+    """Return whether a file has PKCS #12 that needs a password for its certificates. Most files NAME.jks do."""
+    return any(_PKCS12.match(value) and _ENCRYPTED_DATA in value for value in (data, *_iter_decoded(data)))
+
+
+def _is_keystore(data: bytes) -> bool:
+    return data.startswith(_JAVA_KEYSTORES) or bool(_PKCS12.match(data))
 
 
 def _iter_der_certificates(data: bytes) -> Iterator[bytes]:
@@ -89,10 +96,18 @@ def _iter_der_certificates(data: bytes) -> Iterator[bytes]:
             yield data[match.start() : position]
 
 
-def _decode_value(value: bytes) -> bytes:
-    with suppress(binascii.Error):
-        return binascii.a2b_base64(value + b"==")
-    return b""
+def _iter_decoded(data: bytes) -> Iterator[bytes]:
+    """Yield the PEM texts and the keystores that a file has in Base64."""
+    if not any(mark in data for mark in _ENCODED_MARKS):
+        return
+    # In JSON, a line break has two characters.
+    for match in _ENCODED.finditer(data.replace(b"\\n", b"\n")):
+        value = b"".join(match[0].split())
+        # A preceding word can be part of the match, and shift the groups of four characters.
+        for shifted in (value[start:] for start in range(4)):
+            decoded = binascii.a2b_base64(shifted[:-1] if len(shifted) % 4 == 1 else shifted + b"==")
+            if BEGIN.encode() in decoded or _is_keystore(decoded):
+                yield decoded
 
 
 def _describe_text(path: str, data: bytes) -> File | None:

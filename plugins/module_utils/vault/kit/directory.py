@@ -38,6 +38,8 @@ _MAX_REVISIONS = 200
 _WRITERS = 16
 EDITED = "edited"
 """Directory in which an update keeps the kit's files that the user has changed."""
+UNPUBLISHED = "has_unpublished_cas"
+"""The field of MARKER that `record_ca_files` sets, and that the next update removes."""
 _EDITABLE = {INVENTORY, "ansible.cfg"}
 """The operator may adapt these. Each run in the kit reads them, and so shows any damage."""
 
@@ -265,6 +267,8 @@ def record_ca_files(path: Path, names: Iterable[str]) -> None:
     marker = existing.marker
     with _explaining(f"Cannot write the recovery kit {path}", "Fix that, and run this again."):
         digests = marker["files"] | {name: hashlib.sha256(_read(path / name) or b"").hexdigest() for name in names}
+        if any(name.endswith(".pem") and digest != marker["files"].get(name) for name, digest in digests.items()):
+            marker[UNPUBLISHED] = True
         if digests != marker["files"]:
             _write(path / MARKER, _format_marker(marker, digests))
 

@@ -135,6 +135,9 @@ def test_a_ca_file_that_a_rotation_has_changed_is_no_damage(write, path):
     after = json.loads((path / "kit.json").read_text())
     assert kit.list_damaged(path) == []
     assert after["files"] == {**before["files"], "vault-ca.pem": hashlib.sha256(b"both roots").hexdigest()}
+    assert (kit.UNPUBLISHED in before, kit.UNPUBLISHED in after) == (False, True)
+    write()
+    assert kit.UNPUBLISHED not in kit.read_marker(path)
 
 
 def test_a_second_site_adds_its_group_and_its_playbooks_to_an_existing_kit(write, path):
