@@ -139,8 +139,8 @@ def test_recovery_keeps_the_lost_root_in_the_configmaps(
     app = App(cluster, ansible)
     playbook = prepare(app, server, "-configmaps", "playbooks/recover_ca.yml")
     app.switch()
-    assert "No host in the inventory matches" in playbook.run(ca_rotation_hosts="all").flat_output
-    assert "ca_rotation_configmaps is missing" in playbook.run(ca_rotation_configmaps=[]).flat_output
+    for variables in ({"ca_rotation_hosts": "all"}, {"ca_rotation_configmaps": []}):
+        assert "No host in the inventory matches" in playbook.run(**variables).flat_output
     with keep_connecting("recovery in Kubernetes", [(tmp_path / "client.pem", server.port)]):
         result = playbook.run(timeout=900)
     assert (result.rc, read_roots(cluster, app.name, "internal-ca")) == (0, "new old"), result.output

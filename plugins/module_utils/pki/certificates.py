@@ -93,12 +93,6 @@ def read_extensions(pem: str, source: str) -> x509.Extensions:
         raise CaError(f"{source} returned a certificate with an invalid extension: {error}.") from error
 
 
-def copy_key_usage(pem: str) -> dict[str, list[str]]:
-    """Return the parameter with which Vault gives a new CA the key usage of this one. Raises CaError."""
-    usage = read_extension(pem, x509.KeyUsage, "The CA")
-    return {"key_usage": ["DigitalSignature", "CertSign", "CRLSign"]} if usage and usage.digital_signature else {}
-
-
 def fits_key(algorithm: str, pem: str) -> bool:
     """Return whether a certificate's key can sign with an algorithm, such as ``ECDSAWithSHA384``. Raises CaError."""
     key = parse_certificate(pem, "The CA").public_key()

@@ -10,7 +10,7 @@ from contextlib import suppress
 from typing import Any
 
 from ..base.errors import CaError
-from .certificates import parse_certificate, read_extensions
+from .certificates import parse_certificate, read_extension, read_extensions
 
 # The callers report certificates.CRYPTOGRAPHY_IMPORT_ERROR.
 with suppress(ImportError):
@@ -67,6 +67,12 @@ def _list_names(constraints: x509.NameConstraints) -> Iterator[tuple[str, Any]]:
 def to_parameters(limits: Limits) -> dict[str, Any]:
     """Return the limits for the body of a request to Vault."""
     return {key: limit if isinstance(limit, int) else [str(value) for value in limit] for key, limit in limits.items()}
+
+
+def copy_key_usage(pem: str) -> dict[str, list[str]]:
+    """Return the parameter with which Vault gives a new CA the key usage of this one. Raises CaError."""
+    usage = read_extension(pem, x509.KeyUsage, "The CA")
+    return {"key_usage": ["DigitalSignature", "CertSign", "CRLSign"]} if usage and usage.digital_signature else {}
 
 
 def format_limits(limits: Limits) -> str:

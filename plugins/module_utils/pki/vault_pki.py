@@ -22,16 +22,8 @@ from ..base.untrusted import DataError, check_types
 from ..vault_api.cli import format_command
 from ..vault_api.listing import list_entries
 from .authority import NewRoot
-from .certificates import (
-    copy_key_usage,
-    describe_issuer,
-    describe_missing,
-    fits_key,
-    is_signed_by,
-    parse_certificate,
-    total_lifetime,
-)
-from .limits import Limits, format_limits, read_limits, require_limits, to_parameters
+from .certificates import describe_issuer, describe_missing, fits_key, is_signed_by, parse_certificate, total_lifetime
+from .limits import Limits, copy_key_usage, format_limits, read_limits, require_limits, to_parameters
 
 ROOT_KEY_BITS = {"rsa": 4096, "ec": 384}
 """Key types of a root and their sizes in bits, chosen for a lifetime of years."""

@@ -78,16 +78,11 @@ class RotationInput:
             )
         is_for_pods = preflight.hosts == "none"
         hosts = [] if is_for_pods else match_hosts(self._templar, preflight.hosts)
-        if is_for_pods and not self._reader.is_set("ca_rotation_configmaps"):
-            raise CaError(
-                "ca_rotation_hosts is none, and ca_rotation_configmaps is missing, so nothing would get the new root. "
-                "No host was changed. Set one of them. To change only the issuers in Vault, use the module ca_issuer."
-            )
-        if not hosts and not is_for_pods:
+        if not hosts and not (is_for_pods and self._reader.is_set("ca_rotation_configmaps")):
             raise CaError(
                 f"No host in the inventory matches ca_rotation_hosts ({preflight.hosts}). No host was changed. Correct "
-                "the pattern. If only pods trust the root, set ca_rotation_hosts to none and set "
-                "ca_rotation_configmaps."
+                "the pattern. The value none is only for pods, and needs ca_rotation_configmaps. To change only the "
+                "issuers in Vault, use the module ca_issuer."
             )
         if is_for_pods and not settings.endpoints:
             raise CaError("Pods are not searched. Nothing was changed. List their servers in ca_rotation_endpoints.")

@@ -10,23 +10,18 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterator, Sequence
-from contextlib import suppress
 
-from ...base.errors import CaError
 from ...base.text import join_names
 from ...report.risks import Risk
-from ..certificates import is_signed_by, read_extensions
+from ..certificates import is_signed_by
+from ..chain import has_readable_extensions
 from . import intermediates
-from .family import Family, is_expired, is_root
+from .family import Family, is_expired, is_root, parse
 from .state import Rotation
+from .trial_certificates import OCSP_ADDRESS, find_addresses
 from .vault_cas import Ca, VaultCas
 
-# The action checks chain.IMPORT_ERROR for missing libraries.
-with suppress(ImportError):
-    from cryptography import x509
-    from cryptography.x509.oid import AuthorityInformationAccessOID
-
-_OCSP = "ocsp_servers"
+_OCSP = ("ocsp_servers", OCSP_ADDRESS)
 # The paths at which a mount serves its default issuer, such as /v1/pki/crl/pem or {{cluster_path}}/ca.
 _OF_DEFAULT = re.compile(r"(/v1/.+|}})/((unified-)?crl(/delta)?(/pem)?|ca(/pem)?|ca_chain|issuer/default(/.*)?)$")
 
@@ -44,7 +39,8 @@ def iter_risks(rotation: Rotation, vault: VaultCas, cas: Sequence[Ca], certifica
         configured = vault.open_mount(old.mount).read_urls(old.issuer)
         named = _select_shared(old, configured)
         for pem in (pem for pem in in_use if not is_root(pem) and is_signed_by(pem, old.certificate)):
-            named |= _select_shared(old, {"": _read_addresses(pem)})
+            if not is_expired(pem) and has_readable_extensions(parse(pem)):
+                named |= _select_shared(old, find_addresses(parse(pem)))
         of_default = set(filter(_OF_DEFAULT.search, named))
         if of_default and old.is_default:
             yield Risk(
@@ -74,17 +70,5 @@ def list_unserved(rotation: Rotation, vault: VaultCas, cas: Sequence[Ca]) -> lis
 
 
 def _select_shared(ca: Ca, settings: dict[str, list[str]]) -> set[str]:
-    return {url for name, urls in settings.items() for url in urls if name != _OCSP and not ca.issuer.is_named_in(url)}
-
-
-def _read_addresses(pem: str) -> list[str]:
-    """Return the addresses at which a valid certificate has its CRLs and its issuer."""
-    names: list[x509.GeneralName] = []
-    with suppress(CaError):
-        for value in () if is_expired(pem) else (extension.value for extension in read_extensions(pem, "The CA")):
-            if isinstance(value, (x509.CRLDistributionPoints, x509.FreshestCRL)):
-                names += [name for point in value for name in point.full_name or ()]
-            elif isinstance(value, x509.AuthorityInformationAccess):
-                method = AuthorityInformationAccessOID.CA_ISSUERS
-                names += [entry.access_location for entry in value if entry.access_method == method]
-    return [name.value for name in names if isinstance(name, x509.UniformResourceIdentifier)]
+    urls = {url for name, of_setting in settings.items() if name not in _OCSP for url in of_setting}
+    return {url for url in urls if not ca.issuer.is_named_in(url)}

@@ -12,9 +12,9 @@ from typing import Any
 
 from ...base.errors import CaError
 from ...vault_api.survey import Survey
-from ..certificates import copy_key_usage, is_signed_by, total_lifetime
+from ..certificates import is_signed_by, total_lifetime
 from ..dependents import find_below
-from ..limits import read_limits, require_limits, to_parameters
+from ..limits import copy_key_usage, read_limits, require_limits, to_parameters
 from .family import Family, is_root, parse
 from .state import ISSUER, ROLE, Rotation, is_matched
 from .subjects import choose_common_name, read_parts

@@ -28,6 +28,7 @@ with suppress(ImportError):
 
 NAME, TTL = "custodes-test", "5m"
 REFUSED, _NONE = "Vault refuses", "they have none"
+OCSP_ADDRESS = "an OCSP address"
 _MAX_ROLES = 5
 
 
@@ -90,21 +91,28 @@ def issue_by_roles(vault: VaultCas, cas: Sequence[Ca], bundle: Bundle) -> dict[s
                 continue
             verdict = verify_chain(credential.chain, bundle)
             problems[check] = "" if verdict.chain_valid else f"from {verdict.issuer}: {verdict.cause}"
-            for address, is_present in _find_addresses(credential.chain[0]).items():
-                problems[f"the certificates of the role {ca.mount}/{role} have {address}"] = "" if is_present else _NONE
+            for address, urls in find_addresses(credential.chain[0]).items():
+                problems[f"the certificates of the role {ca.mount}/{role} have {address}"] = "" if urls else _NONE
             break
     return problems
 
 
-def _find_addresses(certificate: x509.Certificate) -> dict[str, bool]:
-    """Return whether a certificate has each of the addresses that an issuer's settings give it."""
+def find_addresses(certificate: x509.Certificate) -> dict[str, list[str]]:
+    """Return the addresses that an issuer's settings have given a certificate, by their descriptions."""
     extensions = {type(extension.value): extension.value for extension in certificate.extensions}
-    methods = [entry.access_method for entry in extensions.get(x509.AuthorityInformationAccess, ())]
+
+    def list_points(kind: type) -> list[str]:
+        return [str(name.value) for point in extensions.get(kind, ()) for name in point.full_name or ()]
+
+    def list_locations(method: x509.ObjectIdentifier) -> list[str]:
+        entries = extensions.get(x509.AuthorityInformationAccess, ())
+        return [str(entry.access_location.value) for entry in entries if entry.access_method == method]
+
     return {
-        "the address of a CRL": x509.CRLDistributionPoints in extensions,
-        "the address of a delta CRL": x509.FreshestCRL in extensions,
-        "an OCSP address": AuthorityInformationAccessOID.OCSP in methods,
-        "the address of their issuer": AuthorityInformationAccessOID.CA_ISSUERS in methods,
+        "the address of a CRL": list_points(x509.CRLDistributionPoints),
+        "the address of a delta CRL": list_points(x509.FreshestCRL),
+        OCSP_ADDRESS: list_locations(AuthorityInformationAccessOID.OCSP),
+        "the address of their issuer": list_locations(AuthorityInformationAccessOID.CA_ISSUERS),
     }
 
 

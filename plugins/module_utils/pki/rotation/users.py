@@ -12,7 +12,7 @@ from enum import Enum
 
 from ...report.model import Fix
 from ...vault_api.cli import format_command
-from ..users.found import File, Gaps, Service
+from ..users.found import File, Gaps
 from . import clients, intermediates
 from .ca_files import CaFiles, Keeper
 from .family import Family, is_ca, is_expired, is_root
@@ -101,7 +101,7 @@ def list_clients(rotation: Rotation, hosts: Sequence[Host]) -> list[User]:
                 continue
             user = User(Kind.CLIENT, host.name, service.name, Handling.HANDLED, "restarted")
             if not (service.is_unit and files.is_restarted(service)):
-                remedy = Remedy.RESTART if _may_offer_restart(service) else Remedy.OWN_RESTART
+                remedy = Remedy.RESTART if service.is_unit and not is_vault(service.name) else Remedy.OWN_RESTART
                 note = f"connects to {server.host}:{server.port}, and is older than its roots"
                 user = replace(user, handling=Handling.OPEN, note=note, remedy=remedy)
             users.append(_apply_leave_out(user, patterns))
@@ -123,13 +123,8 @@ def _iter_pins(rotation: Rotation, hosts: Sequence[Host]) -> Iterator[User]:
 
 
 def is_vault(service: str) -> bool:
-    """Return whether a service has the name of a Vault server."""
+    """Return whether a service has the name of a Vault server. A restart of all nodes could seal a cluster."""
     return bool(re.search("vault|bao", service)) and not re.search("agent|proxy", service)
-
-
-def _may_offer_restart(service: Service) -> bool:
-    """A restart of all nodes could seal a cluster."""
-    return service.is_unit and not is_vault(service.name)
 
 
 def list_host_users(rotation: Rotation, host: Host) -> list[User]:
@@ -194,7 +189,7 @@ def _iter_services(files: CaFiles, host: Host) -> Iterator[User]:
         if files.is_restarted(service):
             yield replace(user, handling=Handling.HANDLED, note="restarted")
         elif not service.can_reload:
-            yield replace(user, remedy=Remedy.RESTART) if _may_offer_restart(service) else user
+            yield user if is_vault(service.name) else replace(user, remedy=Remedy.RESTART)
 
 
 def _iter_certificates(family: Family, host: Host) -> Iterator[User]:
