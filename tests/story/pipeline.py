@@ -38,6 +38,7 @@ def new_ca(year):
         estate.renew_certificate(host)
     estate.lab.authority = authority
     estate.write_project()
+    year.operator.deploy_scanner()
     year.operator.deploy_monitoring()
     run_pipeline(year)
     for host in estate.hosts:
