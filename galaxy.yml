@@ -1,7 +1,7 @@
 ---
 namespace: custodes
 name: security_dr
-version: 3.0.0
+version: 2.0.0
 readme: README.md
 authors:
   - the custodes.security_dr authors

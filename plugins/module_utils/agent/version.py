@@ -5,4 +5,4 @@
 
 from __future__ import annotations
 
-VERSION = "3.0.0"
+VERSION = "2.0.0"
