@@ -12,8 +12,8 @@ from urllib.parse import urlsplit
 
 from ansible.errors import AnsibleError
 from ansible.template import Templar
+from jinja2 import UndefinedError
 
-from ...module_utils.agent.version import VERSION
 from ...module_utils.base.errors import AlertingError
 from ...module_utils.estate.inventory import Inventory
 from ...module_utils.monitoring.login import order
@@ -29,6 +29,8 @@ Kind = Literal["prometheus", "alertmanager"]
 ITEM = "__monitoring_login_host"
 LOOPBACK = ("localhost", "127.0.0.1", "::1")
 _REGISTERED = "__monitoring_login_hosts"
+_UNREADABLE = (AnsibleError, UndefinedError)
+"""Within a lookup, ansible-core 2.19 and later raise the error of Jinja."""
 _ROLES = {"prometheus": "monitoring_rules", "alertmanager": "alertmanager_routes"}
 _SERVICES = {"prometheus": "prometheus", "alertmanager": "prometheus-alertmanager"}
 
@@ -64,7 +66,7 @@ class Estate:
         """Return a variable of Prometheus. One that uses the role's own variables is None outside of that role."""
         try:
             return self.read(host, "prometheus", suffix)
-        except AnsibleError:
+        except _UNREADABLE:
             is_in_role = self._role_kind == "prometheus"
             return render_optional(self._templar, f"monitoring_rules_{suffix}") if is_in_role else None
 
@@ -94,7 +96,7 @@ class Estate:
         hosts = list(self.watchdogs)
         for host in self.inventory.machines:
             # The secrets of host detection may not be loaded.
-            with suppress(AnsibleError):
+            with suppress(*_UNREADABLE):
                 checks = self.inventory.read(host, "host_detection_infrastructure") or {}
                 hosts += [host] if any(map(checks.get, _ROLES)) else []
         return hosts
@@ -106,7 +108,7 @@ class Estate:
         services = {kind: self.read(host, kind, "service") or _SERVICES[kind] for kind in installed}
         if not reads_clients:
             return {"services": services}
-        return {"services": services, "version": VERSION, **{kind: self._locate(host, kind) for kind in kinds}}
+        return {"services": services, "reads_clients": True, **{kind: self._locate(host, kind) for kind in kinds}}
 
     def _locate(self, host: str, kind: str) -> dict[str, str]:
         suffixes = {"url": "url", "ca_cert": "ca_cert", "url_username": "username", "url_password": "password"}

@@ -11,7 +11,6 @@ from unittest.mock import Mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent.version import VERSION
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import code_bundle
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.commands import Completed
@@ -126,26 +125,18 @@ def test_alerts_without_a_known_prometheus_have_an_unknown_sender():
     assert not order.has_unknown_senders({"a": replace(server, has_alerts=False)})
 
 
-@pytest.mark.parametrize(
-    ("installed", "wanted", "kinds"),
-    [
-        (VERSION, VERSION, []),
-        ("2.1.0", "2.1.3", []),
-        ("2.0.0", "2.1.0", ["alertmanager"]),
-        (None, VERSION, ["alertmanager"]),
-    ],
-)
-def test_only_an_old_scanner_counts_as_a_client(tmp_path, monkeypatch, installed, wanted, kinds):
+@pytest.mark.parametrize(("installed", "kinds"), [("current", []), ("old", ["alertmanager"]), (None, ["alertmanager"])])
+def test_only_an_old_scanner_counts_as_a_client(tmp_path, monkeypatch, installed, kinds):
     def read(path):
-        source = zipapp.read_package_file(path)
-        return source.replace(VERSION.encode(), installed.encode()) if path == "agent/version.py" else source
+        is_replaced = installed == "old" and path == "detection/scanners/infrastructure.py"
+        return b"accepted = status in (200, 401)" if is_replaced else zipapp.read_package_file(path)
 
     config, agent = tmp_path / "detect.json", tmp_path / "custodes"
     config.write_text(json.dumps({"infrastructure": {"alertmanager": [{"name": "a"}], "prometheus": []}}))
     agent.write_bytes(zipapp.build(sys.executable, read, compiled=False) if installed else b"damaged")
     monkeypatch.setattr(clients, "DETECTION_CONFIG", str(config))
     monkeypatch.setattr(code_bundle, "AGENT", str(agent))
-    assert clients.list_outdated_probes(wanted) == kinds
+    assert clients.list_outdated_probes() == kinds
 
 
 @pytest.mark.parametrize(("url", "is_risk"), [("https://me:sesame123@hook.example.com/", True), ("https://h/x", False)])

@@ -14,6 +14,7 @@ from ansible.template import Templar
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.login import clients, order
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring import hosts, tls
+from jinja2 import UndefinedError
 
 KINDS = ["prometheus", "alertmanager"]
 PLAIN = {"is_guarded": dict.fromkeys(KINDS, True)}
@@ -112,3 +113,11 @@ def test_the_first_server_waits_for_each_client(client):
 )
 def test_a_job_uses_https_only_for_a_server_that_has_it(build_task, address, scheme):
     assert tls.secure_url(f"http://{address}", build_task(m1=SECURE, m2=PLAIN).variables) == f"{scheme}://{address}"
+
+
+def test_a_lookup_skips_a_variable_that_only_its_own_role_can_render(build_task):
+    task = build_task(m1=PLAIN)
+    estate = hosts.Estate(task.templar, task.variables, "alertmanager")
+    estate.inventory.read = Mock(side_effect=UndefinedError("'monitoring_rules_name' is undefined"))
+    assert estate.read_scraping("m1", "config") is None
+    assert estate.list_clients() == []

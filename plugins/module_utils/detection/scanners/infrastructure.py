@@ -37,6 +37,8 @@ _PATHS = {
     "alertmanager": "/-/ready",
 }
 """Path of the health check by server type. Source: the documentation of each server's HTTP API."""
+_HTTP_REFUSED = 400
+"""The answer of a server that has got TLS. By this name, the monitoring knows that a scanner accepts it."""
 _VAULT_HEALTHY_STATUSES = (200, 429, 472, 473)
 _VAULT_PROBLEM_BY_STATUS = {
     474: "is a standby that has no active node",
@@ -269,8 +271,7 @@ def _evaluate_response(probe: Probe, response: transport.Response) -> Outcome:
     status = response.status
     accepted = {"vault": status in _VAULT_HEALTHY_STATUSES, "http": 200 <= status < 300}
     # Their login can silence alerts, so a scanned host does not get it. A refusal shows that the server runs.
-    # A server that has got TLS refuses HTTP with 400.
-    is_refused = status == 401 or (status == 400 and probe.url.startswith("http://"))
+    is_refused = status == 401 or (status == _HTTP_REFUSED and probe.url.startswith("http://"))
     accepted.update(dict.fromkeys(("prometheus", "alertmanager"), status == 200 or is_refused))
     if accepted.get(probe.type, status == 200):
         return Outcome("ready")

@@ -94,21 +94,10 @@ def switch_to_tls(addresses: Sequence[str]) -> list[str]:
     return changed
 
 
-def list_outdated_probes(version: str) -> list[str]:
-    """Return the kinds of servers that host detection checks, if its agent is older than this version."""
+def list_outdated_probes() -> list[str]:
+    """Return the kinds of servers that host detection checks, if its agent would take their TLS for a failure."""
     checks = load_json(read_text(DETECTION_CONFIG) or "{}", dict).get("infrastructure") or {}
     kinds = [kind for kind in PACKAGES if checks.get(kind)]
-    if kinds and _read_agent_release() < _parse_release(version):
+    if kinds and b"_HTTP_REFUSED" not in b"".join(read_agent_sources(["detection/scanners/infrastructure.py"])):
         return kinds
     return []
-
-
-def _read_agent_release() -> tuple[int, int]:
-    """No command of the agent prints its version."""
-    source = b"".join(read_agent_sources(["agent/version.py"])).decode(errors="replace")
-    return _parse_release(source.rpartition("VERSION = ")[2])
-
-
-def _parse_release(text: str) -> tuple[int, int]:
-    match = re.search(r"\b(\d{1,4})\.(\d{1,4})", text)
-    return (int(match[1]), int(match[2])) if match else (0, 0)

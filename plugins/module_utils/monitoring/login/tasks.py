@@ -51,14 +51,13 @@ def observe(
     services: Mapping[str, str] = EMPTY,
     prometheus: Endpoint | None = None,
     alertmanager: Endpoint | None = None,
-    version: str = "",
+    reads_clients: bool = False,
 ) -> dict[str, Any]:
     """Return the fields of `Host`, with the password. The task needs no_log.
 
     Args:
         services: the service of each kind of server that the roles install on this host.
         prometheus, alertmanager: the host's servers, as seen from the host.
-        version: the collection's version. Without it, the clients are not read.
     """
     if not task.hides_output:
         raise AlertingError("Cannot return the password of the monitoring from a task without no_log.")
@@ -71,13 +70,13 @@ def observe(
     host.ca_secret, host.ca_pem = files.read_text(files.CA_SECRET_FILE).strip(), files.read_text(files.CA_FILE)
     if "prometheus" in host.is_guarded:
         host.tls_exporters = clients.list_tls_exporters()
-    if not version:
+    if not reads_clients:
         return {"host": asdict(host)}
     if alertmanager and "alertmanager" in host.is_guarded:
         _read_cluster(alertmanager, host)
     try:
         host.watchdog_passwords = clients.list_watchdog_passwords()
-        host.outdated_probes = clients.list_outdated_probes(version)
+        host.outdated_probes = clients.list_outdated_probes()
         is_awaited = "prometheus" in units and not units["prometheus"].exists
         if prometheus and not is_awaited:
             host.is_sender = True
