@@ -10,6 +10,9 @@ breaking_changes:
     rotate_root_ca, recover_ca - a run that changes the CAs of the recovery kit ends with an open point until ``protect_vault`` has published them.
 bugfixes:
   - >-
+    rotate_root_ca, recover_ca - an auth method ``cert`` that checks the old CA's CRL gets the CRL of the new CA too. Revoked new certificates could log in.
+    The token needs ``list``, ``read`` and ``update`` on ``auth/MOUNT/crls``. A CRL that does not come from a PKI mount's URL is an open user.
+  - >-
     rotate_root_ca - an accepted risk no longer permits the retirement while a CA file is known to lack the new root.
   - >-
     rotate_root_ca, ca_issuer - a new CA in Vault keeps its predecessor's ``usage``, ``revocation_signature_algorithm`` and key usage ``DigitalSignature``.

@@ -9,10 +9,14 @@ The host is a directory on this machine, so its server is a listed endpoint. tes
 import json
 import os
 import re
+import threading
 from contextlib import ExitStack
 from dataclasses import replace
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from urllib.parse import urlsplit
 
 import pytest
+import requests
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation import (
@@ -21,6 +25,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation 
     finishing,
     intermediates,
     planning,
+    servers,
     signing,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.family import (
@@ -31,7 +36,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.run import Run
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.settings import HostSettings
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.state import Host
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.trial_certificates import issue_pairs
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.vault_cas import VaultCas
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.verifiers import Proof
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users.found import Found
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.vault_pki import VaultPki
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent, RiskError
@@ -326,6 +333,67 @@ def test_a_login_with_a_certificate_follows(ca, tmp_path, trusted):
         assert len(split_pems(read_role()["certificate"])) == 1
     finally:
         ca.client.request("DELETE", "sys/auth/hosts")
+
+
+@pytest.fixture
+def login(ca):
+    """The auth method `hosts`. The value is Vault's API without TLS, because Vault does not trust the lab's CA."""
+
+    class Handler(BaseHTTPRequestHandler):
+        def do_GET(self):
+            answer = requests.get(ca.cluster.addresses[0] + self.path, verify=ca.cluster.ca_file, timeout=30)
+            self.send_response(answer.status_code)
+            self.end_headers()
+            self.wfile.write(answer.content)
+
+    ca.write("sys/auth/hosts", type="cert")
+    ca.write("auth/hosts/certs/web", certificate=ca.root)
+    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        yield f"http://127.0.0.1:{server.server_port}/v1"
+        server.shutdown()
+    ca.client.request("DELETE", "sys/auth/hosts")
+
+
+@pytest.mark.parametrize("path", ["crl", "issuer/sub/crl/pem"])
+def test_a_login_refuses_the_revoked_certificates_of_both_roots(ca, login, tmp_path, path):
+    def logs_in(issued):
+        pair = tmp_path / "client.pem"
+        write_private(pair, "\n".join([issued["private_key"], issued["certificate"], issued["issuing_ca"]]).encode())
+        url = f"{ca.cluster.addresses[0]}/v1/auth/hosts/login"
+        return requests.post(url, cert=str(pair), verify=ca.cluster.ca_file, timeout=30).ok
+
+    ca.write("auth/hosts/crls/sub", url=f"{login}/pki_int/{path}")
+    old = [ca.issue("valid"), ca.issue("revoked")]
+    run = ca.open(tmp_path, replace_intermediates=True, leave_out=["certificate:*"])
+    assert [planning.plan(run), planning.plan(run)] == [True, False]
+    signing.activate(run)
+    new = [ca.issue("valid"), ca.issue("revoked")]
+    for _valid, revoked in (old, new):
+        ca.write("pki_int/revoke", serial_number=revoked["serial_number"])
+    # Vault would fetch each CRL again when it expires.
+    for name in ca.client.request("LIST", "auth/hosts/crls")["data"]["keys"]:
+        entry = f"auth/hosts/crls/{name}"
+        ca.write(entry, url=ca.client.request("GET", entry)["data"]["cdp"]["url"])
+    assert list(map(logs_in, [*old, *new])) == [True, False, True, False]
+
+
+@pytest.mark.usefixtures("login")
+def test_an_uploaded_crl_of_a_login_is_an_open_user(ca, tmp_path):
+    ca.write("auth/hosts/crls/sub", crl=ca.client.request("GET", "pki_int/cert/crl")["data"]["certificate"])
+    assert list_risks(ca.open(tmp_path, replace_intermediates=True)) == ["open_users:login:auth/hosts/crls/sub"]
+    assert list_risks(ca.open(tmp_path, replace_intermediates=True, leave_out=["login:auth/hosts/crls/sub"])) == []
+
+
+def test_the_listener_of_the_own_vault_is_no_open_user(ca, tmp_path):
+    address = urlsplit(ca.cluster.addresses[0])
+    run = ca.open(tmp_path, replace_intermediates=True)
+    planning.plan(run)
+    run.rotation.settings = replace(run.rotation.settings, endpoints=[{"host": address.hostname, "port": address.port}])
+    assert signing.check_verifiers(run, signing.Stage.TRUSTED) == []
+    pairs = issue_pairs(run.vault, run.rotation, run.read_cas())
+    (finding,) = Proof(run.rotation, lambda: pairs, cluster_id="another").run(servers.list_verifiers(run), 0)
+    assert finding.is_open
 
 
 def test_the_new_root_keeps_the_parts_of_the_subject(ca, tmp_path):

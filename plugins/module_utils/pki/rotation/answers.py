@@ -30,6 +30,7 @@ TIMEOUT = 5.0
 REFUSAL_SECONDS = 1.0
 """The wait for a refusal before the request. An unread request resets the connection, which can lose the alert."""
 
+_MAX_BYTES = 8192
 _STATUS = re.compile(rb"HTTP/1\.[01] (\d{3})")
 _REFUSALS = (REFUSAL, "HTTP 400", "HTTP 495", "HTTP 496")
 
@@ -58,14 +59,7 @@ class Comparison(Enum):
 
 def ask(connect: Connect, endpoint: Endpoint, credential: Credential) -> str:
     """Return the kind of the server's answer to ``HEAD /``. Raises OSError if there is no connection."""
-    context = SSL.Context(SSL.TLS_CLIENT_METHOD)
-    context.use_certificate(credential.chain[0])
-    context.use_privatekey(credential.key)
-    for intermediate in credential.chain[1:]:
-        context.add_extra_chain_cert(intermediate)
-    host = endpoint.server_name or format_host(endpoint.host)
-    # http.client cannot use a connection of pyOpenSSL, which alone takes a key from memory instead of a file.
-    request = f"HEAD / HTTP/1.1\r\nHost: {host}\r\nUser-Agent: {NAME}\r\nConnection: close\r\n\r\n".encode()
+    context, request = _create_context(credential), _format_request("HEAD /", endpoint)
     with connect() as sock:
         connection = SSL.Connection(context, sock)
         try:
@@ -78,6 +72,36 @@ def ask(connect: Connect, endpoint: Endpoint, credential: Credential) -> str:
         except (SSL.Error, OSError):
             return REFUSAL
         return _request(connection, sock, request)
+
+
+def reaches_vault(connect: Connect, endpoint: Endpoint, credential: Credential, cluster_id: str) -> bool:
+    """Return whether a client with this certificate gets an answer from the API of this Vault cluster."""
+    context, request = _create_context(credential), _format_request("GET /v1/sys/seal-status", endpoint)
+    answer = b""
+    # The end of the answer is an exception too.
+    with suppress(SSL.Error, OSError), connect() as sock:
+        connection = SSL.Connection(context, sock)
+        shake_hands(connection, sock, endpoint, TIMEOUT)
+        deadline = time.monotonic() + TIMEOUT
+        call_in_time(partial(connection.send, request), sock, deadline)
+        while len(answer) < _MAX_BYTES and time.monotonic() < deadline:
+            answer += call_in_time(partial(connection.recv, _MAX_BYTES), sock, deadline)
+    return cluster_id.encode() in answer
+
+
+def _create_context(credential: Credential) -> SSL.Context:
+    context = SSL.Context(SSL.TLS_CLIENT_METHOD)
+    context.use_certificate(credential.chain[0])
+    context.use_privatekey(credential.key)
+    for intermediate in credential.chain[1:]:
+        context.add_extra_chain_cert(intermediate)
+    return context
+
+
+def _format_request(target: str, endpoint: Endpoint) -> bytes:
+    """http.client cannot use a connection of pyOpenSSL, which alone takes a key from memory instead of a file."""
+    host = endpoint.server_name or format_host(endpoint.host)
+    return f"{target} HTTP/1.1\r\nHost: {host}\r\nUser-Agent: {NAME}\r\nConnection: close\r\n\r\n".encode()
 
 
 def _request(connection: SSL.Connection, sock: socket.socket, request: bytes) -> str:

@@ -44,7 +44,9 @@ def check_verifiers(run: Run, stage: Stage) -> list[Finding]:
     def issue() -> Pairs:
         return issue_pairs(run.vault, rotation, cas) if run.vault else Pairs([], "Only Vault issues them.")
 
-    findings = Proof(rotation, issue).run(servers.list_verifiers(run), rotation.settings.wait)
+    health = run.vault.everywhere.status("sys/health")[1] if run.vault else {}
+    proof = Proof(rotation, issue, cluster_id=str(health.get("cluster_id") or ""))
+    findings = proof.run(servers.list_verifiers(run), rotation.settings.wait)
     if rejecting := [finding for finding in findings if finding.verdict is Verdict.REJECTS]:
         headline = Headline("STOPPED, because servers would reject clients.", Level.BAD)
         steps = [OpenPoint(step.advice, Fix(command=step.command)) for step in _advise(run, rejecting)]

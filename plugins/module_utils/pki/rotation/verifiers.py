@@ -19,7 +19,7 @@ from ...formats.pem import to_pem
 from ...net.addresses import normalize_server_name
 from ..endpoints import Endpoint
 from ..users.handshake import Connect, read_handshake
-from .answers import TIMEOUT, Answers, Comparison, ask, compare
+from .answers import TIMEOUT, Answers, Comparison, ask, compare, reaches_vault
 from .client_cas import Naming, judge_names
 from .family import Family
 from .state import Rotation
@@ -53,7 +53,7 @@ class Verdict(Enum):
     NOT_PROVEN = auto()
     PROVEN = auto()
     UNCONCERNED = auto()
-    """It asks for no certificate, or only for those of other CAs."""
+    """It asks for no certificate, only for those of other CAs, or only for the logins that the run tests."""
 
 
 class Finding(NamedTuple):
@@ -75,12 +75,14 @@ class Proof:
 
     Attributes:
         issue: returns the test certificates. It is called only if a server asks for a certificate.
+        cluster_id: that of the Vault whose logins the run updates and tests.
     """
 
     rotation: Rotation
     issue: Callable[[], Pairs]
     clock: Callable[[], float] = time.monotonic
     sleep: Callable[[float], None] = time.sleep
+    cluster_id: str = ""
 
     def run(self, servers: Sequence[Server], wait: float) -> list[Finding]:
         """Return a finding for each server. One that rejects gets `wait` seconds, because a reload takes a moment."""
@@ -126,7 +128,12 @@ class Proof:
             answers = [Answers(send(pair.old) if pair.old else None, send(pair.new), stranger) for pair in pairs.pairs]
         except OSError as error:
             return _describe_unreachable(server, error)
-        return judge(server, naming, answers, pairs.problem, retires=self.rotation.retires)
+        finding = judge(server, naming, answers, pairs.problem, retires=self.rotation.retires)
+        # By default, Vault asks for a certificate, accepts every one, and leaves the decision to its auth method.
+        may_be_vault = finding.is_open and self.cluster_id and stranger.startswith("HTTP")
+        if may_be_vault and reaches_vault(server.connect, server.endpoint, create_stranger(), self.cluster_id):
+            return Finding(server, Verdict.UNCONCERNED)
+        return finding
 
 
 def _describe_unreachable(server: Server, error: Exception) -> Finding:
