@@ -54,9 +54,10 @@ _RUN_ELSEWHERE = ("ansible-builder", "ansible-vault", "aws")
 
 # Programs that are not compared with their help, and the reason.
 UNCHECKED = {
-    **dict.fromkeys(("grep", "last", "ls", "mv", "namei", "tail", "python3"), "standard tool on every host"),
+    **dict.fromkeys(("grep", "last", "ls", "mv", "namei", "rm", "tail", "python3"), "standard tool on every host"),
     **dict.fromkeys(("cat", "df", "du", "sha256sum", "ssh-add", "tar", "timedatectl"), "standard tool on every host"),
     **dict.fromkeys(("cd", "export", "source"), "shell builtin"),
+    "nft": "needs root, and changes the firewall",
     "age": "test_restore_by_hand.py runs this command",
     **dict.fromkeys(("echo", "mkdir", "printf", "systemd-run", "tee"), "`make test-all` runs these commands"),
     "make": "the Makefile's targets are this project's own tests",
