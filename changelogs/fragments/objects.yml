@@ -1,4 +1,5 @@
 bugfixes:
+  - "Single secrets: a restore no longer lowers ``max_versions`` if the next write of a client would then remove versions."
   - "Backups: the verification refuses a snapshot with an entry of more than 128 MiB, which could fill the memory of a later job."
   - "Single secrets: each job that reads the entries of a snapshot refuses them if they are out of order or repeated. A read into a file
     could leave out secrets of such a snapshot."

@@ -258,6 +258,23 @@ def test_an_earlier_expiry_is_in_the_plan_and_an_open_point(world):
     assert not any(one["deletion_time"] for one in world.live.read("brief/metadata/gone")["versions"].values())
 
 
+@pytest.mark.parametrize(("name", "newer_versions", "limit"), [("raised", 5, 20), ("unused", 0, 3)])
+def test_the_restored_limit_costs_no_version_at_the_next_write(world, name, newer_versions, limit):
+    world.create(name, 1, max_versions=3)
+    world.back_up()
+    world.live.write(f"secret/metadata/{name}", {"max_versions": 20})
+    world.ledger[name].settings["max_versions"] = 20
+    for _version in range(newer_versions):
+        world.write(name)
+
+    (row,) = world.restore(f"secret/{name}")[1]["objects"]
+
+    world.live.write(f"secret/data/{name}", {"data": {"value": "next"}})
+    assert None not in world.read(name).versions
+    assert world.read(name).settings["max_versions"] == limit
+    assert ("-max-versions=3" in str(row)) == bool(newer_versions)
+
+
 def test_a_failed_replay_leaves_no_old_value_current(world, monkeypatch):
     world.create("refused", 2)
     world.back_up()

@@ -136,6 +136,8 @@ def _find_missing_value(old: Secret, live: Secret, before: State, after: Optiona
 
 def _update(live: Secret, state: State, settings: Mapping[str, Any], hidden: list[int], value: object) -> Outcome:
     """Give a secret that has versions its settings, undelete versions, and write `value` unless it is None."""
+    version = state["version"] + (value is not None)
+    settings, todo = _keep_higher_limit(live, state, settings, version)
     limit = 0 if value is None else max(map(live.count_kept, (settings, state["settings"])))
     if limit and (refusal := _check_history(live.path, state, limit)):
         return refusal
@@ -145,11 +147,25 @@ def _update(live: Secret, state: State, settings: Mapping[str, Any], hidden: lis
     live.change("undelete", hidden)
     if failed := [number for number in hidden if number not in (live.describe() or state)["live"]]:
         raise SecretsError(f"Vault accepted the request to undelete version {failed[0]}, but it is still deleted.")
-    if value is None:
-        return Outcome(RESTORED, state["version"])
-    live.write(state["version"] + 1, value)
-    live.configure(settings)
-    return Outcome(RESTORED, state["version"] + 1)
+    if value is not None:
+        live.write(version, value)
+        live.configure(settings)
+    return Outcome(RESTORED, version, todo)
+
+
+def _keep_higher_limit(
+    live: Secret, state: State, settings: Mapping[str, Any], version: int
+) -> tuple[Mapping[str, Any], Fix]:
+    """Return settings under which the write after `version` removes no more versions than under the live ones."""
+    wanted, present = settings["max_versions"], state["settings"]["max_versions"]
+    if wanted == present:
+        return settings, Fix()
+    removed = range(version + 2 - live.count_kept(state["settings"]), version + 2 - live.count_kept(settings))
+    if not any(number in removed for number in (*state["live"], *state["deleted"])):
+        return settings, Fix()
+    advice = f"max_versions stays {present}, because the next write would remove versions. To restore it anyway:"
+    command = format_command(f"kv metadata put -max-versions={wanted}", live.path)
+    return {**settings, "max_versions": present}, Fix(advice, command)
 
 
 def _check_history(path: str, state: State, limit: int) -> Optional[Outcome]:
