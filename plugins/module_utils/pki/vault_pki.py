@@ -235,10 +235,9 @@ class VaultPki:
             tuning = format_command(f"secrets tune -max-lease-ttl={ttl}", self.mount)
             raise CaError(
                 f"The root {root.name} of {self.mount} is valid for {lifetime / 86400:.0f} days, not for {root.ttl}: "
-                f"Vault silently caps the lifetime at the mount's max_lease_ttl. "
-                f"This root is {usage} the default issuer. "
-                f"Either raise the maximum ({tuning}) and "
-                "set the name option to a new name, or set the ttl option to a shorter lifetime."
+                "it was created with a shorter lifetime, or Vault has capped that at the mount's max_lease_ttl. "
+                f"This root is {usage} the default issuer. To keep it, shorten ca_rotation_ttl, or the module's option "
+                f"ttl. Otherwise, raise the maximum ({tuning}), and choose a new name for the root."
             )
         old = next((issuer for issuer in issuers if issuer.certificate.strip() == old_root.strip()), None)
         is_patched = old is not None and self.pass_on_settings(old, root_issuer, dry_run)
