@@ -1,14 +1,16 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Let the roles of Vault's auth method ``cert`` follow a rotation, and log in to them with test certificates.
+"""Let the roles and the CRLs of Vault's auth method ``cert`` follow a rotation, and log in with test certificates.
 
 A role has a list of trusted certificates, so it is described as a CA file. Source: Vault's API documentation.
 """
 
 from __future__ import annotations
 
+import re
 import tempfile
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
@@ -20,17 +22,22 @@ from ...vault_api.mounts.pki import find_mounts
 from ...vault_api.survey import Survey
 from ..users.found import File, Found
 from .ca_files import CaFiles, Keeper
-from .family import split_pems
+from .family import Family, split_pems
 from .settings import HostSettings
-from .state import LOGIN, Host, Rotation
+from .state import LOGIN, Host, Rotation, is_matched
 from .trial_certificates import Credential
-from .vault_cas import VaultCas
+from .users import Handling, Kind, User
+from .vault_cas import Ca, VaultCas
 
 # The action checks chain.IMPORT_ERROR for missing libraries.
 with suppress(ImportError):
     from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
 _TIME_LIMIT = 600.0
+# Such as https://vault:8200/v1/pki/crl/pem or https://vault:8200/v1/pki/issuer/ID/crl/delta/der.
+_IN_VAULT = re.compile(
+    r"(?P<api>.+?/v1/)(?P<mount>.+?)(/issuer/(?P<issuer>[^/]+))?/(?P<kind>(unified-)?crl(/delta)?)(/der|/pem)?"
+)
 
 
 def read_roles(vault: VaultCas) -> Host:
@@ -71,6 +78,60 @@ def _write(vault: VaultCas, path: str, certificates: list[str]) -> None:
             f"Cannot update {path}: Vault has not stored exactly that change, so the run has put the role back. "
             f"Change its certificates yourself, and add {LOGIN}:{path} to ca_rotation_leave_out."
         )
+
+
+def iter_unknown_crls(vault: VaultCas, rotation: Rotation, roles: Host) -> Iterator[User]:
+    """Yield each CRL that may be from an old CA, but whose successor is unknown. Only a URL shows the CA."""
+    for path, url in _read_crl_urls(vault, rotation, roles).items():
+        if not _IN_VAULT.fullmatch(url):
+            note = "add the CRLs of the new CAs to this auth method, or their revoked certificates can log in"
+            yield User(Kind.LOGIN, LOGIN, path, Handling.OPEN, note)
+
+
+def follow_crls(vault: VaultCas, rotation: Rotation, roles: Host) -> bool:
+    """Add the CRL of each new CA beside that of its mount. Return whether one was missing. Raises CustodesError."""
+    urls = _read_crl_urls(vault, rotation, roles)
+    cas = vault.read(rotation) if urls else []
+    present = {(path.rpartition("/")[0], url) for path, url in urls.items()}
+    is_changed = False
+    for path, url in urls.items():
+        directory = path.rpartition("/")[0]
+        for ca, wanted in _iter_wanted_crls(url, cas, Family(rotation)):
+            if (directory, wanted) in present:
+                continue
+            try:
+                vault.everywhere.request("POST", f"{path}-{ca.issuer.id[:8]}", json={"url": wanted})
+            except VaultError as error:
+                raise CaError(
+                    f"Cannot add the CRL {wanted} to {directory}: {error} Without it, revoked certificates of "
+                    f"{ca.label} can log in. Add it yourself, and add {LOGIN}:{path} to ca_rotation_leave_out."
+                ) from error
+            present.add((directory, wanted))
+            is_changed = True
+    return is_changed
+
+
+def _iter_wanted_crls(url: str, cas: Sequence[Ca], family: Family) -> Iterator[tuple[Ca, str]]:
+    if not (match := _IN_VAULT.fullmatch(url)):
+        return
+    # After the activation, the URL of the default issuer no longer serves the old CA.
+    is_of_default = match["issuer"] in (None, "default")
+    for ca in (ca for ca in cas if ca.mount == match["mount"]):
+        if ca.certificate in family.new_cas or (is_of_default and ca.is_default):
+            yield ca, f"{match['api']}{ca.path}/{match['kind']}/der"
+
+
+def _read_crl_urls(vault: VaultCas, rotation: Rotation, roles: Host) -> dict[str, str]:
+    """Return the URL or "" for each CRL of the auth methods that follow the rotation. An unread list has "" too."""
+    survey, urls = Survey(vault.everywhere), {}
+    mounts = {role.path.rpartition("/certs/")[0] for role in CaFiles(rotation, roles).select(Keeper.THIS_RUN)}
+    for directory in (f"{mount}/crls" for mount in sorted(mounts)):
+        try:
+            for path in (f"{directory}/{name}" for name in survey.keys(directory)):
+                urls[path] = str((survey.read(path).get("cdp") or {}).get("url") or "")
+        except VaultError:
+            urls[directory] = ""
+    return {path: url for path, url in urls.items() if not is_matched(LOGIN, path, rotation.settings.leave_out)}
 
 
 def accepts(vault: VaultCas, path: str, credential: Credential) -> bool:

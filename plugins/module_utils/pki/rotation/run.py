@@ -15,7 +15,7 @@ from ...report.risks import Consent, Risk, RiskError
 from ..users.follow import apply_edit
 from ..users.found import Found, Listener
 from ..users.handshake import Connect
-from . import intermediates, login_crls, logins
+from . import intermediates, logins
 from .ca_files import CaFiles, Keeper
 from .family import Family, is_root, list_shown
 from .issued import Issued, find_issued
@@ -98,7 +98,7 @@ class Run:
         shown = self.shown.union(served)
         issued = find_issued(self.vault, cas, Family(self.rotation), shown) if self.vault else Issued({}, 0)
         gaps = list_gaps(UNREAD, self.vault.gaps if self.vault else {}, self.rotation.settings.leave_out)
-        crls = login_crls.iter_unknown(self.vault, self.rotation, self.logins) if self.vault else ()
+        crls = logins.iter_unknown_crls(self.vault, self.rotation, self.logins) if self.vault else ()
         return [*list_users(self.rotation, self.places, cas, issued), *crls, *gaps], issued
 
     def update_controller(self, *, removes_old: bool) -> bool:
@@ -107,6 +107,6 @@ class Run:
         edits = [files.build_edit(file, removes_old=removes_old) for file in files.select(Keeper.THIS_RUN)]
         changes = [apply_edit(edit, check_mode=self.check_mode) for edit in edits]
         if self.vault and not self.check_mode:
-            changes.append(login_crls.follow(self.vault, self.rotation, self.logins))
+            changes.append(logins.follow_crls(self.vault, self.rotation, self.logins))
             changes.append(logins.follow(self.vault, self.rotation, self.logins, removes_old=removes_old))
         return any(changes)
