@@ -16,6 +16,8 @@ security_fixes:
     Drills - The hosts of a fault get a login that ends with the fault, and none in a dry run. They got the monitoring's password, so replace that.
 bugfixes:
   - >-
+    Monitoring - ``deploy_monitoring`` starts a stopped server that demands the login. It failed at the test of that login.
+  - >-
     Monitoring - The servers get their login also if host detection checks them. Each scanner counted as too old, even after its upgrade.
   - >-
     Drills - A drill that is interrupted or killed before it has done anything, such as at its first prompt, leaves no record.

@@ -150,7 +150,9 @@ def set_arguments(
         if not unit.is_guarded:
             text = f"{name} demands a login from now on. Give it to your own clients, such as Grafana."
             task.report(Note(text, Fix(f"The user is {files.USERNAME}. For the password, run:", _SHOW_PASSWORD)))
-        if server.url and not task.check_mode and server.open("")("GET", "/-/ready")[0] != 401:
+        # The role starts a stopped server afterward.
+        is_running = needs_restart or unit.is_active
+        if server.url and is_running and not task.check_mode and server.open("")("GET", "/-/ready")[0] != 401:
             text = f"{name} answers at {server.open('').url} without a login, although {unit.name} demands one."
             task.report(OpenPoint(text, Fix("Check that this address belongs to that service.")))
     return {"changed": needs_restart or has_new_key or has_new_client}

@@ -91,6 +91,11 @@ class Unit:
         return bool(self._commands)
 
     @property
+    def is_active(self) -> bool:
+        """Whether the service runs."""
+        return self._state.is_active
+
+    @property
     def has_own_command(self) -> bool:
         """Whether the operator has replaced the package's command. A drop-in would discard its arguments."""
         return self.exists and self._commands != [self._package.command]
