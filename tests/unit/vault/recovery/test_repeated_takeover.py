@@ -17,6 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     client_steps,
     plan_steps,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report import next_steps
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.record import (
     CANARY_STEP,
     read_record,
@@ -120,3 +121,14 @@ def test_a_takeover_without_an_address_meets_no_objective_until_a_later_run_has_
     record = take_over(url="")
     assert (record["rto_seconds"], record["rto_met"]) == (None, None)
     assert repeat().record["rto_met"] is True
+
+
+@pytest.mark.parametrize(
+    ("problem", "advice"),
+    [
+        ("the server's certificate is for another host name.", "Give the server at lb "),
+        ("the TLS connection failed (EOF). If the listener requires client certificates, check yours.", "Point lb "),
+    ],
+)
+def test_a_load_balancer_without_nodes_needs_no_certificate(problem, advice):
+    assert next_steps.advise_on_clients("lb", ["a"], problem).startswith(advice)

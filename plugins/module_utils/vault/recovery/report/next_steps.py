@@ -110,7 +110,7 @@ def _iter_failing_clients(record: RecoveryRecord) -> Iterator[Fix]:
 
 def advise_on_clients(address: str, nodes: Sequence[str], problem: str = "") -> str:
     """Return the repair for a failed read. A server that has shown its certificate may well be the right one."""
-    if "certificate" in problem:
+    if "the server's certificate" in problem:
         return f"Give the server at {address} a certificate for that name, from the clients' CA."
     return f"Point {address} to {', '.join(nodes)}."
 
